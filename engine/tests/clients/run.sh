@@ -4,7 +4,7 @@
 #     engine/tests/clients/run.sh [TRIBUNAL [SCRIPT...]]
 #
 # TRIBUNAL is the binary (default: target/release/tribunal, built if it is not there); SCRIPT is one or more of java, go, kcat,
-# confluent, kafka_python, groups, exactly_once, startup, restart, connected, connected-fifty, kill9, kill9-ten, kill9-combined (default:
+# confluent, kafka_python, groups, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined (default:
 # all but those with a number of their own and kill9-combined). Clients are installed from their packages into
 # target/clients, once; Java, Maven and Go have to be here. Everything runs on loopback, on ports the system chose, and is bounded in time.
 set -euo pipefail
@@ -13,7 +13,7 @@ cd "$here/../../.."
 tribunal=${1:-target/release/tribunal}
 shift || true
 scripts=("$@")
-[ ${#scripts[@]} -gt 0 ] || scripts=(startup restart connected java go kcat confluent kafka_python groups exactly_once kill9)
+[ ${#scripts[@]} -gt 0 ] || scripts=(startup restart slow_disk connected java go kcat confluent kafka_python groups exactly_once kill9)
 cache=$PWD/target/clients
 work=$(mktemp -d)
 server=
@@ -155,6 +155,10 @@ for script in "${scripts[@]}"; do
         restart)
             folder=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")
             step restart env PYTHONPATH="$folder" timeout 120 python3 "$here/restart.py" "$tribunal"
+            ;;
+        slow_disk)
+            folder=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")
+            step "slow disk" env PYTHONPATH="$folder" timeout 400 python3 "$here/slow_disk.py" "$tribunal"
             ;;
         connected | connected-fifty)
             restarts=4

@@ -62,11 +62,11 @@ impl Checks {
 
 impl FileDisk {
     /// A file is about to be sent: it is looked through if that was not done yet.
-    pub(super) fn check_once(&self, name: &FileName) -> io::Result<()> {
+    pub(super) async fn check_once(&self, name: &FileName) -> io::Result<()> {
         if self.0.checks.borrow().known.contains_key(name) {
             return Ok(());
         }
-        let length = self.open(name)?.metadata()?.len();
+        let length = self.open(name).await?.metadata()?.len();
         let mut checks = self.0.checks.borrow_mut();
         checks.count += 1;
         let check = Check { number: checks.count, name: name.clone(), path: self.path(name), length };

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io;
 use std::sync::Arc;
 
 use tokio::time::Instant;
@@ -56,24 +55,21 @@ impl Handles {
         }
     }
 
-    /// The open file; `open` opens it if it is not.
-    pub(super) fn open(
-        &mut self,
-        name: &FileName,
-        open: impl FnOnce() -> io::Result<File>,
-    ) -> io::Result<Arc<File>> {
+    /// The file, if it is open.
+    pub(super) fn get(&mut self, name: &FileName) -> Option<Arc<File>> {
         self.uses += 1;
-        if let Some(handle) = self.open.get_mut(name) {
-            handle.last_use = self.uses;
-            return Ok(handle.file.clone());
-        }
-        let file = Arc::new(open()?);
-        if self.open.len() >= self.count_max {
-            self.close_oldest();
-        }
-        let handle = Handle { file: file.clone(), last_use: self.uses, seen: Instant::now(), is_cut: false };
+        let handle = self.open.get_mut(name)?;
+        handle.last_use = self.uses;
+        Some(handle.file.clone())
+    }
+
+    /// Keeps a file open. Answers the one that makes room for it, if the caller has to close that.
+    pub(super) fn insert(&mut self, name: &FileName, file: Arc<File>) -> Option<Arc<File>> {
+        let oldest = if self.open.len() >= self.count_max { self.give_up_oldest() } else { None };
+        self.uses += 1;
+        let handle = Handle { file, last_use: self.uses, seen: Instant::now(), is_cut: false };
         self.open.insert(name.clone(), handle);
-        Ok(file)
+        oldest
     }
 
     /// Whether it is time to look if an open file still has its name. It is looked at now.
@@ -103,14 +99,16 @@ impl Handles {
         self.open.clear();
     }
 
-    fn close_oldest(&mut self) {
+    fn give_up_oldest(&mut self) -> Option<Arc<File>> {
         let oldest = self.open.iter().min_by_key(|(_, handle)| handle.last_use);
-        let Some(name) = oldest.map(|(name, _)| name.clone()) else { return };
-        let Some(handle) = self.open.remove(&name) else { return };
+        let name = oldest?.0.clone();
+        let handle = self.open.remove(&name)?;
         let has_threads = tokio::runtime::Handle::try_current().is_ok();
         if handle.is_cut && has_threads && self.closing() < CLOSING_MAX {
             close_elsewhere(handle.file, self.closing.clone());
+            return None;
         }
+        Some(handle.file)
     }
 
     /// How many files are being closed on other threads.

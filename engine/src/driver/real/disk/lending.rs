@@ -36,14 +36,14 @@ impl Lending {
 #[cfg(not(target_os = "linux"))]
 impl FileDisk {
     /// The bytes: nothing is lent here.
-    pub(super) fn read_to_send(
+    pub(super) async fn read_to_send(
         &self,
         name: &FileName,
         position: u64,
         length: u64,
         _search: Option<BatchSearch>,
     ) -> io::Result<DiskDone> {
-        self.read(name, position, length).map(DiskDone::Read)
+        self.read(name, position, length).await.map(DiskDone::Read)
     }
 }
 
@@ -84,25 +84,27 @@ mod linux {
     impl FileDisk {
         /// A range of the file, or the bytes if they are few, if too many ranges are lent, or if there are no
         /// batches where some should be: whoever sees the bytes finds out.
-        pub(in super::super) fn read_to_send(
+        pub(in super::super) async fn read_to_send(
             &self,
             name: &FileName,
             position: u64,
             length: u64,
             search: Option<BatchSearch>,
         ) -> io::Result<DiskDone> {
-            let bytes = |position, length| self.read(name, position, length).map(DiskDone::Read);
+            let bytes = async |position, length| self.read(name, position, length).await.map(DiskDone::Read);
             if length < LENT_BYTES_MIN || !self.0.lending.borrow().may_lend() {
-                return bytes(position, length);
+                return bytes(position, length).await;
             }
-            let file = self.open(name)?;
+            let file = self.open(name).await?;
             let there = file.metadata()?.len();
             let found = match search {
                 Some(search) => {
                     let search = BatchSearch { end: search.end.min(there), ..search };
-                    match search.run(|position, buffer| file.read_at(buffer, position))? {
+                    let file = file.clone();
+                    let search = move || search.run(|position, buffer| file.read_at(buffer, position));
+                    match self.0.pace.call(search).await? {
                         Some(found) => found,
-                        None => return bytes(position, length),
+                        None => return bytes(position, length).await,
                     }
                 }
                 None => position..position.saturating_add(length).min(there),
@@ -112,7 +114,7 @@ mod linux {
                 Ok(count) if length >= LENT_BYTES_MIN => {
                     Ok(DiskDone::InFile(self.0.lending.borrow_mut().lend(name, &file, found.start, count)))
                 }
-                _ => bytes(found.start, length),
+                _ => bytes(found.start, length).await,
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Real files under one root directory.
 //!
 //! Writes go to the page cache inline, as do reads: both are done by the time a task switch would be. If there are very many,
-//! they take turns with everything else. What waits
+//! they take turns with everything else, and if the disk is slow, they go to other threads ([`pace`]). What waits
 //! for the device (sync, replace, rename) waits on another thread, so that the loop goes on. A file's first sync also syncs
 //! the directory it stands in: without that a power loss could take the name of a file whose bytes are safe.
 //!
@@ -12,6 +12,7 @@ mod ahead;
 mod checks;
 mod handles;
 mod lending;
+mod pace;
 mod presence;
 #[cfg(test)]
 mod tests;
@@ -37,6 +38,7 @@ use crate::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
 use checks::Checks;
 use handles::Handles;
 use lending::Lending;
+use pace::Pace;
 use presence::Presence;
 use together::Together;
 
@@ -49,7 +51,9 @@ const SLICES_MAX: usize = 1024;
 
 /// Most threads that wait for the device at the same time, for one process. A file system writes what many of them wait
 /// for at once.
-pub(super) const BLOCKING_THREADS_MAX: usize = 32;
+const SYNCS_MAX: usize = 32;
+/// Those, and the threads that read and write for a slow disk.
+pub(super) const BLOCKING_THREADS_MAX: usize = SYNCS_MAX + pace::THREADS;
 
 /// When so many wait for the device, it is faster to have all of the file system written, whatever else there is to write.
 const CROWD: usize = 300;
@@ -82,6 +86,7 @@ struct State {
     queued: Cell<usize>,
     /// For those that come when very many wait.
     together: Together,
+    pace: Pace,
 }
 
 impl FileDisk {
@@ -98,10 +103,11 @@ impl FileDisk {
             lending: RefCell::default(),
             presence: RefCell::default(),
             checks: RefCell::default(),
-            device: Semaphore::new(BLOCKING_THREADS_MAX),
+            device: Semaphore::new(SYNCS_MAX),
             turns: Semaphore::new(1),
             queued: Cell::new(0),
             together: Together::new(root),
+            pace: Pace::new(),
         }))
     }
 
@@ -113,8 +119,9 @@ impl FileDisk {
         let mut outcome = Ok(());
         let files = std::mem::take(&mut *self.0.unsynced.borrow_mut());
         for name in files {
-            outcome =
-                outcome.and(self.told("sync", &name, self.open(&name).and_then(|file| file.sync_data())));
+            let open = self.0.handles.borrow_mut().get(&name).filter(|_| !self.has_lost_its_name(&name));
+            let file = open.map_or_else(|| open_file(&self.path(&name), false), Ok);
+            outcome = outcome.and(self.told("sync", &name, file.and_then(|file| file.sync_data())));
         }
         let directories = std::mem::take(&mut *self.0.changed.borrow_mut());
         for directory in directories {
@@ -129,64 +136,71 @@ impl FileDisk {
     }
 
     /// The file, which exists.
-    fn open(&self, name: &FileName) -> io::Result<Arc<File>> {
+    async fn open(&self, name: &FileName) -> io::Result<Arc<File>> {
+        let open = self.0.handles.borrow_mut().get(name);
+        let Some(file) = open else {
+            let path = self.path(name);
+            let file = self.0.pace.call(move || open_file(&path, false)).await?;
+            return self.keep(name, file).await;
+        };
         let mut handles = self.0.handles.borrow_mut();
-        let file = handles.open(name, || {
-            let file = fs::OpenOptions::new().read(true).append(true).open(self.path(name))?;
-            self.0.presence.borrow_mut().note(name);
-            Ok(file)
-        })?;
-        let is_due = self.0.presence.borrow().watches && handles.is_due(name);
-        if is_due && !self.path(name).try_exists().unwrap_or(true) {
+        if handles.is_due(name) && self.has_lost_its_name(name) {
             handles.close(name);
             return Err(io::ErrorKind::NotFound.into());
         }
         Ok(file)
     }
 
-    /// The file, created if need be.
-    fn open_or_create(&self, name: &FileName) -> io::Result<Arc<File>> {
-        match self.open(name) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound && !self.is_missing(name) => {}
-            opened => return opened,
-        }
-        let path = self.path(name);
-        let file = self.0.handles.borrow_mut().open(name, || {
-            create_directory(&self.0.root, &name.directory)?;
-            fs::OpenOptions::new().read(true).append(true).create(true).open(&path)
-        })?;
+    fn has_lost_its_name(&self, name: &FileName) -> bool {
+        self.0.presence.borrow().watches && !self.path(name).try_exists().unwrap_or(true)
+    }
+
+    /// Keeps a file open that has just been opened.
+    async fn keep(&self, name: &FileName, file: Arc<File>) -> io::Result<Arc<File>> {
         self.0.presence.borrow_mut().note(name);
-        self.0.checks.borrow_mut().made(name);
-        self.0.changed.borrow_mut().insert(name.directory.clone());
+        let oldest = self.0.handles.borrow_mut().insert(name, file.clone());
+        if let Some(oldest) = oldest {
+            let close = move || {
+                drop(oldest);
+                Ok(())
+            };
+            self.0.pace.call(close).await?;
+        }
         Ok(file)
     }
 
-    fn append(&self, name: &FileName, parts: &[Bytes]) -> io::Result<()> {
-        let file = self.open_or_create(name)?;
+    /// The file, created if need be.
+    async fn open_or_create(&self, name: &FileName) -> io::Result<Arc<File>> {
+        match self.open(name).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !self.is_missing(name) => {}
+            opened => return opened,
+        }
+        let (root, directory, path) = (self.0.root.clone(), name.directory.clone(), self.path(name));
+        let create = move || create_directory(&root, &directory).and_then(|()| open_file(&path, true));
+        let file = self.0.pace.call(create).await?;
+        self.0.checks.borrow_mut().made(name);
+        self.0.changed.borrow_mut().insert(name.directory.clone());
+        self.keep(name, file).await
+    }
+
+    async fn append(&self, name: &FileName, parts: Vec<Bytes>) -> io::Result<()> {
+        let file = self.open_or_create(name).await?;
         if self.0.unsynced.borrow().get(name).is_none() {
             self.0.unsynced.borrow_mut().insert(name.clone());
         }
-        for parts in parts.chunks(SLICES_MAX) {
-            write_slices(&file, parts)?;
-        }
-        Ok(())
+        self.0
+            .pace
+            .call(move || parts.chunks(SLICES_MAX).try_for_each(|parts| write_slices(&file, parts)))
+            .await
     }
 
-    fn read(&self, name: &FileName, position: u64, length: u64) -> io::Result<Bytes> {
-        let file = self.open(name)?;
-        let mut file: &File = &file;
-        let there = file.metadata()?.len().saturating_sub(position).min(length);
-        if there == 0 {
-            return Ok(Bytes::new());
-        }
-        let mut bytes = Vec::with_capacity(usize::try_from(there).map_err(io::Error::other)?);
-        file.seek(SeekFrom::Start(position))?;
-        file.take(there).read_to_end(&mut bytes)?;
-        Ok(bytes.into())
+    async fn read(&self, name: &FileName, position: u64, length: u64) -> io::Result<Bytes> {
+        let file = self.open(name).await?;
+        self.0.pace.call(move || read_range(&file, position, length)).await
     }
 
     async fn truncate(&self, name: &FileName, length: u64) -> io::Result<()> {
-        let file = self.open(name)?;
+        let file = self.open(name).await?;
         if file.metadata()?.len() <= length {
             return Ok(());
         }
@@ -198,7 +212,7 @@ impl FileDisk {
         if length == 0 {
             self.0.handles.borrow_mut().note_cut(name);
         }
-        file.set_len(length)
+        self.0.pace.call(move || file.set_len(length)).await
     }
 
     /// Cuts a file of which bytes behind the cut may be on their way to a reader: what is kept goes to a new file of
@@ -228,22 +242,23 @@ impl FileDisk {
         self.0.checks.borrow_mut().forget(name);
     }
 
-    fn delete(&self, name: &FileName) -> io::Result<()> {
+    async fn delete(&self, name: &FileName) -> io::Result<()> {
         self.close(name);
         self.0.unsynced.borrow_mut().remove(name);
-        match fs::remove_file(self.path(name)) {
+        let path = self.path(name);
+        match self.0.pace.call(move || fs::remove_file(path)).await {
             Ok(()) => {
                 self.0.changed.borrow_mut().insert(name.directory.clone());
-                self.remove_if_empty(&name.directory)
+                self.remove_if_empty(&name.directory).await
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    fn remove_directory(&self, directory: &Arc<str>) -> io::Result<()> {
+    async fn remove_directory(&self, directory: &Arc<str>) -> io::Result<()> {
         for (name, _) in files(&self.0.root.join(&**directory))? {
-            self.delete(&FileName::new(directory, &name))?;
+            self.delete(&FileName::new(directory, &name)).await?;
         }
         self.0.presence.borrow_mut().forget_directory(directory);
         let path = self.0.root.join(&**directory);
@@ -252,20 +267,21 @@ impl FileDisk {
             let _ = fs::canonicalize(&path).and_then(fs::remove_dir);
             fs::remove_file(&path)?;
             self.0.changed.borrow_mut().remove(directory);
-            sync_directory(&self.0.root)?;
+            self.sync_root().await?;
         }
         Ok(())
     }
 
     /// A directory ends with its last file; the root stays, and so does a link, since what comes next belongs where it leads.
-    fn remove_if_empty(&self, directory: &str) -> io::Result<()> {
+    async fn remove_if_empty(&self, directory: &str) -> io::Result<()> {
         if directory.is_empty() {
             return Ok(());
         }
-        match fs::remove_dir(self.0.root.join(directory)) {
+        let path = self.0.root.join(directory);
+        match self.0.pace.call(move || fs::remove_dir(path)).await {
             Ok(()) => {
                 self.0.changed.borrow_mut().remove(directory);
-                sync_directory(&self.0.root)
+                self.sync_root().await
             }
             Err(error)
                 if matches!(
@@ -279,8 +295,13 @@ impl FileDisk {
         }
     }
 
+    async fn sync_root(&self) -> io::Result<()> {
+        let root = self.0.root.clone();
+        self.0.pace.call(move || sync_directory(&root)).await
+    }
+
     async fn sync(&self, name: &FileName) -> io::Result<()> {
-        let file = self.open(name)?;
+        let file = self.open(name).await?;
         let names = self.0.changed.borrow_mut().remove(&name.directory);
         self.0.unsynced.borrow_mut().remove(name);
         let (root, directory) = (self.0.root.clone(), name.directory.clone());
@@ -308,7 +329,9 @@ impl FileDisk {
     }
 
     async fn sync_with_others(&self, name: &FileName) -> io::Result<bool> {
-        self.open(name)?;
+        let admitted = self.0.pace.admit().await;
+        self.open(name).await?;
+        drop(admitted);
         let names = self.0.changed.borrow_mut().remove(&name.directory);
         self.0.unsynced.borrow_mut().remove(name);
         let written = self.0.together.write(&self.0.root.join(&*name.directory)).await;
@@ -325,17 +348,26 @@ impl FileDisk {
         let directory = self.0.root.join(&*name.directory);
         let aside = directory.join(format!("{}{ASIDE}", name.name));
         // Not yet there, or moved away: whoever does it alone knows what to do.
-        let written = File::create(&aside).and_then(|mut file| file.write_all(content));
+        let (path, content) = (aside.clone(), content.clone());
+        let written = self.call_alone(move || fs::write(path, content)).await;
         if written.is_err() || !self.0.together.write(&directory).await {
             return Ok(false);
         }
         let was_there = self.0.presence.borrow().has_directory(&name.directory);
         self.close(name);
-        let replaced = fs::rename(aside, self.path(name)).is_ok() && self.0.together.write(&directory).await;
+        let path = self.path(name);
+        let replaced = self.call_alone(move || fs::rename(aside, path)).await.is_ok()
+            && self.0.together.write(&directory).await;
         if was_there && !replaced {
             self.0.presence.borrow_mut().note(name);
         }
         Ok(replaced)
+    }
+
+    /// A call of an operation that was not admitted as a whole, because it waits with thousands of others.
+    async fn call_alone(&self, work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
+        let _admitted = self.0.pace.admit().await;
+        self.0.pace.call(work).await
     }
 
     async fn replace(&self, name: &FileName, content: Bytes) -> io::Result<()> {
@@ -363,7 +395,7 @@ impl FileDisk {
 
     async fn rename(&self, name: &FileName, to: Arc<str>) -> io::Result<()> {
         if name.name.is_empty() {
-            return self.rename_directory(&name.directory, &to);
+            return self.rename_directory(&name.directory, &to).await;
         }
         let new = FileName { directory: name.directory.clone(), name: to };
         for name in [name, &new] {
@@ -382,7 +414,7 @@ impl FileDisk {
         .await
     }
 
-    fn rename_directory(&self, directory: &Arc<str>, to: &Arc<str>) -> io::Result<()> {
+    async fn rename_directory(&self, directory: &Arc<str>, to: &Arc<str>) -> io::Result<()> {
         for (name, _) in files(&self.0.root.join(&**directory))? {
             let file = FileName::new(directory, &name);
             self.close(&file);
@@ -394,8 +426,9 @@ impl FileDisk {
         if self.0.changed.borrow_mut().remove(directory) {
             self.0.changed.borrow_mut().insert(to.clone());
         }
-        fs::rename(self.0.root.join(&**directory), self.0.root.join(&**to))?;
-        sync_directory(&self.0.root)
+        let (from, to) = (self.0.root.join(&**directory), self.0.root.join(&**to));
+        self.0.pace.call(move || fs::rename(from, to)).await?;
+        self.sync_root().await
     }
 
     fn told<T>(&self, doing: &str, name: &FileName, outcome: io::Result<T>) -> Result<T, DiskError> {
@@ -486,11 +519,11 @@ impl FileDisk {
     async fn take_turn(&self) -> Option<SemaphorePermit<'_>> {
         if has_budget_remaining() {
             consume_budget().await;
-            return None;
+        } else {
+            let _turn = self.0.turns.acquire().await;
+            yield_now().await;
         }
-        let turn = self.0.turns.acquire().await.ok();
-        yield_now().await;
-        turn
+        self.0.pace.admit().await
     }
 
     async fn wait_for_device(&self) -> Option<SemaphorePermit<'_>> {
@@ -507,17 +540,17 @@ impl FileDisk {
         }
         let _turn = if waits { self.wait_for_device().await } else { self.take_turn().await };
         match op {
-            DiskOp::Append { file, parts } => self.append(&file, &parts)?,
+            DiskOp::Append { file, parts } => self.append(&file, parts).await?,
             DiskOp::Read { file, position, length } => {
-                return self.read(&file, position, length).map(DiskDone::Read);
+                return self.read(&file, position, length).await.map(DiskDone::Read);
             }
             DiskOp::ReadToSend { file, position, length, search } => {
-                self.check_once(&file)?;
-                return self.read_to_send(&file, position, length, search);
+                self.check_once(&file).await?;
+                return self.read_to_send(&file, position, length, search).await;
             }
             DiskOp::Truncate { file, length } => self.truncate(&file, length).await?,
-            DiskOp::Delete { file } => self.delete(&file)?,
-            DiskOp::RemoveDirectory { directory } => self.remove_directory(&directory)?,
+            DiskOp::Delete { file } => self.delete(&file).await?,
+            DiskOp::RemoveDirectory { directory } => self.remove_directory(&directory).await?,
             DiskOp::Sync { file } => self.sync(&file).await?,
             DiskOp::Rename { file, to } => self.rename(&file, to).await?,
             DiskOp::Replace { file, content } => self.replace(&file, content).await?,
@@ -539,6 +572,22 @@ fn words(op: &DiskOp) -> (&'static str, FileName) {
         DiskOp::Replace { .. } => "replace",
     };
     (doing, op.file().cloned().unwrap_or_else(|| FileName::new(op.directory(), "")))
+}
+
+fn open_file(path: &Path, create: bool) -> io::Result<Arc<File>> {
+    fs::OpenOptions::new().read(true).append(true).create(create).open(path).map(Arc::new)
+}
+
+/// As much of a range as the file has.
+fn read_range(mut file: &File, position: u64, length: u64) -> io::Result<Bytes> {
+    let there = file.metadata()?.len().saturating_sub(position).min(length);
+    if there == 0 {
+        return Ok(Bytes::new());
+    }
+    let mut bytes = Vec::with_capacity(usize::try_from(there).map_err(io::Error::other)?);
+    file.seek(SeekFrom::Start(position))?;
+    file.take(there).read_to_end(&mut bytes)?;
+    Ok(bytes.into())
 }
 
 /// Makes a directory below the root if it is not there. Never the root: if that is gone, somebody deleted the data of a

@@ -118,6 +118,14 @@ fn it_keeps_the_contract_of_every_disk() {
 }
 
 #[test]
+fn it_keeps_that_contract_when_it_is_slow() {
+    let (_root, disk) = disk("disk-conformance-slow");
+    disk.0.pace.spend(tokio::time::Instant::now(), Duration::from_secs(3_600));
+    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+    runtime.block_on(conformance::operations(&disk));
+}
+
+#[test]
 fn the_next_process_finds_what_must_stay() {
     let (root, disk) = disk("disk-conformance-next");
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
