@@ -1,12 +1,13 @@
 //! Variants against each other: which one to take, and at what price.
 //!
 //! The first thing in which they differ decides: records lost, records without exactly one result, torn transactions, records
-//! stored twice, records skipped by groups, sends that failed, members of groups that were stopped, the longest outage. What all variants do alike is no reason to take one.
+//! stored twice, records skipped by groups, sends that failed, groups that are too slow, members of groups that were stopped, the
+//! longest outage, the longest wait of readers. What all variants do alike is no reason to take one.
 
 use crate::artifact::{
     Figures, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Setting, Variant,
 };
-use crate::format;
+use crate::{format, readers};
 use std::cmp::Reverse;
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -81,6 +82,8 @@ struct Measure {
     value: fn(&Variant) -> u64,
     differ: fn(u64, u64) -> bool,
     says: fn(&Variant) -> String,
+    /// The setting that decided the value, where no verdict names it.
+    decided_by: fn(&Variant) -> Option<&str>,
     /// Whether what is better costs producers something.
     has_price: bool,
     /// Whether the sentence ends with the sends that failed, where so many did that it counts.
@@ -93,6 +96,7 @@ const MEASURES: &[Measure] = &[
         value: lost_records,
         differ: |best, worst| best == 0 && worst > 0,
         says: lost,
+        decided_by: |_| None,
         has_price: true,
         names_failed: true,
     },
@@ -104,6 +108,7 @@ const MEASURES: &[Measure] = &[
             let broken = ("gave", " no result or several");
             tells(variant, EXACTLY_ONCE, "gave each record one result", broken)
         },
+        decided_by: |_| None,
         has_price: true,
         names_failed: false,
     },
@@ -114,6 +119,7 @@ const MEASURES: &[Measure] = &[
         says: |variant| {
             tells(variant, ATOMIC, "kept transactions whole", ("tore", " from their transactions"))
         },
+        decided_by: |_| None,
         has_price: true,
         names_failed: false,
     },
@@ -122,6 +128,7 @@ const MEASURES: &[Measure] = &[
         value: |variant| cases(variant, ONCE),
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| tells(variant, ONCE, "stored every record once", ("stored", " again")),
+        decided_by: |_| None,
         has_price: true,
         names_failed: false,
     },
@@ -130,6 +137,7 @@ const MEASURES: &[Measure] = &[
         value: |variant| cases(variant, SKIPPED),
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| tells(variant, SKIPPED, "skipped nothing", ("skipped", "")),
+        decided_by: |_| None,
         has_price: false,
         names_failed: false,
     },
@@ -138,7 +146,20 @@ const MEASURES: &[Measure] = &[
         value: |variant| failed_share(&variant.figures),
         differ: |best, worst| best < FAILED_MIN && worst >= FAILED_MIN,
         says: failed,
+        decided_by: |_| None,
         has_price: true,
+        names_failed: false,
+    },
+    Measure {
+        guarantee: None,
+        value: |variant| readers::behind(variant).map_or(0, |(_, records)| records),
+        differ: |best, worst| best == 0 && worst > 0,
+        says: |variant| match readers::behind(variant) {
+            None => "kept up with what is written".to_owned(),
+            Some((_, records)) => format!("fell {} behind", format::plural(records, "record")),
+        },
+        decided_by: |_| None,
+        has_price: false,
         names_failed: false,
     },
     Measure {
@@ -150,6 +171,7 @@ const MEASURES: &[Measure] = &[
             0 => "never stopped its members".to_owned(),
             share => format!("stopped its members {} of the time", format::millionths(share)),
         },
+        decided_by: |_| None,
         has_price: false,
         names_failed: false,
     },
@@ -158,7 +180,17 @@ const MEASURES: &[Measure] = &[
         value: outage,
         differ: |best, worst| much_longer(worst, best),
         says: |variant| format!("kept writes waiting for {} at most", format::duration(outage(variant))),
+        decided_by: |_| None,
         has_price: true,
+        names_failed: false,
+    },
+    Measure {
+        guarantee: None,
+        value: read_wait,
+        differ: |best, worst| much_longer(worst, best),
+        says: |variant| format!("kept readers waiting for {} at most", format::duration(read_wait(variant))),
+        decided_by: |variant| readers::wait(variant)?.setting,
+        has_price: false,
         names_failed: false,
     },
 ];
@@ -237,6 +269,10 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
             .trim_end()
             .to_owned();
     }
+    let decided_by = others.first().and_then(|other| (measure.decided_by)(other));
+    if let Some(risk) = decided_by.and_then(readers::price_of_shorter) {
+        price = format!("{price} {risk}");
+    }
     let for_groups = others.first().map_or_else(String::new, |other| price_for_groups(best, other));
     price = format!("{price}{for_groups}").trim_start().to_owned();
     Some(Comparison {
@@ -251,7 +287,8 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
 /// allows it.
 fn is_of_choice(artifact: &RunArtifact, measure: &Measure, variant: &Variant) -> bool {
     let found = measure.guarantee.and_then(|guarantee| verdict(variant, guarantee));
-    let Some(allowed) = found.and_then(|verdict| verdict.allowed_by.as_deref()) else { return true };
+    let allowed = found.and_then(|verdict| verdict.allowed_by.as_deref());
+    let Some(allowed) = allowed.or((measure.decided_by)(variant)) else { return true };
     allowed.split(", ").any(|one| {
         let one = one.trim_end_matches(" (default)");
         let (name, value) = one.split_once('=').unwrap_or((one, ""));
@@ -399,7 +436,8 @@ fn rank(
         some_failed > 0,
         Reverse(copies(artifact, variant)),
         format::total(variant.figures.groups.iter().filter_map(|group| group.repeated)),
-        p50(variant),
+        // What only readers do differently moves the latency of writes by chance: the first of the file is taken.
+        if measure.has_price { p50(variant) } else { 0 },
     )
 }
 
@@ -497,6 +535,10 @@ fn stopped(variant: &Variant) -> u32 {
 
 fn outage(variant: &Variant) -> u64 {
     variant.figures.longest_outage.as_ref().map_or(0, |outage| outage.end_ns.saturating_sub(outage.start_ns))
+}
+
+fn read_wait(variant: &Variant) -> u64 {
+    readers::wait(variant).map_or(0, |wait| wait.nanos)
 }
 
 /// What the better variant costs, outside faults where there are figures of both.

@@ -11,6 +11,8 @@ use crate::format;
 const SEEDS_MIN: u64 = 3;
 /// Latency during a fault, in hundredths of that outside faults, from which on it is told.
 const NOTICED_PERCENT: u64 = 150;
+/// From here on it counts that nobody could write to a partition, in nanoseconds.
+pub(crate) const OUTAGE_MIN: u64 = 1_000_000_000;
 /// Variants whose figures are all listed; of more, the two ends are.
 const LISTED_MAX: usize = 4;
 
@@ -56,8 +58,16 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
     if [P50, P99, REQUESTS].iter().any(|cost| seeds(cost) < Some(SEEDS_MIN)) {
         return None;
     }
+    // Nothing is sent while a partition is down: fewer requests may be a longer outage, and no saving.
+    let was_down = |one: &&Variant| {
+        one.figures
+            .longest_outage
+            .as_ref()
+            .is_some_and(|outage| outage.end_ns.saturating_sub(outage.start_ns) >= OUTAGE_MIN)
+    };
+    let requests = (!variants.iter().any(was_down)).then_some(REQUESTS);
     let differing: Vec<Cost> =
-        [P50, P99, REQUESTS].into_iter().filter(|cost| differ(&variants, cost)).collect();
+        [P50, P99].into_iter().chain(requests).filter(|cost| differ(&variants, cost)).collect();
     let Some(decisive) = differing.first() else {
         let one = variants[0];
         return writers_differ(artifact).then(|| {

@@ -56,9 +56,7 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     beside("oldest record that waited", "oldest record that waited", |group| {
         group.max_lag_age_ns.map(format::duration)
     }),
-    beside("fell behind", "fell behind during the load, without faults", |group| {
-        group.fell_behind.map(records)
-    }),
+    beside("fell behind", "fell behind because it is too slow", |group| group.fell_behind.map(records)),
     leading("unread at the end", "unread at the end, worst seed", |group| group.lag_at_end.map(records)),
 ];
 

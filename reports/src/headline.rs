@@ -11,8 +11,9 @@ use crate::artifact::{
 use crate::comparison::{
     ATOMIC, FAILED_MIN, FIRST_QUESTION, SKIPPED, by_retention, compare, failed_of, failed_share, main_refusal,
 };
-use crate::costs;
+use crate::costs::{self, OUTAGE_MIN};
 use crate::format;
+use crate::readers::{self, with};
 
 /// What the run says in three sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +70,9 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         .then(|| format!("Also: {text}"))
     });
     let Lead { outcome, word, sentence, cause } = lead;
-    let also = also.or(failed).unwrap_or_default();
+    // A group that cannot keep up is news whatever else went wrong.
+    let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER"].contains(&word));
+    let also = also.or(failed).into_iter().chain(slow).collect::<Vec<_>>().join(" ");
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
 }
 
@@ -257,12 +260,6 @@ fn worst_transactions(artifact: &RunArtifact) -> Option<(&Variant, &TransactionF
     found.filter(|(_, counts)| counts.failed > 0).max_by_key(|(_, counts)| share(counts))
 }
 
-/// From here on it is worth a sentence that nobody could write to a partition, in nanoseconds.
-const OUTAGE_MIN: u64 = 1_000_000_000;
-
-/// From here on a rebalance is worth a sentence, in nanoseconds.
-const REBALANCE_MIN: u64 = 6_000_000_000;
-
 fn length(outage: &LongestOutage) -> u64 {
     outage.end_ns.saturating_sub(outage.start_ns)
 }
@@ -279,13 +276,6 @@ fn stopped(outage: &LongestOutage) -> String {
     format!("Nobody could write to {} for {time}{fault} (seed {}){setting}.", outage.who, outage.seed)
 }
 
-/// Whether a time was at least half as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
-/// long before it is missed.
-fn lasted(setting: &str, nanos: u64) -> bool {
-    let millis = setting.split_once('=').and_then(|(_, value)| value.parse::<u64>().ok());
-    millis.is_none_or(|millis| nanos / 1_000_000 >= millis / 2)
-}
-
 /// What somebody had to wait for although everything held: a partition that could not be written, or a group that stood still, or
 /// missed a dead member, for much longer than that.
 fn waits(artifact: &RunArtifact) -> String {
@@ -294,73 +284,6 @@ fn waits(artifact: &RunArtifact) -> String {
         figures().filter_map(|figures| figures.longest_outage.as_ref()).max_by_key(|one| length(one));
     let outage = outage.filter(|outage| length(outage) >= OUTAGE_MIN);
     let least = outage.map_or(3 * OUTAGE_MIN, |outage| length(outage).saturating_mul(2));
-    let groups = || {
-        artifact.variants.iter().flat_map(|variant| {
-            let with = with(variant);
-            variant.figures.groups.iter().map(move |group| (group, with.clone()))
-        })
-    };
-    let still = groups().filter_map(|(group, with)| {
-        let time = group.standstill_ns?;
-        let why = group.standstill_setting.as_ref();
-        let why = why.map_or_else(String::new, |setting| format!(": it waited for {setting}"));
-        Some((time, format!("Group {} stood still for {}{with}{why}.", group.group, format::duration(time))))
-    });
-    let silent = artifact.variants.iter().filter_map(|variant| {
-        let outage = variant.figures.longest_read_outage.as_ref()?;
-        // `audit: request.timeout.ms=30000`, if that decided it.
-        let (name, setting) = outage.who.split_once(": ").unwrap_or((&outage.who, ""));
-        let setting =
-            if setting.is_empty() { String::new() } else { format!(": {setting} decides how long") };
-        let time = format::duration(length(outage));
-        let text = format!(
-            "Consumer {name} read nothing for {time}{} although records were there{setting}.",
-            with(variant)
-        );
-        Some((length(outage), text))
-    });
-    let rebalanced = groups().filter(|(group, _)| group.rebalance_time.samples > 0).map(|(group, with)| {
-        let time = group.rebalance_time.max_ns;
-        let text = format!(
-            "A rebalance of group {} took {}{with}: it lasts until every member has polled again.",
-            group.group,
-            format::duration(time)
-        );
-        // The first one waits for all members to start.
-        (if time < REBALANCE_MIN { 0 } else { time }, text)
-    });
-    let orphaned = groups().filter(|(group, _)| group.takeover.samples > 0).map(|(group, with)| {
-        let time = group.takeover.max_ns;
-        let text = format!(
-            "Partitions of a member of group {} that had stopped, hung or been cut off had no other owner for up to {}{with}{}.",
-            group.group,
-            format::duration(time),
-            group
-                .session
-                .as_ref()
-                .filter(|session| lasted(session, time))
-                .map_or_else(String::new, |session| format!(": {session} decides when it is missed"))
-        );
-        (time, text)
-    });
-    let still = still.chain(silent).chain(orphaned).chain(rebalanced).filter(|(time, _)| *time >= least);
-    let behind = groups().map(|(group, with)| {
-        let (unread, behind) = (group.lag_at_end.unwrap_or(0), group.fell_behind.unwrap_or(0));
-        let records = |count| format::plural(count, "record");
-        let how = match unread >= behind {
-            true => format!("it had not read {}{with} when the run ended", records(unread)),
-            false => format!("it fell {} behind{with} by the end of the load", records(behind)),
-        };
-        let unread = unread.max(behind);
-        let text = format!(
-            "Group {} is too slow for what is written: {how}.{}",
-            group.group,
-            group
-                .quota
-                .map_or_else(String::new, |quota| format!(" Its quota is consumer_byte_rate={quota}."))
-        );
-        (unread, text)
-    });
     let uncommitted =
         worst_transactions(artifact).filter(|(_, counts)| counts.failed >= counts.committed / 20);
     let uncommitted = uncommitted.map(|(variant, counts)| not_committed(variant, counts));
@@ -383,11 +306,6 @@ fn waits(artifact: &RunArtifact) -> String {
         (unsent > 0).then_some((unsent, text))
     });
     let slow = slow.reduce(|best, next| if next.0 > best.0 { next } else { best }).map(|(_, text)| text);
-    let written = figures().map(|figures| figures.acked).max().unwrap_or(0);
-    let behind =
-        behind.max_by_key(|(unread, _)| *unread).filter(|(unread, _)| *unread > 0 && unread * 20 >= written);
-    let still = still.reduce(|best, next| if next.0 > best.0 { next } else { best }).map(|(_, text)| text);
-    let behind = behind.map(|(_, text)| text);
     outage
         .map(stopped)
         .into_iter()
@@ -395,15 +313,11 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(given_up)
         .chain(uncommitted)
         .chain(slow)
-        .chain(still)
-        .chain(behind)
+        .chain(readers::longest_wait(artifact, least))
+        .chain(readers::too_slow(artifact))
+        .chain(readers::repeated(artifact))
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-/// ` with acks=1`; nothing where there is one variant.
-fn with(variant: &Variant) -> String {
-    if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) }
 }
 
 /// The verdict of that outcome with the most affected seeds; losses before anything else.

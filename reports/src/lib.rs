@@ -16,6 +16,7 @@ mod group_figures;
 mod headline;
 mod load_test;
 mod page;
+mod readers;
 
 pub use comparison::{ELIGIBLE_REPLICAS, are_of_retention, much_longer, price_line, price_of};
 pub use embed::extract;
@@ -23,3 +24,4 @@ pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
 pub use page::{favicon, render, render_load_test, title};
+pub use readers::{lasted, price_of_shorter};

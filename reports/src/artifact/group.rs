@@ -41,6 +41,9 @@ pub struct GroupFigures {
     /// of it, and in older files.
     #[serde(default)]
     pub fell_behind: Option<u64>,
+    /// What the group lacks if it has more work than it can do, as a sentence; absent otherwise, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overload: Option<String>,
     /// The longest time without getting further although records waited, which a setting or nothing explains.
     #[serde(default)]
     pub standstill_ns: Option<u64>,

@@ -34,6 +34,7 @@ pub(crate) mod sample;
 pub mod single_leader_per_epoch;
 pub mod transaction;
 
+pub(crate) use rule::TOO_SOON;
 pub use rule::{Excuse, Known};
 
 /// One way in which a property failed.

@@ -11,7 +11,7 @@ use crate::checker;
 use crate::evidence::history::DIED;
 use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
-use crate::judge::measure::{FaultRecovery, Measured, RunFacts};
+use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts};
 use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::stored;
 use crate::run::RunOutcome;
@@ -152,6 +152,12 @@ pub struct RunSummary {
     pub uncommitted: bool,
     /// The longest time for which nobody could write to a partition.
     pub outage: Duration,
+    /// The longest time for which records waited for a reader because of a timeout, and that timeout.
+    #[serde(default)]
+    pub read_wait: Option<(Duration, String)>,
+    /// The groups that have more work than they can do, by the name of their table.
+    #[serde(default)]
+    pub overloads: BTreeMap<String, Overload>,
     /// Lost records.
     pub lost: u64,
     /// What the losses have in common, in short; empty without losses.
@@ -209,6 +215,12 @@ pub fn summarise(
         acked: measured.counts.acked,
         uncommitted: measured.transactions.mostly_failed(),
         outage: measured.longest_outage().map_or(Duration::ZERO, |(_, span)| span.length()),
+        read_wait: measured.longest_read_wait(),
+        overloads: measured
+            .groups
+            .iter()
+            .filter_map(|(name, group)| Some((name.clone(), group.overload.clone()?)))
+            .collect(),
         lost,
         signature: signature_of(plan, run, judgements),
         trace_hash: run.trace_hash,

@@ -7,14 +7,35 @@ use tribunal_reports::artifact::{
     BrokerState, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact, Variant,
 };
 use tribunal_reports::headline;
-use tribunal_sim::campaign::{self, CampaignOptions};
+use tribunal_sim::campaign::{self, Campaign, CampaignOptions};
 use tribunal_sim::report;
-use tribunal_sim::run::{RunOptions, run};
-use tribunal_sim::scenario::parse;
+use tribunal_sim::run::{RunOptions, RunOutcome, run};
 use tribunal_sim::scenario::seeds::SeedSet;
+use tribunal_sim::scenario::{Diagnostic, Plan, Scenario, parse};
 
 /// Runs a scenario of `judged/` with parts of its text replaced.
 fn judged(file: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
+    let (scenario, warnings, campaign) = campaign_of(file, changes, seeds);
+    report::artifact(&scenario, &warnings, &campaign)
+}
+
+/// The advice for its first seed.
+fn advice(file: &str, changes: &[(&str, &str)]) -> String {
+    let (scenario, _, campaign) = campaign_of(file, changes, &[1]);
+    let advice = campaign::advise(&scenario, &campaign, 2, &runner, &|_| {}, &AtomicBool::new(false));
+    advice.into_iter().map(|one| one.sentence).collect::<Vec<_>>().join("\n")
+}
+
+fn runner(plan: &Plan, seed: u64) -> RunOutcome {
+    run(plan, seed, RunOptions::default())
+}
+
+#[track_caller]
+fn assert_says(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in: {text}");
+}
+
+fn campaign_of(file: &str, changes: &[(&str, &str)], seeds: &[u64]) -> (Scenario, Vec<Diagnostic>, Campaign) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/judged").join(file);
     let mut text = std::fs::read_to_string(path).expect("a scenario of this test");
     for (from, to) in changes {
@@ -25,10 +46,9 @@ fn judged(file: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
         parse(file, &text).unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
     let options =
         CampaignOptions { seeds: SeedSet::List(seeds.to_vec()), ..CampaignOptions::of(&scenario, 2) };
-    let runner = |plan: &_, seed| run(plan, seed, RunOptions::default());
     let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, &AtomicBool::new(false));
     assert_eq!(campaign.failures().next(), None);
-    report::artifact(&scenario, &warnings, &campaign)
+    (scenario, warnings, campaign)
 }
 
 fn verdict<'a>(variant: &'a Variant, guarantee: &str) -> &'a GuaranteeVerdict {
@@ -386,4 +406,77 @@ fn nobody_is_told_to_use_what_may_lose_records_because_it_does_not_wait() {
     let headline = headline(&judged("follower-stalls.toml", &[], &[1]));
     assert!(headline.sentence.starts_with("acks=1 kept writes waiting"), "{}", headline.sentence);
     assert!(headline.cause.contains("it is not promised that no record is lost"), "{}", headline.cause);
+}
+
+#[test]
+fn disks_that_are_replaced_too_fast_are_no_matter_of_the_replication_factor() {
+    let file = "disks-replaced-in-haste.toml";
+    let setting = |changes| allowed_by(&judged(file, changes, &[1]).variants[0], "no-acked-record-lost");
+    assert_eq!(setting(&[]), "replace-disk before the ISR was complete again");
+    assert_eq!(setting(&[("stagger = \"3s\"\n", "")]), "replication.factor=3");
+    assert_says(&advice(file, &[]), "wait until every partition has all its replicas in sync");
+    assert_eq!(judged(file, &[("\"3s\"", "\"14s\"")], &[1]).variants[0].figures.lost, 0);
+}
+
+#[test]
+fn brokers_that_are_back_within_their_session_wait_for_it_and_not_for_each_other() {
+    let setting = |changes| {
+        let artifact = judged("two-down-for-a-moment.toml", changes, &[1, 2]);
+        artifact.variants[0]
+            .figures
+            .longest_outage
+            .clone()
+            .and_then(|outage| outage.setting)
+            .unwrap_or_default()
+    };
+    assert_eq!(setting(&[]), "broker.session.timeout.ms=9000");
+    assert_eq!(setting(&[("\"6s\"", "\"20s\"")]), "min.insync.replicas=2");
+}
+
+#[test]
+fn a_group_that_is_too_slow_is_told_what_it_lacks_whatever_else_breaks() {
+    let file = "too-slow-and-a-crash.toml";
+    let cause = |changes| headline(&judged(file, changes, &[1])).cause;
+    assert_says(&cause(&[]), "members; it has 2.");
+    assert_says(&advice(file, &[]), "too slow: 4 members for billing. Checked");
+    let idle = [("members = 2", "members = 6"), ("partitions = 4", "partitions = 2")];
+    assert_says(&cause(&idle), "only 2 of its 6 got a partition");
+    assert_says(&advice(file, &idle), "too slow: 6 members and 6 partitions for billing. Checked");
+    let one_key = [("keys = 1000", "keys = 1")];
+    assert_says(&cause(&one_key), "only one member reads a partition");
+    assert_says(&advice(file, &one_key), "spread the records over more keys");
+    let enough = cause(&[("members = 2", "members = 4")]);
+    assert!(!enough.contains("too slow"), "{enough}");
+}
+
+#[test]
+fn of_groups_that_keep_up_the_first_is_recommended() {
+    let matrix =
+        [("members = 2", "members = \"${members}\""), ("[run]", "[matrix]\nmembers = [2, 4, 8]\n[run]")];
+    let headline = headline(&judged("too-slow-and-a-crash.toml", &matrix, &[1]));
+    assert_eq!(headline.sentence, "members=4 kept up with what is written.");
+}
+
+#[test]
+fn the_timeout_that_readers_wait_for_is_compared_and_advised() {
+    let file = "transaction-left-open.toml";
+    assert_says(&advice(file, &[]), "wait for long: transaction.timeout.ms=10000. Checked");
+    assert_says(&advice("member-missed.toml", &[]), "wait for long: session.timeout.ms=10000. Checked");
+    let matrix = [("= 30000", "= \"${timeout}\""), ("[run]", "[matrix]\ntimeout = [30000, 5000]\n[run]")];
+    let headline = headline(&judged(file, &matrix, &[1]));
+    assert_says(&headline.sentence, "(transaction.timeout.ms=5000): it kept readers waiting for");
+    assert_says(&headline.cause, "longer than its timeout is aborted");
+}
+
+#[test]
+fn a_group_that_never_commits_is_told_that_it_begins_anew() {
+    let cause = headline(&judged("member-missed.toml", &[("\"auto\"", "\"never\"")], &[1])).cause;
+    assert_says(&cause, "records again in 1 run. With commit=never every new owner");
+}
+
+#[test]
+fn advice_to_read_from_the_start_says_what_is_repeated() {
+    let advice = advice("latest-member-dies-at-once.toml", &[]);
+    assert_says(&advice, "skipped records: auto.offset.reset=earliest. Checked");
+    assert_says(&advice, "it processes again");
 }

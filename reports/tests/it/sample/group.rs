@@ -20,6 +20,7 @@ pub(crate) fn figures(shape: &Shape) -> GroupFigures {
         max_lag_age_ns: Some(12 * S),
         lag_at_end: Some(0),
         fell_behind: Some(0),
+        overload: None,
         standstill_ns: Some(70 * S),
         standstill_setting: Some("session.timeout.ms=45000".to_owned()),
         session: None,

@@ -5,12 +5,17 @@ use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
 
-use super::problem::Problem;
+use super::problem::{Kind, Problem};
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
 use crate::scenario::Plan;
 use crate::scenario::plan::{Change, Commit};
+
+/// The share of its time, in percent, for which a member is planned to work.
+const BUSY_MAX: u64 = 90;
+/// Larger groups take too long to try.
+const MEMBERS_MAX: u16 = 200;
 
 /// Makes a change of a name and a value.
 type Set = fn(&'static str, &'static str) -> Change;
@@ -41,7 +46,7 @@ impl Candidate {
             | Change::Producer(name, _)
             | Change::Consumer(name, _) => Some(*name),
             Change::Replication(_) => Some("replication.factor"),
-            Change::Brokers(_) | Change::Commit(_) => None,
+            Change::Brokers(_) | Change::Commit(_) | Change::Members { .. } => None,
         })
     }
 }
@@ -49,7 +54,7 @@ impl Candidate {
 /// What may help in a plan: first what is `named`, with Kafka's default where the problem has no better value.
 pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String>) -> Vec<Candidate> {
     let mut groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
-    let never_commits = groups.any(|group| group.commit == Commit::Never);
+    let never_commits = problem.kind == Kind::Happens && groups.any(|group| group.commit == Commit::Never);
     let known = problem.changes.iter().map(|(label, changes)| {
         let one = Candidate { label: (*label).to_owned(), changes: changes.to_vec(), is_named: false };
         // Who never commits reads everything again after each restart, wherever it begins.
@@ -77,11 +82,45 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
         _ => false,
     };
     all.retain(|one| !has_them(one));
-    if problem.is_about_outages {
+    if problem.kind == Kind::ReadersWait {
+        all.retain(|one| one.is_named);
+    }
+    if plan.writers().all(|writer| writer.config.transactional_id.is_none()) {
+        all.retain(|one| !one.names().any(|name| name == "transaction.timeout.ms"));
+    }
+    if problem.kind == Kind::WritersWait {
         all.retain(|one| !one.changes.iter().any(|change| waits_longer(plan, change)));
     }
     all.retain(|one| plan.with(&one.changes).is_some());
     all.sort_by_key(|one| !one.is_named);
+    all
+}
+
+/// Larger groups for all that are overloaded, the smallest first: enough members for the work with a tenth to spare, one for each
+/// partition, and twice as many for keys that are not spread evenly.
+pub(super) fn larger_groups(plan: &Plan, hit: &[&RunSummary]) -> Vec<Candidate> {
+    let mut all: Vec<Candidate> = Vec::new();
+    for step in 0..3 {
+        let groups = plan.consumers.iter().enumerate().filter_map(|(table, consumer)| {
+            let overload = hit.iter().filter_map(|summary| summary.overloads.get(&consumer.name)).max()?;
+            let read = plan.topics.iter().filter(|topic| consumer.topics.contains(&topic.name));
+            let partitions = u64::try_from(read.map(|topic| topic.partitions).min()?).ok()?;
+            // Partitions are not split: the member with the most of them counts.
+            let enough = match BUSY_MAX * partitions / overload.work.max(1) {
+                0 => overload.work.div_ceil(BUSY_MAX),
+                each => partitions.div_ceil(each),
+            };
+            let enough = enough.max(overload.members);
+            let count = [enough, enough.max(partitions), 2 * enough.max(partitions)][step];
+            let more = if count > partitions { format!(" and {count} partitions") } else { String::new() };
+            let count = u16::try_from(count).ok().filter(|count| *count <= MEMBERS_MAX)?;
+            Some((format!("{count} members{more} for {}", consumer.name), Change::Members { table, count }))
+        });
+        let (labels, changes): (Vec<String>, Vec<Change>) = groups.unzip();
+        if plan.with(&changes).is_some() && all.iter().all(|one| one.changes != changes) {
+            all.push(Candidate { label: labels.join(" and "), changes, is_named: false });
+        }
+    }
     all
 }
 
@@ -124,7 +163,9 @@ pub(super) fn named(problem: &Problem, result: &VariantResult, hit: &[&RunSummar
         _ => None,
     });
     let outage = result.totals.longest_outage.as_ref().and_then(|outage| outage.setting.as_deref());
-    let settings = settings.chain(outage.filter(|_| problem.is_about_outages));
+    let settings = settings.chain(outage.filter(|_| problem.kind == Kind::WritersWait));
+    let waits = hit.iter().filter_map(|summary| Some(summary.read_wait.as_ref()?.1.as_str()));
+    let settings = settings.chain(waits.filter(|_| problem.kind == Kind::ReadersWait));
     let mut found: BTreeSet<String> =
         settings.flat_map(|settings| settings.split(", ")).flat_map(names_in).collect();
     // acks=all switches it on, unless somebody has switched it off.

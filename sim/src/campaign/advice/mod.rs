@@ -18,12 +18,14 @@ use tribunal_reports::artifact::Advice;
 use tribunal_reports::format;
 
 use super::{Campaign, Runner, VariantResult, pool};
+use crate::checker::TOO_SOON;
 use crate::judge::measure::{Measured, ProduceLatency, measure};
+use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
 use crate::scenario::plan::{Change, Commit, ConsumerPlan};
 use crate::scenario::{Plan, Scenario};
-use candidate::{Candidate, candidates, named};
-use problem::{Case, MOVES_ITS_LIMIT, PROBLEMS, Problem};
+use candidate::{Candidate, candidates, larger_groups, named};
+use problem::{Case, Kind, MOVES_ITS_LIMIT, PROBLEMS, Problem};
 
 /// Seeds a change is tried on.
 const SEEDS_MAX: usize = 5;
@@ -55,6 +57,8 @@ struct Tried {
     latency: ProduceLatency,
     /// The longest time for which nobody could write to a partition, in nanoseconds.
     outage: u64,
+    /// The longest time for which records waited for a reader, in nanoseconds.
+    read_wait: u64,
     /// The longest time for which a group got no further, in nanoseconds.
     standstill: u64,
     /// The most records that a group had not read at the end of a run, and those that were written in that run.
@@ -74,6 +78,7 @@ struct Run {
     summary: RunSummary,
     latency: ProduceLatency,
     outage: u64,
+    read_wait: Duration,
     standstill: Duration,
     unread: u64,
 }
@@ -118,7 +123,10 @@ pub fn advise(
             let (variant, solved) = (plan.label.clone(), problem.solved.to_owned());
             return Some(Advice { variant, solved, changes: Vec::new(), sentence });
         }
-        let candidates = candidates(problem, plan, &named(problem, result, &hit));
+        let candidates = match problem.kind {
+            Kind::Overload => larger_groups(plan, &hit),
+            _ => candidates(problem, plan, &named(problem, result, &hit)),
+        };
         let events = hit.iter().map(|summary| summary.event_count).max().unwrap_or(1).max(1);
         let runs = candidates.len() as u64 + 1;
         let affordable = usize::try_from(EVENTS_MAX / (events * runs)).unwrap_or(usize::MAX);
@@ -153,6 +161,15 @@ fn without_trial(
     let remedy = problem.remedies.iter().find(|(why, _)| most.is_some_and(|most| most.contains(why)));
     if let Some((_, remedy)) = remedy {
         return Some(format!("{remedy}. No other setting was tried."));
+    }
+    let too_soon = |summary: &&RunSummary| {
+        let mut verdicts = problem.about.iter().filter_map(|guarantee| summary.judged(*guarantee));
+        verdicts.any(
+            |one| matches!(&one.verdict, Verdict::Allowed { setting, .. } if setting.ends_with(TOO_SOON)),
+        )
+    };
+    if hit.iter().all(too_soon) {
+        return Some("wait until every partition has all its replicas in sync before the next disk is replaced. No setting was tried.".to_owned());
     }
     // The records did not fit, and what fits may be more than a machine has.
     let wrote_little = hit.iter().all(|summary| summary.acked < summary.sent / 2);
@@ -199,12 +216,16 @@ impl Trial<'_> {
                 helped = Some((indexes, after));
                 break;
             }
-            let least = shortened.as_ref().map_or(u64::MAX, |(_, best)| best.outage);
-            if self.is_shorter(&before, &after) && after.outage < least {
+            let is_best = shortened.as_ref().is_none_or(|(_, best)| self.wait(&after) < self.wait(best));
+            if after.is_sound && self.is_much_shorter(&before, &after) == Some(true) && is_best {
                 shortened = Some((indexes, after));
             }
         }
-        if helped.is_none() && shortened.is_none() && possible.len() > 1 {
+        if helped.is_none()
+            && shortened.is_none()
+            && possible.len() > 1
+            && self.problem.kind != Kind::Overload
+        {
             tried += 1;
             let all = self.run(&possible)?;
             if self.is_solved(&before, &all, &possible) {
@@ -248,9 +269,17 @@ impl Trial<'_> {
         is_news.then(|| self.told(&before, helped, &others, &possible, tried))
     }
 
-    /// Whether the outages that a problem is about are at least much shorter.
-    fn is_shorter(&self, before: &Tried, after: &Tried) -> bool {
-        self.problem.is_about_outages && after.is_sound && is_much_shorter(before, after)
+    /// How long those waited whom the problem is about; `None` if it is not about waiting.
+    fn wait(&self, tried: &Tried) -> Option<u64> {
+        match self.problem.kind {
+            Kind::WritersWait => Some(tried.outage),
+            Kind::ReadersWait => Some(tried.read_wait),
+            Kind::Happens | Kind::Overload => None,
+        }
+    }
+
+    fn is_much_shorter(&self, before: &Tried, after: &Tried) -> Option<bool> {
+        Some(tribunal_reports::much_longer(self.wait(before)?, self.wait(after)?))
     }
 
     fn is_solved(&self, before: &Tried, after: &Tried, changes: &[usize]) -> bool {
@@ -258,7 +287,8 @@ impl Trial<'_> {
         let moves_limit =
             settings.any(|change| matches!(change, Change::Consumer(name, _) if *name == MOVES_ITS_LIMIT));
         // A second less may be enough to get below the limit, and is no cure.
-        let is_cure = !self.problem.is_about_outages || is_much_shorter(before, after);
+        let is_cure = self.is_much_shorter(before, after).unwrap_or(true)
+            && (self.problem.kind != Kind::ReadersWait || after.is_sound);
         after.solved && is_cure && (!moves_limit || after.standstill <= before.standstill / 2)
     }
 
@@ -286,7 +316,11 @@ impl Trial<'_> {
             let groups = groups.filter_map(|table| measured.groups.get(&table.name));
             let unread =
                 groups.filter_map(|group| group.lag_at_end.max(group.fell_behind)).max().unwrap_or(0);
-            Run { summary, latency: measured.latency, outage, standstill, unread }
+            // Whatever they wait for now: it need not be the timeout that they waited for before.
+            let takeovers = measured.groups.values().filter_map(|group| group.takeovers.max());
+            let alone = measured.longest_read_outage().map(|(_, span)| span.length());
+            let read_wait = takeovers.chain(alone).fold(standstill, Duration::max);
+            Run { summary, latency: measured.latency, outage, read_wait, standstill, unread }
         })?;
         let mut latency = ProduceLatency::default();
         runs.iter().for_each(|run| latency.add(&run.latency));
@@ -294,14 +328,16 @@ impl Trial<'_> {
         let outage = runs.iter().map(|run| run.outage).max().unwrap_or(0);
         let standstill = runs.iter().map(|run| run.standstill).max().unwrap_or_default();
         let standstill = u64::try_from(standstill.as_nanos()).unwrap_or(u64::MAX);
+        let read_wait = runs.iter().map(|run| run.read_wait).max().unwrap_or_default();
+        let read_wait = u64::try_from(read_wait.as_nanos()).unwrap_or(u64::MAX);
         let unread = runs.iter().map(|run| (run.unread, run.summary.acked)).max().unwrap_or_default();
         let unsent: u64 = runs.iter().map(|run| run.summary.unsent).sum();
         let ended = |run: &Run| run.summary.acked > 0 && run.summary.abandoned.is_none();
         let is_there = |run: &Run| (self.problem.is_there)(&Case { summary: &run.summary });
         let has_ended = lost <= self.lost && runs.iter().all(ended);
         let solved = has_ended && !runs.iter().any(is_there);
-        let is_sound = has_ended && unsent <= self.unsent;
-        Some(Tried { solved, is_sound, latency, outage, standstill, unread })
+        let is_sound = has_ended && unsent <= self.unsent && runs.iter().all(|run| !run.summary.uncommitted);
+        Some(Tried { solved, is_sound, latency, outage, read_wait, standstill, unread })
     }
 
     fn told(
@@ -317,7 +353,12 @@ impl Trial<'_> {
         let label = self.plan.label.clone();
         let against = format!("Against {}{}", self.problem.name, super::verdict::with(&label));
         let solved = match &helped {
-            Some((_, after)) if self.problem.is_about_outages => format!(
+            Some((_, after)) if self.problem.kind == Kind::ReadersWait => format!(
+                "records waited for a reader for {} at most, not for {}",
+                format::duration(after.read_wait),
+                format::duration(before.read_wait)
+            ),
+            Some((_, after)) if self.problem.kind == Kind::WritersWait => format!(
                 "writes to a partition stopped for {} at most, not for {}",
                 format::duration(after.outage),
                 format::duration(before.outage)
@@ -331,7 +372,14 @@ impl Trial<'_> {
             sentence,
         };
         let Some((changes, after)) = helped else {
-            let sentence = if tried == 0 {
+            let sentence = if self.problem.kind == Kind::Overload {
+                let largest = self.candidates.last().map_or_else(String::new, |one| {
+                    format!(" {} did not help in {runs} ({budget}).", one.label)
+                });
+                format!(
+                    "{against}: do less work for each record, or spread the records over more keys.{largest}"
+                )
+            } else if tried == 0 {
                 format!("{against}: no setting that could help is left to change.")
             } else {
                 let names: Vec<&str> =
@@ -395,6 +443,19 @@ impl Trial<'_> {
         if sets("retention.ms") || sets("retention.bytes") {
             notes.push_str(" It takes disk space for all that is kept longer.");
         }
+        for change in &settings {
+            if let Change::Producer(name, "10000")
+            | Change::Consumer(name, "10000")
+            | Change::Broker(name, "10000") = change
+            {
+                notes.extend(tribunal_reports::price_of_shorter(name).map(|risk| format!(" {risk}")));
+            }
+        }
+        if self.problem.kind == Kind::Overload
+            && self.plan.with(&settings).is_some_and(|plan| plan.topics != self.plan.topics)
+        {
+            notes.push_str(" More partitions for an existing topic move keys to other partitions.");
+        }
         if after.is_behind() {
             notes.push_str(&format!(
                 " A group is still too slow for what is written: it fell {} behind. It needs more members (and partitions for them), or less work for each record.",
@@ -443,11 +504,6 @@ impl Trial<'_> {
     }
 }
 
-/// Whether the longest outage is much shorter than before.
-fn is_much_shorter(before: &Tried, after: &Tried) -> bool {
-    tribunal_reports::much_longer(before.outage, after.outage)
-}
-
 /// Whether a change only takes back what somebody has set.
 fn is_default(change: &Change) -> bool {
     let (scope, name, value) = match change {
@@ -455,7 +511,9 @@ fn is_default(change: &Change) -> bool {
         Change::Topic(name, value) => (Scope::Topic, name, value),
         Change::Producer(name, value) => (Scope::Producer, name, value),
         Change::Consumer(name, value) => (Scope::Consumer, name, value),
-        Change::Replication(_) | Change::Brokers(_) | Change::Commit(_) => return false,
+        Change::Replication(_) | Change::Brokers(_) | Change::Commit(_) | Change::Members { .. } => {
+            return false;
+        }
     };
     key(scope, name).is_some_and(|key| key.default == *value)
 }
@@ -556,7 +614,7 @@ mod tests {
 
     #[test]
     fn a_shorter_request_timeout_is_tried_if_kafka_takes_it() {
-        let problem = PROBLEMS.iter().find(|problem| problem.is_about_outages).expect("it is known");
+        let problem = PROBLEMS.iter().find(|problem| problem.kind == Kind::WritersWait).expect("it is known");
         let plan = scenario("").variants[0].clone();
         let tried = |settings: &[Change]| -> Vec<String> {
             let plan =

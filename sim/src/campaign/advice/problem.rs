@@ -13,14 +13,29 @@ const FAILED_MIN: u64 = 1;
 /// 9 s to find out that a leader is dead.
 const OUTAGE_MIN: Duration = Duration::from_secs(11);
 
+/// From here on it is a problem that records wait for a reader: the timeouts that are tried are 10 s, and must save much.
+const READ_WAIT_MIN: Duration = Duration::from_secs(20);
+
+/// Where the changes for a problem come from, and how their success is seen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    /// It happens or it does not.
+    Happens,
+    /// The setting that decided the longest outage is tried, too, and a much shorter outage is a success.
+    WritersWait,
+    /// Only the timeout that readers waited for is tried, and a much shorter wait is a success.
+    ReadersWait,
+    /// The changes follow from the work that a group has.
+    Overload,
+}
+
 /// What can go wrong, with the settings that can prevent it.
 pub(super) struct Problem {
     /// What it is called: `lost records`.
     pub(super) name: &'static str,
     /// The guarantees whose verdicts name settings that allow it: these are tried first.
     pub(super) about: &'static [Guarantee],
-    /// Whether the setting that decided how long the longest outage was is one to try, too.
-    pub(super) is_about_outages: bool,
+    pub(super) kind: Kind,
     /// Reasons of refusals that no setting of this list changes, and what helps instead.
     pub(super) remedies: &'static [(&'static str, &'static str)],
     /// What is gone when it is solved.
@@ -103,6 +118,10 @@ const LEDGER_ON_THREE: (&str, &[Change]) = (
     &[Change::Broker("transaction.state.log.replication.factor", "3")],
 );
 
+/// What Kafka Streams has.
+const SHORT_TRANSACTIONS: (&str, &[Change]) =
+    ("transaction.timeout.ms=10000", &[Change::Producer("transaction.timeout.ms", "10000")]);
+
 const FLUSHED_BY_BROKERS: (&str, &[Change]) =
     ("log.flush.interval.messages=1 for the brokers", &[Change::Broker("log.flush.interval.messages", "1")]);
 
@@ -115,7 +134,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "lost records",
         about: &[Guarantee::NoAckedRecordLost],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "no record was lost",
         costs_during_faults: false,
@@ -140,7 +159,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "results that count twice or not at all",
         about: &[Guarantee::ExactlyOnceProcessing],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "each record had one result that counts",
         costs_during_faults: false,
@@ -159,7 +178,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "skipped records",
         about: &[Guarantee::AtLeastOnceProcessing],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "no group skipped a record",
         costs_during_faults: false,
@@ -182,7 +201,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "reads of what was aborted",
         about: &[Guarantee::NoAbortedRead],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "no aborted record was read",
         costs_during_faults: false,
@@ -198,7 +217,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "lost commits",
         about: &[Guarantee::CommitsNeverRegress, Guarantee::AcknowledgedCommitSurvives],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "no commit was lost",
         costs_during_faults: false,
@@ -211,7 +230,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "groups that stand still",
         about: &[Guarantee::GroupsProgress],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "every group got further",
         costs_during_faults: false,
@@ -228,6 +247,9 @@ pub(super) const PROBLEMS: &[Problem] = &[
             ),
             OFFSETS_ON_TWO,
             ("max.poll.records=20", &[Change::Consumer("max.poll.records", "20")]),
+            // A longer one for members whose own transactions are aborted, a shorter one for those who wait for a dead producer.
+            ("transaction.timeout.ms=60000", &[Change::Producer("transaction.timeout.ms", "60000")]),
+            SHORT_TRANSACTIONS,
             // Kafka's default first: with a long interval a member that hangs keeps its partitions as long.
             ("max.poll.interval.ms=300000", &[Change::Consumer("max.poll.interval.ms", "300000")]),
             ("max.poll.interval.ms=1800000", &[Change::Consumer("max.poll.interval.ms", "1800000")]),
@@ -237,7 +259,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "transactions that are not committed",
         about: &[],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "most transactions were committed",
         costs_during_faults: false,
@@ -253,7 +275,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "sends that fail",
         about: &[],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[
             ("share transactional.id", "give each client a transactional.id of its own"),
             (
@@ -298,7 +320,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
     Problem {
         name: "duplicates or a wrong order",
         about: &[Guarantee::NoDuplicates, Guarantee::OrderPerPartition],
-        is_about_outages: false,
+        kind: Kind::Happens,
         remedies: &[],
         solved: "every record was stored once and in order",
         costs_during_faults: false,
@@ -315,9 +337,20 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
+        name: "groups that are too slow",
+        about: &[],
+        kind: Kind::Overload,
+        remedies: &[],
+        solved: "every group kept up",
+        costs_during_faults: false,
+        may_be_normal: false,
+        is_there: |case| !case.summary.overloads.is_empty(),
+        changes: &[],
+    },
+    Problem {
         name: "writes that stop for long",
         about: &[],
-        is_about_outages: true,
+        kind: Kind::WritersWait,
         remedies: &[],
         solved: "no partition stood still for 11 s",
         costs_during_faults: true,
@@ -333,6 +366,28 @@ pub(super) const PROBLEMS: &[Problem] = &[
             // How long a client waits for a leader that lives and does not answer.
             ("request.timeout.ms=10000", &[Change::Producer("request.timeout.ms", "10000")]),
             ("request.timeout.ms=5000", &[Change::Producer("request.timeout.ms", "5000")]),
+        ],
+    },
+    Problem {
+        name: "readers that wait for long",
+        about: &[],
+        kind: Kind::ReadersWait,
+        remedies: &[],
+        solved: "no reader waited for 20 s",
+        costs_during_faults: false,
+        may_be_normal: true,
+        is_there: |case| case.summary.read_wait.as_ref().is_some_and(|(time, _)| *time >= READ_WAIT_MIN),
+        changes: &[
+            SHORT_TRANSACTIONS,
+            ("session.timeout.ms=10000", &[Change::Consumer("session.timeout.ms", "10000")]),
+            (
+                "group.consumer.session.timeout.ms=10000 (and group.consumer.min.session.timeout.ms=10000)",
+                &[
+                    Change::Broker("group.consumer.min.session.timeout.ms", "10000"),
+                    Change::Broker("group.consumer.session.timeout.ms", "10000"),
+                ],
+            ),
+            ("request.timeout.ms=10000 for consumers", &[Change::Consumer("request.timeout.ms", "10000")]),
         ],
     },
 ];

@@ -32,8 +32,8 @@ use super::{Group, groups};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{MemberLife, ProducerInfo, Progress, SendOutcome, TransactionEnd};
 use crate::evidence::view::ClusterView;
-use crate::scenario::Guarantee;
 use crate::scenario::plan::{Action, Commit, ConsumerPlan, Strike};
+use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -81,6 +81,11 @@ impl Checker for GroupsProgress {
             let group = table.group.as_ref().filter(|_| standstill.reason == Reason::Unknown)?;
             rule::group::waits_for_a_lost_end(run, &group.id, (standstill.from, standstill.until))
         })
+    }
+
+    fn unpromised(&self, plan: &Plan) -> Option<String> {
+        let mut groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
+        groups.any(|group| group.commit == Commit::Never).then(|| "commit=never".to_owned())
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

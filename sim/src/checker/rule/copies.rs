@@ -11,10 +11,11 @@ use tribunal_engine::time::Instant;
 use tribunal_engine::variant::EligibleLeaders;
 
 use super::super::{FinishedRun, Violation};
-use super::Excuse;
+use super::{Excuse, TOO_SOON};
 use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{Acknowledgement, Append, Cut, LOST_AT_RESTART, PartitionView, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
+use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::{Action, Writer};
 
 /// A record whose copies went with the power of their machines, rotted on their disks, or were in files that are gone.
@@ -24,8 +25,10 @@ struct LostCopies {
     brokers: BTreeSet<NodeId>,
     /// A fault of a disk without which one of them might have stayed.
     disk_fault: Option<DiskFaultKind>,
-    /// Files of one of them are gone.
-    files: bool,
+    /// The fault by which files of one of them are gone.
+    files: Option<FileLossKind>,
+    /// Their brokers stopped one after the other.
+    in_turn: bool,
 }
 
 /// Whether a batch holds that offset (of that epoch, if it is known).
@@ -188,17 +191,15 @@ impl<'a> FinishedRun<'a> {
         matches!(self.disk_fault(partition, broker, at), Some(DiskFaultKind::Corrupt { .. }))
     }
 
-    /// Whether a replica had lost files of the partition when it was read back at `at`.
-    fn lost_files(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> bool {
+    /// The fault by which a replica had lost files of the partition when it was read back at `at`.
+    fn lost_files(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> Option<FileLossKind> {
         let name = format!("broker {broker}");
-        self.faults.iter().any(|fault| {
-            let planned = fault.planned(self.plan);
-            let Some(Action::LoseFiles(loss)) = planned.map(|(_, strike)| &strike.action) else {
-                return false;
-            };
-            loss.partition.as_ref().is_none_or(|only| only == partition)
+        self.faults.iter().find_map(|fault| {
+            let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
+            let here = loss.partition.as_ref().is_none_or(|only| only == partition)
                 && fault.targets.contains(&name)
-                && fault.began.is_some_and(|began| began <= at)
+                && fault.began.is_some_and(|began| began <= at);
+            here.then_some(loss.kind)
         })
     }
 
@@ -219,7 +220,7 @@ impl<'a> FinishedRun<'a> {
         let cuts = cuts.filter(|cut| {
             self.power_failed_before(partition, cut.broker, cut.at)
                 || self.rotted(partition, cut.broker, cut.at)
-                || self.lost_files(partition, cut.broker, cut.at)
+                || self.lost_files(partition, cut.broker, cut.at).is_some()
         });
         let missing: Vec<(&Cut, Instant, Instant)> = cuts
             .map(|cut| {
@@ -245,7 +246,8 @@ impl<'a> FinishedRun<'a> {
             let all = lost.get_or_insert_default();
             all.brokers.insert(cut.broker);
             all.disk_fault = all.disk_fault.or(self.disk_fault(partition, cut.broker, cut.at));
-            all.files |= self.lost_files(partition, cut.broker, cut.at);
+            all.files = all.files.or(self.lost_files(partition, cut.broker, cut.at));
+            all.in_turn |= Some(self.stopped_before(partition, cut)) != most;
         }
         lost
     }
@@ -290,9 +292,14 @@ impl<'a> FinishedRun<'a> {
         if let Some(fault) = lost.disk_fault {
             return Some(broken_disk(fault));
         }
-        if lost.files {
+        if let Some(fault) = lost.files {
             return Some(if replicas == 1 {
                 Excuse::new("replication.factor=1", "The partition has one copy, and its files are gone.")
+            } else if lost.brokers.len() >= replicas && lost.in_turn {
+                Excuse::new(
+                    format!("{} {TOO_SOON}", fault.name()),
+                    "One broker after the other lost its files, each before the last one had copied the records again. No number of replicas survives that.",
+                )
             } else if lost.brokers.len() >= replicas {
                 Excuse::new(
                     format!("replication.factor={replicas}"),
@@ -386,7 +393,7 @@ impl<'a> FinishedRun<'a> {
         let stopped: BTreeSet<NodeId> = stops.filter_map(|stop| stop.node).filter(had_it).collect();
         let min = state.min_insync_replicas.min(state.replicas.len().max(1));
         (stopped.len() >= min).then(|| {
-            if lost.files {
+            if lost.files.is_some() {
                 return Excuse::new(
                     format!("min.insync.replicas={min}"),
                     "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), though its files are gone. Give a broker with a new disk no chance to lead: start it when the others are in sync.",

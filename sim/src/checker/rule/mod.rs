@@ -20,6 +20,9 @@ pub(super) mod record;
 mod retention;
 pub(super) mod transaction;
 
+/// Follows the name of a fault in [`Excuse::setting`] if its moment allows the violation, and no setting.
+pub(crate) const TOO_SOON: &str = "before the ISR was complete again";
+
 /// Why a violation is allowed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Excuse {

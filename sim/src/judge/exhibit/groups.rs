@@ -30,6 +30,7 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         max_lag_age_ns: figures.max_lag.map(|(_, age)| u64::try_from(age.as_nanos()).unwrap_or(u64::MAX)),
         lag_at_end: figures.lag_at_end,
         fell_behind: figures.fell_behind,
+        overload: figures.overload.as_ref().map(measure::Overload::reason),
         standstill_ns: figures
             .longest_standstill
             .map(|time| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),

@@ -34,7 +34,7 @@ use tribunal_engine::time::Instant;
 
 pub use availability::Availability;
 pub use facts::RunFacts;
-pub use group::{GroupFigures, Lag, LagStep, lag};
+pub use group::{GroupFigures, Lag, LagStep, Overload, lag};
 pub use latency::Latencies;
 pub use recovery::{FaultRecovery, leaders_at};
 pub use transactions::TransactionCounts;
@@ -183,6 +183,21 @@ impl Measured {
     pub fn longest_read_outage(&self) -> Option<(&String, Span)> {
         let longest = self.readers.iter().filter_map(|(name, found)| Some((name, found.longest?)));
         longest.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+    }
+
+    /// The longest time for which records waited for a reader because of a timeout, and that timeout: `session.timeout.ms=45000`.
+    #[must_use]
+    pub fn longest_read_wait(&self) -> Option<(Duration, String)> {
+        let alone =
+            self.longest_read_outage().and_then(|(who, span)| Some((span.length(), who.split_once(": ")?.1)));
+        let groups = self.groups.values().flat_map(|group| {
+            let missed = group.takeovers.max().zip(group.session.as_deref());
+            let missed = missed.filter(|(time, session)| {
+                tribunal_reports::lasted(session, u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
+            });
+            group.longest_standstill.zip(group.standstill_setting.as_deref()).into_iter().chain(missed)
+        });
+        groups.chain(alone).max().map(|(time, setting)| (time, setting.to_owned()))
     }
 
     /// The fault that an outage began with: the last that had begun by then, or did while the first send was under way, and that

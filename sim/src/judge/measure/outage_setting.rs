@@ -28,6 +28,9 @@ use crate::scenario::plan::Action;
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
 
+/// So soon after the end of its old session a restarted broker is in sync again, and clients know it.
+const REJOINS_WITHIN: Duration = Duration::from_secs(4);
+
 /// So soon after its timeout a client has sent a request again.
 const GIVES_UP_WITHIN: Duration = Duration::from_millis(500);
 
@@ -42,6 +45,11 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         waits_for_all: writers().any(|writer| writer.config.acks == Acks::All),
     };
     let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
+    let session = plan.cluster.config.broker_session_timeout;
+    let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
+    if is_one_session && waited_to_register(run, &steps, outage) {
+        return Some(format!("broker.session.timeout.ms={}", session.as_millis()));
+    }
     if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
         return Some(machines);
     }
@@ -55,7 +63,6 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let ended_by = awaited.ended_by(plan, &steps, outage);
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
-        let session = plan.cluster.config.broker_session_timeout;
         let replicas: Vec<NodeId> = run.view.partitions.get(partition)?.replicas.keys().copied().collect();
         let was_away = || too_few(&run.view, &replicas, 1, outage) >= outage.length() / 2;
         return match topic.replication == 1 && lasted(outage, session) && !was_away() {
@@ -82,7 +89,6 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
             request.as_millis()
         ));
     }
-    let session = plan.cluster.config.broker_session_timeout;
     let within = |step: &Step<'_>| outage.start < step.at && step.at <= outage.end;
     let mut pairs = steps.iter().zip(steps.iter().skip(1));
     if pairs.any(|(before, step)| within(step) && before.leader != step.leader) {
@@ -101,6 +107,19 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
 /// Whether an outage lasted for at least half of a timeout: otherwise something else ended it.
 fn lasted(outage: Span, timeout: Duration) -> bool {
     outage.length() >= timeout / 2
+}
+
+/// Whether every replica was running again when the controller gave up their old sessions. Until then it takes no restarted broker,
+/// so the session decides, however many were down.
+fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> bool {
+    let Some(before) = steps.iter().rfind(|step| step.at <= outage.start) else { return false };
+    let mut within = steps.iter().filter(|step| outage.start < step.at && step.at <= outage.end);
+    let Some(fenced) = within.rfind(|step| step.gone.iter().any(|(_, why)| *why == Gone::Fenced)) else {
+        return false;
+    };
+    let some_down =
+        |start, end| !too_few(&run.view, before.isr, before.isr.len(), Span { start, end }).is_zero();
+    some_down(outage.start, fenced.at) && !some_down(fenced.at, outage.end)
 }
 
 /// What is missing if too few machines ran for most of the time.

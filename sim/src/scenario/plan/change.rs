@@ -21,6 +21,13 @@ pub enum Change {
     Brokers(u16),
     /// When groups commit.
     Commit(Commit),
+    /// So many members in the group of this consumer table, and at least as many partitions of each topic that it reads.
+    Members {
+        /// Index into [`Plan::consumers`].
+        table: usize,
+        /// How many.
+        count: u16,
+    },
 }
 
 impl Plan {
@@ -93,6 +100,13 @@ impl Plan {
                     return None;
                 }
                 self.cluster.brokers = brokers;
+            }
+            Change::Members { table, count } => {
+                let table = self.consumers.get_mut(table)?;
+                table.group.as_mut()?.members = count.into();
+                for topic in self.topics.iter_mut().filter(|topic| table.topics.contains(&topic.name)) {
+                    topic.partitions = topic.partitions.max(count.into());
+                }
             }
             Change::Commit(Commit::InTransaction) => {
                 // Only who writes has something to commit with.

@@ -18,8 +18,9 @@
 //! - **Lag** is what lies between the committed offsets and the high watermarks.
 //! - A group **falls behind** by the records it has yet to process when the load ends, beyond those it had when the last fault was
 //!   over and every partition had an owner again: it cannot do the work in the time that the load gives it, even if it catches
-//!   up afterwards.
+//!   up afterwards. If it is **overloaded**, they count from the start of the load: see [`capacity`].
 
+mod capacity;
 mod moves;
 mod results;
 mod standstill;
@@ -32,6 +33,7 @@ use tribunal_engine::time::Instant;
 
 pub use crate::checker::group::lag::{Lag, LagStep};
 
+pub use capacity::Overload;
 pub(super) use standstill::held_up_by_a_transaction;
 
 use super::{Latencies, Span};
@@ -78,6 +80,9 @@ pub struct GroupFigures {
     /// load. Of many runs the most.
     #[serde(default)]
     pub fell_behind: Option<u64>,
+    /// What it lacks, if it fell behind because it has more work than it can do. Of many runs the worst.
+    #[serde(default)]
+    pub overload: Option<Overload>,
     /// The longest time in which there was something to read, a member's process ran, and the group got no further.
     pub longest_standstill: Option<Duration>,
     /// The timeout that decided how long that was: `session.timeout.ms=45000`.
@@ -121,6 +126,7 @@ impl GroupFigures {
         };
         self.lag_at_end = self.lag_at_end.max(other.lag_at_end);
         self.fell_behind = self.fell_behind.max(other.fell_behind);
+        self.overload = self.overload.take().max(other.overload.clone());
         let longer = |one: &GroupFigures| (one.longest_standstill, one.standstill_setting.clone());
         (self.longest_standstill, self.standstill_setting) = longer(self).max(longer(other));
         self.session = other.session.clone().or(self.session.take());
@@ -128,9 +134,6 @@ impl GroupFigures {
         self.results.add(&other.results);
     }
 }
-
-/// How long a member that keeps up may work on the records of one poll.
-const POLL_MAX: Duration = Duration::from_secs(5);
 
 /// The figures of every group of a run, by the name of its table.
 pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<String, GroupFigures> {
@@ -214,31 +217,10 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> Gr
     let lag = Lag::of(group, &run.view);
     figures.max_lag = lag.max(end);
     figures.lag_at_end = lag.steps.last().map(|step| step.records);
-    figures.fell_behind = fell_behind(group, run, &lag);
+    let overload = capacity::overload(group, run);
+    figures.fell_behind = capacity::fell_behind(group, run, &lag, overload.is_some());
+    figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
     figures
-}
-
-/// By how many records the group fell behind, with its lag as it commits.
-fn fell_behind(group: &Group<'_>, run: &RunOutcome, lag: &Lag) -> Option<u64> {
-    let (start, end) = run.load();
-    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < end));
-    let calm = faults.map(|fault| fault.ended.unwrap_or(end)).fold(start, Instant::max);
-    // A member that died in a fault is missed until its session has passed.
-    let calm = calm.max(moves::orphaned_until(group, run, end)?);
-    if end.since(calm) < end.since(start) / 2 {
-        return None;
-    }
-    // Markers of transactions are no work: commits pass them.
-    let uncommitted = lag.at(end);
-    if uncommitted == 0 {
-        return Some(0);
-    }
-    let work = Lag::of_work(group, &run.view);
-    let last = work.steps.iter().take_while(|step| step.at <= end).last();
-    let waited = last.and_then(|step| step.oldest).map_or(Duration::ZERO, |since| end.since(since));
-    let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
-    // What came while a member works on its last poll is on its way.
-    Some(if waited < POLL_MAX { 0 } else { behind })
 }
 
 #[cfg(test)]

@@ -1,0 +1,142 @@
+//! What readers went through although no guarantee broke: they waited, were too slow, or processed records again.
+
+use crate::artifact::{GroupFigures, RunArtifact, Variant};
+use crate::format;
+
+/// From here on a rebalance is worth a sentence, in nanoseconds. The first one waits for all members to start.
+const REBALANCE_MIN: u64 = 6_000_000_000;
+
+/// A time for which records were there and nobody read them.
+pub(crate) struct Wait<'a> {
+    pub(crate) nanos: u64,
+    /// The timeout that decided how long: `session.timeout.ms=45000`.
+    pub(crate) setting: Option<&'a str>,
+    sentence: String,
+}
+
+/// ` with acks=1`; nothing where there is one variant.
+pub(crate) fn with(variant: &Variant) -> String {
+    if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) }
+}
+
+/// Whether a time was at least half as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
+/// long before it is missed.
+#[must_use]
+pub fn lasted(setting: &str, nanos: u64) -> bool {
+    let millis = setting.split_once('=').and_then(|(_, value)| value.parse::<u64>().ok());
+    millis.is_none_or(|millis| nanos / 1_000_000 >= millis / 2)
+}
+
+/// What is risked by shortening a timeout that readers wait for, given as `session.timeout.ms=45000` or by its name.
+#[must_use]
+pub fn price_of_shorter(setting: &str) -> Option<&'static str> {
+    match setting.split('=').next()? {
+        "transaction.timeout.ms" => Some("A transaction that takes longer than its timeout is aborted."),
+        "session.timeout.ms" | "group.consumer.session.timeout.ms" => {
+            Some("A member that is silent for longer than its session loses its partitions.")
+        }
+        _ => None,
+    }
+}
+
+/// The longest wait of a variant's readers; of equal ones the first.
+pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
+    let with = with(variant);
+    let groups = || variant.figures.groups.iter();
+    let still = groups().filter_map(|group| {
+        let (nanos, setting) = (group.standstill_ns?, group.standstill_setting.as_deref());
+        let why = setting.map_or_else(String::new, |setting| format!(": it waited for {setting}"));
+        let sentence =
+            format!("Group {} stood still for {}{with}{why}.", group.group, format::duration(nanos));
+        Some(Wait { nanos, setting, sentence })
+    });
+    let silent = variant.figures.longest_read_outage.as_ref().map(|outage| {
+        // `audit: request.timeout.ms=30000`, if that decided it.
+        let (name, setting) = outage.who.split_once(": ").unzip();
+        let why = setting.map_or_else(String::new, |setting| format!(": {setting} decides how long"));
+        let nanos = outage.end_ns.saturating_sub(outage.start_ns);
+        let (name, time) = (name.unwrap_or(&outage.who), format::duration(nanos));
+        let sentence =
+            format!("Consumer {name} read nothing for {time}{with} although records were there{why}.");
+        Wait { nanos, setting, sentence }
+    });
+    let orphaned = groups().filter(|group| group.takeover.samples > 0).map(|group| {
+        let nanos = group.takeover.max_ns;
+        let setting = group.session.as_deref().filter(|session| lasted(session, nanos));
+        let why = setting.map_or_else(String::new, |session| format!(": {session} decides when it is missed"));
+        let sentence = format!(
+            "Partitions of a member of group {} that had stopped, hung or been cut off had no other owner for up to {}{with}{why}.",
+            group.group,
+            format::duration(nanos)
+        );
+        Wait { nanos, setting, sentence }
+    });
+    let rebalanced = groups().filter(|group| group.rebalance_time.max_ns >= REBALANCE_MIN).map(|group| {
+        let nanos = group.rebalance_time.max_ns;
+        let sentence = format!(
+            "A rebalance of group {} took {}{with}: it lasts until every member has polled again.",
+            group.group,
+            format::duration(nanos)
+        );
+        Wait { nanos, setting: None, sentence }
+    });
+    still.chain(silent).chain(orphaned).chain(rebalanced).reduce(longer)
+}
+
+fn longer<'a>(best: Wait<'a>, next: Wait<'a>) -> Wait<'a> {
+    if next.nanos > best.nanos { next } else { best }
+}
+
+/// The longest wait of all variants, if it took `least` nanoseconds or more.
+pub(crate) fn longest_wait(artifact: &RunArtifact, least: u64) -> Option<String> {
+    let longest = artifact.variants.iter().filter_map(wait).reduce(longer)?;
+    (longest.nanos >= least).then_some(longest.sentence)
+}
+
+/// The group that is furthest behind, and by how many records in its worst run, if it is too slow for what is written.
+pub(crate) fn behind(variant: &Variant) -> Option<(&GroupFigures, u64)> {
+    let written = variant.figures.acked / variant.seeds.max(1);
+    // A group that stands still has a reason of its own, which its verdict names.
+    let stands = variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0);
+    let groups = variant.figures.groups.iter().filter_map(|group| {
+        let records = group.lag_at_end.max(group.fell_behind).filter(|records| *records > 0)?;
+        let counts = group.overload.is_some() || !stands && records.saturating_mul(20) >= written;
+        counts.then_some((group, records))
+    });
+    groups.max_by_key(|(_, records)| *records)
+}
+
+/// `Group billing is too slow for what is written: ...`
+pub(crate) fn too_slow(artifact: &RunArtifact) -> Option<String> {
+    let slow = artifact.variants.iter().filter_map(|variant| Some((variant, behind(variant)?)));
+    let (variant, (group, count)) = slow.max_by_key(|(_, (_, records))| *records)?;
+    let (records, with) = (format::plural(count, "record"), with(variant));
+    let how = match group.lag_at_end >= group.fell_behind {
+        true => format!("it had not read {records}{with} when the run ended"),
+        false => format!("it fell {records} behind{with} by the end of the load"),
+    };
+    let quota = group.quota.map(|quota| format!("Its quota is consumer_byte_rate={quota}."));
+    let why = group.overload.clone().or(quota).unwrap_or_default();
+    Some(format!("Group {} is too slow for what is written: {how}. {why}", group.group).trim_end().to_owned())
+}
+
+/// Records that were processed more than once break no guarantee, and whoever writes them elsewhere has to know.
+pub(crate) fn repeated(artifact: &RunArtifact) -> Option<String> {
+    let never_commits =
+        |variant: &Variant| variant.verdicts.iter().any(|one| one.luck.as_deref() == Some("commit=never"));
+    // Where results are counted, their verdict says it.
+    let counts_results =
+        |variant: &Variant| variant.verdicts.iter().any(|one| one.guarantee == "exactly-once-processing");
+    let variants = artifact.variants.iter().filter(|variant| !counts_results(variant));
+    let groups =
+        variants.flat_map(|variant| variant.figures.groups.iter().map(move |group| (variant, group)));
+    let (variant, group) = groups.max_by_key(|(variant, group)| (group.repeated, never_commits(variant)))?;
+    let again = group.repeated.filter(|records| *records > 0).map(|records| {
+        let (records, runs) = (format::plural(records, "record"), format::plural(variant.seeds, "run"));
+        format!("Group {} processed {records} again in {runs}{}.", group.group, with(variant))
+    });
+    let anew = never_commits(variant).then(|| {
+        "With commit=never every new owner of a partition begins where auto.offset.reset says, not where the last one stopped.".to_owned()
+    });
+    again.into_iter().chain(anew).reduce(|first, second| format!("{first} {second}"))
+}

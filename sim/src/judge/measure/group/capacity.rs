@@ -1,0 +1,137 @@
+//! Whether a group can do the work that its records bring, and what it lacks if not.
+//!
+//! Lag does not say it: faults make lag, too. So the work is counted: the records of a partition times the work on each, as a
+//! share of the time of the load. A member whose partitions need more than all of its time falls behind whatever else happens.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
+
+use super::{Lag, moves};
+use crate::checker::group::Group;
+use crate::run::RunOutcome;
+use crate::scenario::distribution::Distribution;
+
+/// How long a member that keeps up may work on the records of one poll.
+const POLL_MAX: Duration = Duration::from_secs(5);
+/// All of one member's time, in percent.
+const FULL: u64 = 100;
+
+/// A group has more to do than it can. Work is in percent of one member's time.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Overload {
+    /// The work of all partitions.
+    pub work: u64,
+    /// The most work of one partition, and its name.
+    pub busiest: (u64, String),
+    /// Members at the start.
+    pub members: u64,
+    /// Those of them that own a partition.
+    pub owners: u64,
+    /// Partitions that the group reads.
+    pub partitions: u64,
+}
+
+impl Overload {
+    /// What the group lacks, as a sentence.
+    #[must_use]
+    pub fn reason(&self) -> String {
+        let Overload { work, busiest: (most, partition), members, owners, partitions } = self;
+        let needed = work.div_ceil(FULL);
+        let busy = |work: u64| format!("{}.{} s of work every second", work / FULL, work % FULL / 10);
+        let all = format!("Its records bring {}", busy(*work));
+        if needed <= *partitions && *most > FULL {
+            format!("{partition} alone brings {}, and only one member reads a partition.", busy(*most))
+        } else if needed <= *owners {
+            format!("{all}, and the assignment gives one of its {members} members more than it can do.")
+        } else if owners < members {
+            format!(
+                "{all}, which takes {needed} members, but only {owners} of its {members} got a partition."
+            )
+        } else if needed > *partitions {
+            format!(
+                "{all}, which takes {needed} members and as many partitions; it has {members} and {partitions}."
+            )
+        } else {
+            format!("{all}, which takes {needed} members; it has {members}.")
+        }
+    }
+}
+
+/// `None` if every member can do the work of its partitions, at the start of the load or with those who were added by its end.
+pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> {
+    let planned = group.table.group.as_ref()?;
+    let (start, end) = run.load();
+    let mut records: BTreeMap<&TopicPartition, u64> = group.partitions.iter().map(|one| (one, 0)).collect();
+    for (_, send) in run.history.load_sends().filter(|(_, send)| send.intended < end) {
+        if let Some(count) = send.acknowledged().and_then(|(partition, _)| records.get_mut(partition)) {
+            *count += 1;
+        }
+    }
+    let each = mean(planned.work).as_nanos() * u128::from(FULL);
+    let work = |records: u64| {
+        let share = (u128::from(records) * each).checked_div(end.since(start).as_nanos());
+        u64::try_from(share.unwrap_or(0)).unwrap_or(u64::MAX)
+    };
+    let of_owners = |at: Instant| -> Vec<u64> {
+        let lives = group.lives.iter().filter(|life| life.ended.is_none_or(|ended| at < ended));
+        let shares = lives.filter_map(|life| {
+            let owned = life
+                .ownerships
+                .iter()
+                .filter(|one| one.from <= at && one.until.is_none_or(|until| at < until));
+            owned.filter_map(|one| records.get(life.partition(one.partition)?).copied()).reduce(|a, b| a + b)
+        });
+        shares.map(work).collect()
+    };
+    // The load begins when the coordinator has assigned everything; members hear of it a moment later.
+    let (first, last) = (of_owners(start.after(Duration::from_secs(1))), of_owners(end));
+    let keeps_up = |owners: &[u64]| owners.iter().all(|work| *work <= FULL);
+    if keeps_up(&first) || last.len() > first.len() && keeps_up(&last) {
+        return None;
+    }
+    let (partition, most) = records.iter().max_by_key(|(_, records)| **records)?;
+    Some(Overload {
+        work: work(records.values().sum()),
+        busiest: (work(*most), partition.to_string()),
+        members: planned.members.into(),
+        owners: first.len() as u64,
+        partitions: records.len() as u64,
+    })
+}
+
+fn mean(work: Distribution) -> Duration {
+    const STEPS: u32 = 1_000;
+    (0..STEPS).map(|step| work.at((f64::from(step) + 0.5) / f64::from(STEPS)) / STEPS).sum()
+}
+
+/// By how many records the group fell behind, with its lag as it commits.
+pub(super) fn fell_behind(
+    group: &Group<'_>,
+    run: &RunOutcome,
+    lag: &Lag,
+    is_overloaded: bool,
+) -> Option<u64> {
+    let (start, end) = run.load();
+    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < end));
+    let calm = faults.map(|fault| fault.ended.unwrap_or(end)).fold(start, Instant::max);
+    // A member that died in a fault is missed until its session has passed. An overloaded group needs no fault to fall behind.
+    let calm = if is_overloaded { start } else { calm.max(moves::orphaned_until(group, run, end)?) };
+    if end.since(calm) < end.since(start) / 2 {
+        return None;
+    }
+    // Markers of transactions are no work: commits pass them.
+    let uncommitted = lag.at(end);
+    if uncommitted == 0 {
+        return Some(0);
+    }
+    let work = Lag::of_work(group, &run.view);
+    let last = work.steps.iter().take_while(|step| step.at <= end).last();
+    let waited = last.and_then(|step| step.oldest).map_or(Duration::ZERO, |since| end.since(since));
+    let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
+    // What came while a member works on its last poll is on its way.
+    Some(if waited < POLL_MAX { 0 } else { behind })
+}
