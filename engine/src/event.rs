@@ -118,6 +118,8 @@ pub enum Event {
     LogStart { partition: TopicPartition, log_start: Offset },
     /// A leader asked the controller for another ISR.
     IsrProposed { partition: TopicPartition, isr: Vec<NodeId> },
+    /// A broker has waited in vain for a controller to change ISRs, and asks the active one now.
+    ControllerSilent { controller: NodeId, waited: crate::time::Duration },
     /// A leader learnt the ISR the controller committed.
     IsrCommitted { partition: TopicPartition, isr: Vec<NodeId>, partition_epoch: PartitionEpoch },
     /// A leader acknowledged records to a producer.
@@ -357,6 +359,9 @@ impl fmt::Display for Event {
                 write!(f, "hw {partition} {high_watermark}")
             }
             Event::LogStart { partition, log_start } => write!(f, "log-start {partition} {log_start}"),
+            Event::ControllerSilent { controller, waited } => {
+                write!(f, "controller-silent {controller} for {} ms", waited.as_millis())
+            }
             Event::IsrProposed { partition, isr } => write!(f, "isr-proposed {partition} {}", Isr(isr)),
             Event::IsrCommitted { partition, isr, partition_epoch } => {
                 write!(f, "isr-committed {partition} {} pe={partition_epoch}", Isr(isr))

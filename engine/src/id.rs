@@ -44,6 +44,17 @@ integer_id! {
     /// One accepted connection of one boot of one process. Never reused within a boot.
     ConnectionId(u64), default 0
 }
+
+impl ConnectionId {
+    /// The low bits count the connections of a listener, the others say which listener it is.
+    pub(crate) const COUNT_BITS: u32 = 48;
+
+    /// Which of a broker's other listeners accepted it; `None` for the one that brokers use.
+    pub(crate) fn other_listener(self) -> Option<usize> {
+        usize::try_from(self.0 >> Self::COUNT_BITS).ok()?.checked_sub(1)
+    }
+}
+
 integer_id! {
     /// Matches a reply with its request on one connection (Kafka's `correlation_id`).
     CorrelationId(i32), default 0

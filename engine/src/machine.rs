@@ -38,7 +38,7 @@ pub struct CallToken(pub u64);
 /// Calls of different lanes to one node use connections of their own, so that a long poll delays no heartbeat.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Lane {
-    /// Registration, heartbeats, AlterPartition.
+    /// Registration, heartbeats.
     Control,
     /// Fetches of the metadata log.
     Metadata,
@@ -48,6 +48,8 @@ pub enum Lane {
     Transactions,
     /// What clients ask of the controller.
     Forwarding,
+    /// AlterPartition, where it waits as long as in Kafka.
+    Isr,
 }
 
 /// Why a call has no reply. None of these says whether the request took effect.
@@ -226,6 +228,14 @@ impl Effects {
         self.push(Effect::Respond { context: context.clone(), response: Some(response) });
     }
 
+    /// The answers so far, each with whom it is for.
+    pub(crate) fn responses_mut(&mut self) -> impl Iterator<Item = (&RequestContext, &mut Response)> {
+        self.pending.iter_mut().filter_map(|effect| match effect {
+            Effect::Respond { context, response } => Some((&*context, response.as_mut()?)),
+            _ => None,
+        })
+    }
+
     /// Takes all effects in order, leaving the buffer empty with its memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect> {
         self.pending.drain(..)
@@ -261,6 +271,7 @@ impl fmt::Display for Lane {
             Lane::Replication => "replication",
             Lane::Transactions => "transactions",
             Lane::Forwarding => "forwarding",
+            Lane::Isr => "isr",
         })
     }
 }

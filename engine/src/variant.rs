@@ -134,6 +134,16 @@ pub enum LeaderStart {
     AtOnce,
 }
 
+/// When a leader takes its changes of ISRs to a new active controller.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum ControllerChange {
+    /// When the old one has refused them, or has been silent for `controller.socket.timeout.ms`.
+    #[default]
+    AfterFailure,
+    /// When it hears of the new one.
+    AtOnce,
+}
+
 /// When the offsets of a group are forgotten.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum OffsetExpiry {
@@ -210,6 +220,8 @@ pub struct ProtocolVariant {
     pub isr_rollback: IsrRollback,
     /// When new leaders answer their followers.
     pub leader_start: LeaderStart,
+    /// When leaders turn to a new controller.
+    pub controller_change: ControllerChange,
     /// The controller compares leader, leader epoch and partition epoch of a proposed ISR with its own (KIP-497).
     pub partition_epoch_check: Guard,
     /// The controller compares the broker epochs of the members of a proposed ISR with the registered ones (KIP-903).
@@ -281,6 +293,7 @@ impl ProtocolVariant {
         isr_join: IsrJoin::ReachedEpochStart,
         isr_rollback: IsrRollback::DefiniteErrors,
         leader_start: LeaderStart::EpochSynced,
+        controller_change: ControllerChange::AfterFailure,
         partition_epoch_check: Guard::On,
         broker_epoch_check: Guard::On,
         quorum_memory: QuorumMemory::Safe,
@@ -315,6 +328,7 @@ impl ProtocolVariant {
     /// once.
     pub const SERVED: ProtocolVariant = ProtocolVariant {
         leader_start: LeaderStart::AtOnce,
+        controller_change: ControllerChange::AtOnce,
         last_resort: LastResort::LongestLog,
         quorum_memory: QuorumMemory::CommittedNoted,
         ..ProtocolVariant::SAFE
@@ -326,7 +340,7 @@ impl ProtocolVariant {
         (
             "longest-log-leads",
             Self::SERVED,
-            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first",
+            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller",
         ),
         (
             "transactions-without-epochs",

@@ -67,6 +67,7 @@ impl ClusterPlan {
         mut properties: ServerProperties,
         judge: bool,
     ) -> Result<ClusterPlan, Vec<Problem>> {
+        super::providers::resolve(&mut properties, &[])?;
         if judge {
             for (key, value) in judge_profile(brokers) {
                 properties.add_default("--judge", key, &value);
@@ -139,7 +140,12 @@ impl ClusterPlan {
             let mut processes = Vec::new();
             if let Some((endpoint, listener)) = controllers.next() {
                 let role = self.controller(&identity, directory.voter_id()?, endpoint, &voters, &mut rng);
-                processes.push(Process { name: format!("controller-{id}"), role, listener });
+                processes.push(Process {
+                    name: format!("controller-{id}"),
+                    role,
+                    listener,
+                    others: Vec::new(),
+                });
             }
             let roles = if id <= count { "broker,controller" } else { "broker" };
             let mut role = self.broker(node, &cluster_id, endpoint.clone(), &voters, &mut rng);
@@ -148,7 +154,7 @@ impl ClusterPlan {
                 of_broker.config.of_process =
                     settings::of_process(passed_over, &broker_folder(&root, id), &endpoint, &endpoint, roles);
             }
-            processes.push(Process { name: format!("broker-{id}"), role, listener });
+            processes.push(Process { name: format!("broker-{id}"), role, listener, others: Vec::new() });
             open.members.push(Member { directory, processes });
         }
         controllers::write_down(&root, count)?;

@@ -7,6 +7,7 @@
 //!
 //! The engine and its shell are the simulation's; only the platform is another (`tribunal_engine::driver::real`).
 
+mod bootstrap;
 mod cluster;
 mod controllers;
 mod interrupt;
@@ -14,6 +15,7 @@ mod log;
 mod members;
 mod node_file;
 mod properties;
+mod providers;
 mod replaced;
 mod running;
 mod settings;

@@ -109,6 +109,8 @@ pub struct Process {
     pub role: Role,
     /// Its socket.
     pub listener: TcpListener,
+    /// The sockets of a broker's other listeners, with their advertised addresses.
+    pub others: Vec<(Endpoint, TcpListener)>,
 }
 
 /// One node: its directory and the processes that share it.
@@ -125,13 +127,15 @@ pub struct Member {
 pub struct Open {
     /// The nodes.
     pub members: Vec<Member>,
+    /// The first listener in the file of a single broker. It may not be the one that brokers use.
+    pub(super) first_listener: Option<Endpoint>,
     /// Removed when it is over.
     temporary: Temporary,
 }
 
 impl Open {
     pub(super) fn new(temporary: Option<PathBuf>) -> Open {
-        Open { members: Vec::new(), temporary: Temporary(temporary) }
+        Open { members: Vec::new(), first_listener: None, temporary: Temporary(temporary) }
     }
 
     /// Where clients may ask first: every broker.
@@ -140,7 +144,9 @@ impl Open {
         let roles = self.members.iter().flat_map(|member| &member.processes).map(|process| &process.role);
         roles
             .filter_map(|role| match role {
-                Role::Broker { settings, .. } => Some(settings.endpoint.clone()),
+                Role::Broker { settings, .. } => {
+                    Some(self.first_listener.as_ref().unwrap_or(&settings.endpoint).clone())
+                }
                 Role::Controller { .. } => None,
             })
             .collect()

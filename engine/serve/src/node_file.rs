@@ -13,12 +13,13 @@ use tribunal_engine::config::BrokerConfig;
 use tribunal_engine::controller::ControllerSettings;
 use tribunal_engine::driver::real::{DataDirectory, Identity, Role, incarnation, listen, seed};
 use tribunal_engine::id::{Endpoint, NodeId};
+use tribunal_engine::message::Listeners;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::variant::ProtocolVariant;
 
 use super::members::{self, Member, Process, ServeError};
 use super::properties::{Given, Origin, Problem, ServerProperties};
-use super::settings;
+use super::{bootstrap, providers, settings};
 
 /// The listener name of controllers unless `controller.listener.names` says otherwise.
 const CONTROLLER_LISTENER: &str = "CONTROLLER";
@@ -27,18 +28,24 @@ const CONTROLLER_LISTENER: &str = "CONTROLLER";
 #[derive(Clone, PartialEq, Debug)]
 pub struct NodePlan {
     node: NodeId,
-    broker: Option<Listening>,
+    /// In the order of the file; none if it is no broker.
+    listeners: Vec<Listening>,
+    /// The name of the one that brokers use.
+    inter_broker: String,
     controller: Option<Listening>,
     voters: Vec<(NodeId, Endpoint)>,
+    /// Controllers to ask for the voters, if the file does not name them.
+    bootstrap: Vec<Endpoint>,
     directory: PathBuf,
     rack: Option<String>,
-    cluster_id: String,
+    cluster_id: Option<String>,
     config: BrokerConfig,
 }
 
 /// Where a role listens, and where others are told it does.
 #[derive(Clone, PartialEq, Debug)]
 struct Listening {
+    name: String,
     bind: Endpoint,
     advertised: Endpoint,
 }
@@ -55,37 +62,30 @@ impl NodePlan {
         cluster_id: Option<String>,
         data: Option<PathBuf>,
     ) -> Result<NodePlan, Vec<Problem>> {
+        providers::resolve(&mut properties, settings::PROCESS_KEYS)?;
         let mut reader = Reader { problems: Vec::new() };
         reader.node_id(node, properties.take("node.id"));
         let roles = properties.take("process.roles");
         let (is_broker, is_controller) = reader.roles(roles.as_ref());
-        let bootstrap = properties.take("controller.quorum.bootstrap.servers");
-        let voters = match (properties.take("controller.quorum.voters"), bootstrap) {
-            (None, Some(bootstrap)) => reader.alone(node, is_controller, &bootstrap),
-            (voters, _) => reader.voters(voters),
+        let named = properties.take("controller.quorum.voters").filter(|given| !given.value.is_empty());
+        let (voters, bootstrap) = match (named, properties.take("controller.quorum.bootstrap.servers")) {
+            (None, Some(given)) if is_controller => (reader.alone(node, &given), Vec::new()),
+            (None, Some(given)) => (Vec::new(), reader.endpoints(&given)),
+            (voters, _) => (reader.voters(voters), Vec::new()),
         };
         let names = properties.take("controller.listener.names");
-        let controller_name = names.map_or_else(|| CONTROLLER_LISTENER.to_owned(), |given| given.value);
+        let names = names.map_or_else(|| CONTROLLER_LISTENER.to_owned(), |given| given.value.to_uppercase());
         let protocols = properties.take("listener.security.protocol.map");
         let given = properties.take("listeners");
         let listeners = reader.listeners(given.clone());
         reader.plaintext_only(protocols.as_ref(), given.as_ref(), &listeners);
         let advertised = reader.listeners(properties.take("advertised.listeners"));
-        let inter_broker = properties.take("inter.broker.listener.name");
-        reader.inter_broker(inter_broker, &listeners, &controller_name);
-        let of = |listeners: &[(String, Endpoint)], controller: bool| {
-            let fits = |(name, _): &&(String, Endpoint)| (*name == controller_name) == controller;
-            listeners.iter().find(fits).map(|(_, endpoint)| endpoint.clone())
-        };
-        let others = listeners.iter().filter(|(name, _)| *name != controller_name).skip(1);
-        let others: Vec<&str> = others.map(|(name, _)| name.as_str()).collect();
-        if !others.is_empty() {
-            warn!("a broker has one listener here, the first of them: {} is not opened", others.join(", "));
-        }
-        let broker =
-            is_broker.then(|| reader.broker(of(&listeners, false), of(&advertised, false))).flatten();
-        let controller =
-            is_controller.then(|| reader.controller(node, of(&listeners, true), &voters)).flatten();
+        let (of_controller, of_broker): (Listeners, Listeners) =
+            listeners.into_iter().partition(|(name, _)| names.split(',').any(|known| known.trim() == name));
+        let listeners = if is_broker { reader.broker(of_broker, &advertised) } else { Vec::new() };
+        let inter_broker = reader.inter_broker(properties.take("inter.broker.listener.name"), &listeners);
+        let bind = of_controller.into_iter().next().map(|(_, endpoint)| endpoint);
+        let controller = is_controller.then(|| reader.controller(node, bind, &voters)).flatten();
         if let Some(given) = roles.filter(|given| given.value.trim() == "broker") {
             reader.is_no_voter(node, &given, &voters);
         }
@@ -94,10 +94,18 @@ impl NodePlan {
         let config =
             settings::broker_config(&properties).map_err(|problems| reader.problems.extend(problems)).ok();
         match (config, directory) {
-            (Some(config), Some(directory)) if reader.problems.is_empty() => {
-                let cluster_id = cluster_id.unwrap_or_else(|| derived_cluster_id(&voters));
-                Ok(NodePlan { node, broker, controller, voters, directory, rack, cluster_id, config })
-            }
+            (Some(config), Some(directory)) if reader.problems.is_empty() => Ok(NodePlan {
+                node,
+                listeners,
+                inter_broker,
+                controller,
+                voters,
+                bootstrap,
+                directory,
+                rack,
+                cluster_id,
+                config,
+            }),
             _ => {
                 reader.problems.sort();
                 Err(reader.problems)
@@ -112,19 +120,19 @@ impl NodePlan {
     pub fn open(&self) -> Result<members::Open, ServeError> {
         let mut rng = Rng::from_seed(seed());
         let mut open = members::Open::new(None);
-        let identity = Identity { cluster_id: self.cluster_id.clone(), node: self.node };
         // A port that is taken must not leave a directory behind that belongs to somebody.
-        let sockets =
-            |listening: &Option<Listening>| listening.as_ref().map(|at| socket(&at.bind)).transpose();
-        let (controller, broker) = (sockets(&self.controller)?, sockets(&self.broker)?);
+        let controller = self.controller.as_ref().map(|at| socket(&at.bind)).transpose()?;
+        let mut sockets = self.sockets()?.into_iter();
+        let bootstrap::Quorum { cluster_id, voters } = self.quorum()?;
+        let identity = Identity { cluster_id: cluster_id.clone(), node: self.node };
         let directory = DataDirectory::open(&self.directory, &identity)?;
         let mut processes = Vec::new();
         if let Some((listening, listener)) = self.controller.as_ref().zip(controller) {
             let settings = ControllerSettings {
                 node: self.node,
-                cluster_id: self.cluster_id.clone(),
+                cluster_id: cluster_id.clone(),
                 config: self.config.clone(),
-                voters: self.voters.iter().cloned().collect(),
+                voters: voters.iter().cloned().collect(),
                 directory: directory.voter_id()?,
                 // Found out by the first leader, and kept in the log.
                 directories: BTreeMap::new(),
@@ -132,33 +140,86 @@ impl NodePlan {
                 variant: ProtocolVariant::SERVED,
             };
             let role = Role::Controller { settings, endpoint: listening.advertised.clone() };
-            processes.push(Process { name: format!("controller-{}", self.node), role, listener });
+            processes.push(Process {
+                name: format!("controller-{}", self.node),
+                role,
+                listener,
+                others: Vec::new(),
+            });
         }
-        if let Some((listening, listener)) = self.broker.as_ref().zip(broker) {
+        if let Some((listening, listener)) = sockets.next() {
             let roles = if self.controller.is_some() { "broker,controller" } else { "broker" };
-            let of_process = settings::of_process(
+            let mut of_process = settings::of_process(
                 &self.config.of_process,
                 &self.directory,
                 &listening.bind,
                 &listening.advertised,
                 roles,
             );
+            let list = |of: fn(&Listening) -> &Endpoint| {
+                let named: Vec<String> =
+                    self.listeners.iter().map(|at| format!("{}://{}", at.name, of(at))).collect();
+                named.join(",")
+            };
+            of_process.insert("listeners".to_owned(), list(|at| &at.bind));
+            of_process.insert("advertised.listeners".to_owned(), list(|at| &at.advertised));
+            let (other_listeners, others) = sockets
+                .map(|(at, socket)| {
+                    ((at.name.clone(), at.advertised.clone()), (at.advertised.clone(), socket))
+                })
+                .unzip();
             let settings = BrokerSettings {
                 node: self.node,
-                cluster_id: self.cluster_id.clone(),
+                cluster_id,
                 endpoint: listening.advertised.clone(),
                 rack: self.rack.clone(),
                 incarnation: incarnation(&mut rng),
-                voters: self.voters.iter().cloned().collect(),
-                config: BrokerConfig { of_process, ..self.config.clone() },
+                voters: voters.iter().cloned().collect(),
+                config: BrokerConfig { of_process, other_listeners, ..self.config.clone() },
                 variant: ProtocolVariant::SERVED,
             };
             let role = Role::Broker { settings, ready_at: 1 };
-            processes.push(Process { name: format!("broker-{}", self.node), role, listener });
+            processes.push(Process { name: format!("broker-{}", self.node), role, listener, others });
         }
         open.members.push(Member { directory, processes });
+        open.first_listener = self.listeners.first().map(|at| at.advertised.clone());
         Ok(open)
     }
+
+    /// The sockets of the broker; first the one that brokers use.
+    fn sockets(&self) -> Result<Vec<(&Listening, std::net::TcpListener)>, ServeError> {
+        let mut sockets = Vec::new();
+        for at in &self.listeners {
+            match listen(&at.bind) {
+                Ok(socket) => sockets.push((at, socket)),
+                Err(source) if sockets.is_empty() => {
+                    return Err(ServeError::Listen { endpoint: at.bind.clone(), source });
+                }
+                // Earlier releases opened only the first, and their files must go on working.
+                Err(error) => {
+                    warn!("the listener {} is left out: cannot listen on {}: {error}", at.name, at.bind);
+                }
+            }
+        }
+        sockets.sort_by_key(|(at, _)| at.name != self.inter_broker);
+        Ok(sockets)
+    }
+
+    fn quorum(&self) -> Result<bootstrap::Quorum, ServeError> {
+        let found = match self.bootstrap.is_empty() {
+            true => bootstrap::Quorum {
+                cluster_id: derived_cluster_id(&self.voters),
+                voters: self.voters.clone(),
+            },
+            false => bootstrap::find(&self.bootstrap).map_err(ServeError::System)?,
+        };
+        Ok(bootstrap::Quorum { cluster_id: self.cluster_id.clone().unwrap_or(found.cluster_id), ..found })
+    }
+}
+
+/// A listener without a host listens everywhere.
+fn bindable(endpoint: Endpoint) -> Endpoint {
+    if endpoint.host.is_empty() { Endpoint::new("0.0.0.0", endpoint.port) } else { endpoint }
 }
 
 fn socket(bind: &Endpoint) -> Result<std::net::TcpListener, ServeError> {
@@ -251,19 +312,19 @@ impl Reader {
     }
 
     /// A quorum of one, as Kafka's own `server.properties` has it.
-    fn alone(&mut self, node: NodeId, is_controller: bool, given: &Given) -> Vec<(NodeId, Endpoint)> {
-        if !is_controller || given.value.contains(',') {
-            let help = "name all controllers instead: controller.quorum.voters = 1@127.0.0.1:9093";
-            self.push(given, "controllers cannot be asked for each other yet", help);
+    fn alone(&mut self, node: NodeId, given: &Given) -> Vec<(NodeId, Endpoint)> {
+        if given.value.contains(',') {
+            let help = "give the ids as for `kafka-storage format --initial-controllers`: \
+                        --config controller.quorum.voters=1@host-1:9093,2@host-2:9093,3@host-3:9093";
+            self.push(given, "a controller must know the ids of all controllers", help);
             return Vec::new();
         }
-        match settings::endpoint(given, given.value.trim()) {
-            Ok(endpoint) => vec![(node, endpoint)],
-            Err(problem) => {
-                self.problems.push(problem);
-                Vec::new()
-            }
-        }
+        self.endpoints(given).into_iter().map(|endpoint| (node, endpoint)).collect()
+    }
+
+    fn endpoints(&mut self, given: &Given) -> Vec<Endpoint> {
+        let read = given.value.split(',').map(|text| settings::endpoint(given, text.trim()));
+        read.filter_map(|endpoint| endpoint.map_err(|problem| self.problems.push(problem)).ok()).collect()
     }
 
     /// What is said of listeners that are not there does not matter: the map of Kafka's own files has all protocols.
@@ -274,9 +335,9 @@ impl Reader {
         listeners: &[(String, Endpoint)],
     ) {
         let pairs = protocols.into_iter().flat_map(|given| given.value.split(','));
-        let protocols_of: BTreeMap<&str, &str> = pairs
+        let protocols_of: BTreeMap<String, &str> = pairs
             .filter_map(|pair| pair.split_once(':'))
-            .map(|(name, it)| (name.trim(), it.trim()))
+            .map(|(name, it)| (name.trim().to_uppercase(), it.trim()))
             .collect();
         let Some(given) = protocols.or(given) else { return };
         for (name, _) in listeners {
@@ -301,7 +362,7 @@ impl Reader {
         }
         for listener in given.value.split(',').map(str::trim) {
             match listener.split_once("://").map(|(name, rest)| (name, settings::endpoint(&given, rest))) {
-                Some((name, Ok(endpoint))) => listeners.push((name.to_owned(), endpoint)),
+                Some((name, Ok(endpoint))) => listeners.push((name.to_uppercase(), endpoint)),
                 Some((_, Err(problem))) => self.problems.push(problem),
                 None => {
                     let help = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
@@ -312,25 +373,43 @@ impl Reader {
         listeners
     }
 
-    fn inter_broker(&mut self, given: Option<Given>, listeners: &[(String, Endpoint)], controller: &str) {
-        let Some(given) = given else { return };
-        let is_ours = |(name, _): &(String, Endpoint)| *name == given.value && name != controller;
-        if !listeners.iter().any(is_ours) {
-            let help = "brokers and clients share the one broker listener of `listeners`";
-            self.push(&given, format!("`{}` is not the broker's listener", given.value), help);
+    /// If the broker has no listener of Kafka's default name, brokers use the first.
+    fn inter_broker(&mut self, given: Option<Given>, listeners: &[Listening]) -> String {
+        let Some(given) = given else { return "PLAINTEXT".to_owned() };
+        let name = given.value.to_uppercase();
+        if !listeners.is_empty() && listeners.iter().all(|at| at.name != name) {
+            let help = "name one of `listeners` that is not a controller's";
+            self.push(&given, format!("`{}` is not a listener of the broker", given.value), help);
         }
+        name
     }
 
-    fn broker(&mut self, bind: Option<Endpoint>, advertised: Option<Endpoint>) -> Option<Listening> {
-        let Some(bind) = bind else {
+    fn broker(&mut self, listeners: Listeners, advertised: &Listeners) -> Vec<Listening> {
+        if listeners.is_empty() {
             self.missing("listeners", "listeners = PLAINTEXT://127.0.0.1:9092");
-            return None;
-        };
+        }
+        let mut found = Vec::new();
+        for (name, bind) in listeners {
+            let told =
+                advertised.iter().find(|(known, _)| *known == name).map(|(_, endpoint)| endpoint.clone());
+            if told.is_none() && !advertised.is_empty() && !found.is_empty() {
+                warn!("the listener {name} is left out: it is not in `advertised.listeners`");
+            } else {
+                found.push(self.listening(name, bind, told));
+            }
+        }
+        found
+    }
+
+    fn listening(&mut self, name: String, bind: Endpoint, advertised: Option<Endpoint>) -> Listening {
         let everywhere = ["", "0.0.0.0", "::"].contains(&&*bind.host);
         // As in Kafka: clients reach it by the name of its machine.
-        let advertised = advertised.or_else(|| {
-            machine_name().filter(|_| bind.host.is_empty()).map(|name| Endpoint::new(&name, bind.port))
-        });
+        let advertised = match advertised.as_ref().unwrap_or(&bind) {
+            Endpoint { host, port } if host.is_empty() => {
+                machine_name().map(|name| Endpoint::new(&name, *port))
+            }
+            _ => advertised,
+        };
         if everywhere && advertised.is_none() {
             self.missing(
                 "advertised.listeners",
@@ -338,8 +417,8 @@ impl Reader {
                  advertised.listeners = PLAINTEXT://127.0.0.1:9092",
             );
         }
-        let bind = if bind.host.is_empty() { Endpoint::new("0.0.0.0", bind.port) } else { bind };
-        Some(Listening { advertised: advertised.unwrap_or_else(|| bind.clone()), bind })
+        let bind = bindable(bind);
+        Listening { name, advertised: advertised.unwrap_or_else(|| bind.clone()), bind }
     }
 
     fn controller(
@@ -356,7 +435,11 @@ impl Reader {
             }
             return None;
         };
-        Some(Listening { bind: bind.unwrap_or_else(|| advertised.clone()), advertised })
+        Some(Listening {
+            name: CONTROLLER_LISTENER.to_owned(),
+            bind: bind.map_or_else(|| advertised.clone(), bindable),
+            advertised,
+        })
     }
 
     /// Kafka's rule, too: the others would wait for the vote of somebody who has none.
@@ -374,11 +457,18 @@ impl Reader {
         dir: Option<Given>,
     ) -> Option<PathBuf> {
         let given = dirs.or(dir);
-        if let Some(given) = given.as_ref().filter(|given| given.value.contains(',')) {
-            self.push(given, "more than one log directory is not built", "name one directory");
-        }
-        let given = given.filter(|given| !given.value.trim().is_empty());
-        let directory = data.or_else(|| given.map(|given| PathBuf::from(given.value)));
+        let mut named = given
+            .iter()
+            .flat_map(|given| given.value.split(','))
+            .map(str::trim)
+            .filter(|path| !path.is_empty());
+        let directory = data.or_else(|| {
+            let first = named.next()?;
+            if named.next().is_some() {
+                warn!("a node has one log directory here: everything goes to {first}");
+            }
+            Some(PathBuf::from(first))
+        });
         if directory.is_none() {
             self.missing("log.dirs", "log.dirs = /var/lib/tribunal/broker-1, or --data DIR");
         }
@@ -416,7 +506,7 @@ min.insync.replicas=2
     #[test]
     fn a_file_of_kafka_is_understood() {
         let plan = read(GOOD).expect("no problem");
-        assert_eq!(plan.broker.map(|broker| broker.advertised), Some(Endpoint::new("127.0.0.1", 9092)));
+        assert_eq!(plan.listeners[0].advertised, Endpoint::new("127.0.0.1", 9092));
         assert_eq!(plan.controller.map(|one| one.bind), Some(Endpoint::new("127.0.0.1", 9093)));
         assert_eq!(plan.config.topic_defaults.min_insync_replicas, 2);
         assert_eq!((plan.rack.as_deref(), plan.directory), (Some("north"), PathBuf::from("/data")));
@@ -495,7 +585,7 @@ min.insync.replicas=2
     #[test]
     fn nodes_told_the_same_voters_are_of_one_cluster() {
         let other = GOOD.replace("1@127.0.0.1:9093", "1@127.0.0.1:9094");
-        let id = |text| read(text).expect("no problem").cluster_id;
+        let id = |text| read(text).expect("no problem").quorum().expect("nobody is asked").cluster_id;
         assert_eq!(id(GOOD), id(GOOD));
         assert_ne!(id(GOOD), id(&other));
     }

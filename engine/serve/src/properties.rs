@@ -118,6 +118,13 @@ impl ServerProperties {
         self.0.entry(key.to_owned()).or_insert_with(given);
     }
 
+    /// Gives a setting another value; its place stays.
+    pub(super) fn replace(&mut self, key: &str, value: String) {
+        if let Some(given) = self.0.get_mut(key) {
+            given.value = value;
+        }
+    }
+
     /// Takes a setting out.
     pub fn take(&mut self, key: &str) -> Option<Given> {
         self.0.remove(key)

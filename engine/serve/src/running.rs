@@ -187,13 +187,14 @@ impl Running {
             let path = member.directory.path().to_owned();
             let mut names = Vec::new();
             for process in member.processes {
-                let members::Process { name, role, listener } = process;
+                let members::Process { name, role, listener, others } = process;
                 let waker = waker.clone();
                 // Whoever does not listen any more does not want to know.
                 let tell = Arc::new(move |report| drop(waker.send(Wake::Report(report))));
                 let settings =
                     ProcessSettings { name: name.clone(), role, listener, directory: path.clone() };
-                let started = Process::start(settings, hear.clone(), tell).map_err(ServeError::System);
+                let started = Process::start_with_listeners(settings, others, hear.clone(), tell)
+                    .map_err(ServeError::System);
                 match started {
                     Ok(process) => running.processes.insert(name.clone(), process),
                     Err(error) => {

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use tracing::level_filters::LevelFilter;
 use tracing::{info, warn};
-use tribunal_engine::config::nearest::nearest;
+use tribunal_engine::config::kafka::setting;
+use tribunal_engine::config::nearest::{is_slip, nearest};
 use tribunal_engine::config::refusals::refusals;
 use tribunal_engine::config::unbuilt::{has_no_meaning, in_millis, is_missed, may_be_passed_over};
 use tribunal_engine::config::{BrokerConfig, ConfigError, KEYS, Properties, Scope, key};
@@ -18,6 +19,7 @@ pub(super) const PROCESS_KEYS: &[&str] = &[
     "advertised.listeners",
     "broker.rack",
     "controller.listener.names",
+    "controller.quorum.bootstrap.servers",
     "controller.quorum.voters",
     "inter.broker.listener.name",
     "listener.security.protocol.map",
@@ -55,6 +57,11 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         } else if let Some((millis, value)) = in_millis(name, &given.value) {
             read.insert(millis.to_owned(), value);
         } else if is_passed_over(name, given) {
+            let known =
+                setting(Scope::Broker, name).filter(|known| !known.is_secret && !given.value.contains("${"));
+            if let Some(Err(why)) = known.map(|known| known.check(&given.value)) {
+                warn!("Apache Kafka does not start with this `{name}`: {why}");
+            }
             passed_over.insert(name.to_owned(), given.value.clone());
         } else {
             read.insert(name.to_owned(), given.value.clone());
@@ -73,6 +80,8 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
             );
         }
     }
+    // Changes of metadata that come together are synced together anyway: to wait for more would only make elections slower.
+    read.entry("controller.quorum.append.linger.ms".to_owned()).or_insert_with(|| "0".to_owned());
     for refusal in refusals(Scope::Broker, &read) {
         warn!("Apache Kafka does not start with this `{}`: {}", refusal.name, refusal.why);
     }
@@ -114,7 +123,8 @@ fn with_addresses(given: &Given) -> Result<String, Problem> {
 /// no misspelling.
 fn is_passed_over(name: &str, given: &Given) -> bool {
     if matches!(given.origin, Origin::File { .. }) {
-        return may_be_passed_over(name, &given.value) || !is_missed(name) && misspelt(name).is_none();
+        return may_be_passed_over(name, &given.value)
+            || !is_missed(name) && !misspelt(name).is_some_and(|near| is_slip(name, near));
     }
     !PROCESS_KEYS.contains(&name) && has_no_meaning(Scope::Broker, name, &given.value)
 }
@@ -128,7 +138,7 @@ pub(super) fn of_process(
     roles: &str,
 ) -> Properties {
     let shown = [
-        ("log.dirs", directory.display().to_string()),
+        ("log.dirs", std::path::absolute(directory).as_deref().unwrap_or(directory).display().to_string()),
         ("listeners", format!("PLAINTEXT://{listening}")),
         ("advertised.listeners", format!("PLAINTEXT://{advertised}")),
         ("process.roles", roles.to_owned()),

@@ -2,7 +2,7 @@
 //!
 //! The fetch of the metadata log finds out, because it never rests: a voter that does not lead names the leader,
 //! or, if it knows none or does not answer, the next voter is asked. Everything else is sent to whom the fetch last
-//! believed in, and tried again by whoever sent it.
+//! believed in, and tried again by whoever sent it. Only changes of ISRs may stay with an old controller: see `isr`.
 
 use std::collections::BTreeMap;
 

@@ -8,14 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Broker, Call};
 use crate::epoch::BrokerEpoch;
 use crate::error::ErrorCode;
-use crate::id::{PartitionIndex, TopicId, TopicPartition};
-use crate::machine::{CallError, Effects, Wakeup};
+use crate::event::Event;
+use crate::id::{NodeId, PartitionIndex, TopicId, TopicPartition};
+use crate::machine::{CallError, Effects, Lane, Wakeup};
 use crate::message::{AlterPartitionRequest, PartitionAlteration, Response};
 use crate::replica::Leader;
 use crate::time::{Duration, Instant, Now};
+use crate::variant::ControllerChange;
 
 /// Wait before a proposal that nobody answered is sent again (Kafka's AlterPartitionManager: 50 ms).
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
+
+/// A longer wait for a controller is worth telling: the others have elected a new one by then.
+const SILENT_FROM: Duration = Duration::from_secs(3);
 
 /// Most partitions in one request: what they change has to fit into one batch of the metadata log.
 const PROPOSALS_MAX: usize = 10_000;
@@ -27,6 +32,10 @@ pub(super) struct IsrChecks {
     /// Partitions with a proposal that was not sent yet, or has to be sent again.
     unsent: BTreeSet<TopicPartition>,
     in_flight: bool,
+    /// With [`ControllerChange::AfterFailure`]: the controller that is asked, even if another is known to be active.
+    controller: Option<NodeId>,
+    /// Since when a request is on its way.
+    since: Option<Instant>,
     /// Nothing is sent before: a proposal has failed.
     retry_at: Option<Instant>,
 }
@@ -58,6 +67,12 @@ impl Broker {
         if self.isr.retry_at.is_some_and(|at| at <= now.mono) {
             self.isr.retry_at = None;
             self.send_proposals(effects);
+        }
+        if self.isr.controller.is_none() && self.serves() {
+            self.isr.controller = Some(self.controller().0);
+        }
+        if self.isr.in_flight {
+            self.isr.since.get_or_insert(now.mono);
         }
     }
 
@@ -109,7 +124,25 @@ impl Broker {
             partitions: alterations,
         };
         self.isr.in_flight = true;
-        self.call_controller(Call::AlterPartition(sent), request, effects);
+        let call = Call::AlterPartition(sent);
+        match self
+            .isr
+            .controller
+            .filter(|_| self.settings.variant.controller_change == ControllerChange::AfterFailure)
+        {
+            Some(controller) => {
+                let to = (controller, self.settings.voters[&controller].clone());
+                self.call(
+                    to,
+                    Lane::Isr,
+                    call,
+                    request.into(),
+                    self.settings.config.controller_socket_timeout,
+                    effects,
+                );
+            }
+            None => self.call_controller(call, request, effects),
+        }
     }
 
     /// Success needs nothing: the committed ISR arrives with the metadata, and until then the proposal stays in
@@ -122,6 +155,7 @@ impl Broker {
         effects: &mut Effects,
     ) {
         self.isr.in_flight = false;
+        let has_failed = outcome.is_err();
         let (of_all, altered) = match outcome {
             Ok(Response::AlterPartition(response)) if response.error.is_error() => {
                 (Some(response.error), Vec::new())
@@ -129,6 +163,13 @@ impl Broker {
             Ok(Response::AlterPartition(response)) => (None, response.partitions),
             Ok(_) | Err(_) => (None, Vec::new()),
         };
+        let waited = self.isr.since.take().map_or(Duration::ZERO, |since| now.mono.since(since));
+        if (has_failed || of_all == Some(ErrorCode::NotController))
+            && let Some(controller) = self.isr.controller.take()
+            && waited > SILENT_FROM
+        {
+            effects.note(Event::ControllerSilent { controller, waited });
+        }
         let answers: BTreeMap<(TopicId, PartitionIndex), ErrorCode> =
             altered.iter().map(|altered| ((altered.topic, altered.partition), altered.error)).collect();
         for (topic, partition) in sent {

@@ -90,6 +90,7 @@ impl Broker {
                     cluster_id: self.settings.cluster_id.clone(),
                     incarnation: self.settings.incarnation,
                     endpoint: self.settings.endpoint.clone(),
+                    other_listeners: self.settings.config.other_listeners.clone(),
                     rack: self.settings.rack.clone(),
                     previous_broker_epoch: self.lifecycle.previous_epoch,
                 };

@@ -25,6 +25,7 @@ mod hosting;
 mod isr;
 mod leaderless;
 mod lifecycle;
+mod listeners;
 mod lost_logs;
 mod maintenance;
 mod metadata;
@@ -657,7 +658,8 @@ impl Marks {
 impl Machine for Broker {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
         if self.shutdown.is_closed() {
-            return self.step_closed(now, input, effects);
+            self.step_closed(now, input, effects);
+            return self.readdress(effects);
         }
         self.look_at_throttles(now.mono);
         match input {
@@ -691,6 +693,7 @@ impl Machine for Broker {
         self.maintain(now, effects);
         self.clean(now, effects);
         self.replicate(now, effects);
+        self.readdress(effects);
     }
 
     fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {

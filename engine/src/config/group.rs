@@ -1,7 +1,7 @@
 //! The settings of consumer groups and of the topic they are kept in.
 
 use super::key::Scope::Broker;
-use super::key::{INT_MAX, Key, Kind, LONG_MAX, integer, key};
+use super::key::{INT_MAX, Key, Kind, LONG_MAX, dynamic, integer, key};
 use super::typed::Lookup;
 use super::{BrokerConfig, Properties};
 use crate::time::Duration;
@@ -33,6 +33,8 @@ pub struct GroupConfig {
     pub consumer_session_timeout: Duration,
     /// `group.consumer.heartbeat.interval.ms`.
     pub consumer_heartbeat_interval: Duration,
+    /// `group.consumer.assignment.interval.ms`.
+    pub consumer_assignment_interval: Duration,
     /// `group.consumer.max.size`.
     pub consumer_max_size: usize,
     /// `group.consumer.assignors`.
@@ -113,6 +115,7 @@ impl GroupConfig {
             consumer_protocol: lookup.word("group.coordinator.rebalance.protocols").contains("consumer"),
             consumer_session_timeout: lookup.millis("group.consumer.session.timeout.ms"),
             consumer_heartbeat_interval: lookup.millis("group.consumer.heartbeat.interval.ms"),
+            consumer_assignment_interval: lookup.millis("group.consumer.assignment.interval.ms"),
             consumer_max_size: lookup.count("group.consumer.max.size"),
             consumer_assignors: ServerAssignors::read(&lookup.word("group.consumer.assignors")),
         }
@@ -134,6 +137,10 @@ impl BrokerConfig {
         GroupConfig {
             consumer_session_timeout: set("session.timeout.ms", self.group.consumer_session_timeout),
             consumer_heartbeat_interval: set("heartbeat.interval.ms", self.group.consumer_heartbeat_interval),
+            consumer_assignment_interval: set(
+                "assignment.interval.ms",
+                self.group.consumer_assignment_interval,
+            ),
             ..self.group
         }
     }
@@ -266,6 +273,27 @@ pub(super) const KEYS: &[Key] = &[
         integer(1, INT_MAX),
         "15000",
         "Most time between heartbeats, in groups of KIP-848.",
+    ),
+    dynamic(key(
+        Broker,
+        "group.consumer.assignment.interval.ms",
+        integer(0, INT_MAX),
+        "1000",
+        "Time from one assignment of a group of KIP-848 to the next, at least. A member that joins in between gets its partitions with a later heartbeat.",
+    )),
+    key(
+        Broker,
+        "group.consumer.min.assignment.interval.ms",
+        integer(0, INT_MAX),
+        "0",
+        "Shortest assignment interval that a group of KIP-848 may set.",
+    ),
+    key(
+        Broker,
+        "group.consumer.max.assignment.interval.ms",
+        integer(0, INT_MAX),
+        "15000",
+        "Longest assignment interval that a group of KIP-848 may set.",
     ),
     key(
         Broker,

@@ -85,7 +85,7 @@ const GENERAL: &[Key] = &[
         "controller.socket.timeout.ms",
         integer(1, INT_MAX),
         "30000",
-        "How long a broker waits for the controller's answer to a request of a client, before it asks again.",
+        "How long a broker waits for the controller's answer to a request of a client or to a change of an ISR, before it asks again.",
     ),
     key(
         Broker,
@@ -99,7 +99,14 @@ const GENERAL: &[Key] = &[
         "controller.quorum.election.backoff.max.ms",
         integer(0, INT_MAX),
         "1000",
-        "How long a controller waits after a lost election, at most.",
+        "How long a controller waits at most before it stands for election, after the leader has resigned and preferred others.",
+    ),
+    key(
+        Broker,
+        "controller.quorum.append.linger.ms",
+        integer(0, INT_MAX),
+        "25",
+        "How long the active controller collects changes of metadata before it sends them to the others.",
     ),
     key(
         Broker,

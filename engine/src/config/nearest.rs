@@ -22,6 +22,12 @@ pub fn nearest<'k>(given: &str, known: impl IntoIterator<Item = &'k str>) -> Opt
     })
 }
 
+/// Whether `given` is so close to `known` that it cannot be a name of its own, such as that of a plugin or an old release.
+#[must_use]
+pub fn is_slip(given: &str, known: &str) -> bool {
+    strsim::damerau_levenshtein(&given.to_lowercase(), known) <= 2 || known.strip_suffix(".ms") == Some(given)
+}
+
 /// `did you mean ...`, or the list of what there is.
 #[must_use]
 pub fn suggest<'k>(given: &str, known: impl IntoIterator<Item = &'k str> + Clone) -> String {

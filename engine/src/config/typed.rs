@@ -11,6 +11,7 @@ use super::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, ThrottleConfig};
 use super::transactions::TransactionConfig;
 use super::{ConfigError, Properties, Scope, Value, check, key};
 use crate::message::Acks;
+use crate::message::Listeners;
 use crate::record::Compression;
 use crate::time::Duration;
 
@@ -96,6 +97,8 @@ pub struct QuorumConfig {
     pub election_timeout: Duration,
     /// `controller.quorum.election.backoff.max.ms`.
     pub backoff_max: Duration,
+    /// `controller.quorum.append.linger.ms`.
+    pub append_linger: Duration,
     /// `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Duration,
     /// `controller.quorum.request.timeout.ms`.
@@ -109,6 +112,7 @@ impl QuorumConfig {
         QuorumConfig {
             election_timeout: lookup.millis("controller.quorum.election.timeout.ms"),
             backoff_max: lookup.millis("controller.quorum.election.backoff.max.ms"),
+            append_linger: lookup.millis("controller.quorum.append.linger.ms"),
             fetch_timeout: lookup.millis("controller.quorum.fetch.timeout.ms"),
             request_timeout: lookup.millis("controller.quorum.request.timeout.ms"),
             log: MetadataLogConfig::read(lookup),
@@ -174,6 +178,8 @@ pub struct BrokerConfig {
     pub given: Properties,
     /// Settings of the process that the protocol does not need and admin clients ask for: `log.dirs`, `listeners`.
     pub of_process: Properties,
+    /// `advertised.listeners` by name, without the one that brokers use among themselves.
+    pub other_listeners: Listeners,
 }
 
 impl BrokerConfig {
@@ -188,7 +194,11 @@ impl BrokerConfig {
             }
         }
         let changed = BrokerConfig::from_properties(&merged).unwrap_or_else(|_| self.clone());
-        BrokerConfig { of_process: self.of_process.clone(), ..changed }
+        BrokerConfig {
+            of_process: self.of_process.clone(),
+            other_listeners: self.other_listeners.clone(),
+            ..changed
+        }
     }
 
     /// Reads `server.properties`.
@@ -255,6 +265,7 @@ impl BrokerConfig {
             },
             given: given.clone(),
             of_process: Properties::new(),
+            other_listeners: Listeners::new(),
         })
     }
 }

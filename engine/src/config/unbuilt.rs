@@ -106,6 +106,7 @@ pub fn in_millis(name: &str, value: &str) -> Option<(&'static str, String)> {
         "log.retention.hours" => ("log.retention.ms", 3_600_000),
         "log.retention.minutes" => ("log.retention.ms", 60_000),
         "log.roll.hours" => ("log.roll.ms", 3_600_000),
+        "log.roll.jitter.hours" => ("log.roll.jitter.ms", 3_600_000),
         _ => return None,
     };
     // What is no number is refused as one of the setting in milliseconds.

@@ -80,6 +80,12 @@ impl Controller {
             rack: request.rack.clone(),
         };
         let mut records = vec![record];
+        if !request.other_listeners.is_empty() {
+            records.push(MetadataRecord::OtherListeners {
+                broker: request.broker,
+                listeners: request.other_listeners.clone(),
+            });
+        }
         if let Some(known) = self.image.brokers().get(&request.broker) {
             if known.incarnation == request.incarnation {
                 let broker_epoch = known.epoch;

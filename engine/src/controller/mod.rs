@@ -41,6 +41,7 @@ use crate::event::{ElectionReason, Event};
 use crate::id::{DirectoryId, Endpoint, NodeId, TopicPartition};
 use crate::machine::{Effect, Effects, Input, Machine, RequestContext, Wakeup};
 use crate::message::{Request, Response, refusal};
+use crate::metadata::described::Described;
 use crate::metadata::{MetadataImage, MetadataRecord, PartitionChange, PartitionImage, Unfit};
 use crate::offset::Offset;
 use crate::quorum::{Committed, Quorum, QuorumError, QuorumSettings};
@@ -206,6 +207,13 @@ impl Controller {
             }
             Request::DescribeCluster(request) => {
                 return effects.respond(&context, self.describe_cluster(&request).into());
+            }
+            Request::DescribeConfigs(request) => {
+                let (node, mut file) = (self.settings.node, self.settings.config.given.clone());
+                file.extend(self.settings.config.of_process.clone());
+                file.insert("node.id".to_owned(), node.to_string());
+                let described = Described { node, image: &self.committed, file };
+                return effects.respond(&context, described.describe(&request).into());
             }
             request => request,
         };

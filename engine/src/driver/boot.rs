@@ -96,7 +96,9 @@ pub async fn start_broker<P: Platform>(
         shrunk = changed.iter().filter_map(had).collect();
         high_watermarks.forget(&changed);
     }
-    let (endpoint, frame_bytes_max) = (settings.endpoint.clone(), settings.config.socket_request_max_bytes);
+    let others = settings.config.other_listeners.iter().map(|(_, endpoint)| endpoint);
+    let endpoints = [&settings.endpoint].into_iter().chain(others).cloned().collect();
+    let frame_bytes_max = settings.config.socket_request_max_bytes;
     let limits = ConnectionLimits::of(&settings.config);
     let name = format!("broker-{}", settings.node);
     let broker = Broker::new(settings, logs)
@@ -109,7 +111,7 @@ pub async fn start_broker<P: Platform>(
         .with_recovery_points(points);
     let broker = Node::new(platform, broker, Listener::Broker, name, frame_bytes_max, observer)
         .with_connection_limits(limits)
-        .run_to_end(endpoint, shutdown)
+        .run_to_end(endpoints, shutdown)
         .await?;
     broker.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
 }
@@ -134,7 +136,7 @@ pub async fn start_controller<P: Platform>(
     let controller = Controller::new(settings, quorum);
     let controller = Node::new(platform, controller, Listener::Controller, name, frame_bytes_max, observer)
         .with_connection_limits(limits)
-        .run_to_end(endpoint, shutdown)
+        .run_to_end(vec![endpoint], shutdown)
         .await?;
     controller.failure().map_or(Ok(()), |error| Err(error.into()))
 }

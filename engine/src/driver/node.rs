@@ -105,13 +105,19 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     /// # Errors
     /// If `endpoint` cannot be listened on.
     pub async fn run(self, endpoint: Endpoint, shutdown: &ShutdownSignal) -> io::Result<()> {
-        self.run_to_end(endpoint, shutdown).await.map(drop)
+        self.run_to_end(vec![endpoint], shutdown).await.map(drop)
     }
 
-    /// The same; answers the machine as it stopped.
-    pub(super) async fn run_to_end(mut self, endpoint: Endpoint, shutdown: &ShutdownSignal) -> io::Result<M> {
-        let listener = self.platform.network().bind(&endpoint).await?;
-        self.accept(listener);
+    /// The same with several listeners; answers the machine as it stopped.
+    pub(super) async fn run_to_end(
+        mut self,
+        endpoints: Vec<Endpoint>,
+        shutdown: &ShutdownSignal,
+    ) -> io::Result<M> {
+        for (number, endpoint) in (0..).zip(&endpoints) {
+            let listener = self.platform.network().bind(endpoint).await?;
+            self.accept(number, listener);
+        }
         shutdown.attach(self.inbox.clone());
         self.observer.starts(&self.machine);
         self.step(Input::Tick);
@@ -201,13 +207,13 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             .or_insert_with(|| Directory::new(platform.clone(), inbox.clone()))
     }
 
-    fn accept(&self, listener: <P::Network as Network>::Listener) {
+    fn accept(&self, number: u64, listener: <P::Network as Network>::Listener) {
         let (platform, inbox) = (self.platform.clone(), self.inbox.clone());
         let (connections, frame_bytes_max, kind) =
             (self.connections.clone(), self.frame_bytes_max, self.listener);
         let (limits, observer) = (self.limits.clone(), self.observer.clone());
         let accept = async move {
-            let mut next = 0;
+            let mut next = number << ConnectionId::COUNT_BITS;
             // Whoever is turned away comes again at once: said once for each address.
             let mut refused = BTreeSet::new();
             loop {

@@ -18,8 +18,11 @@ use super::platform::{Clock, Network, Platform};
 use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
 use crate::message::{Request, Response};
-use crate::time::Instant;
+use crate::time::{Duration, Instant};
 use crate::wire::{self, RequestHeader};
+
+/// The default of Kafka's `socket.connection.setup.timeout.ms`.
+const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 
 /// A call to make.
 #[derive(Debug)]
@@ -140,7 +143,12 @@ async fn exchange<P: Platform>(
     sent: &mut BytesMut,
 ) -> Result<(Response, usize), CallError> {
     if open.as_ref().is_none_or(|open| open.endpoint != call.endpoint) {
-        let stream = platform.network().connect(&call.endpoint).await.map_err(|_| CallError::Unreachable)?;
+        let mut connecting = pin!(platform.network().connect(&call.endpoint).fuse());
+        let mut timeout = pin!(platform.clock().sleep(CONNECT_WITHIN).fuse());
+        let stream = select_biased! {
+            stream = connecting => stream.map_err(|_| CallError::Unreachable)?,
+            () = timeout => return Err(CallError::Unreachable),
+        };
         let (endpoint, received) = (call.endpoint.clone(), BytesMut::new());
         *open = Some(Open { endpoint, stream, received, next_correlation: 0 });
     }

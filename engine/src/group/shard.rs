@@ -75,6 +75,11 @@ impl Shard {
         self.own = own;
     }
 
+    /// Takes over settings that were changed while the broker runs.
+    pub(crate) fn set_config(&mut self, config: GroupConfig) {
+        self.config = config;
+    }
+
     /// The settings that count for a group.
     pub(super) fn config_of(&self, group: &str) -> &GroupConfig {
         self.own.get(group).unwrap_or(&self.config)

@@ -181,7 +181,7 @@ apis! {
     // 1 is the lowest of Kafka 4.
     WriteTxnMarkers = 27, 1..=2, 1, [Broker], WriteTxnMarkersRequest => WriteTxnMarkersResponse;
     TxnOffsetCommit = 28, 0..=6, 3, [Broker], TxnOffsetCommitRequest => TxnOffsetCommitResponse;
-    DescribeConfigs = 32, 1..=4, 4, [Broker], DescribeConfigsRequest => DescribeConfigsResponse;
+    DescribeConfigs = 32, 1..=4, 4, [Broker, Controller], DescribeConfigsRequest => DescribeConfigsResponse;
     AlterConfigs = 33, 0..=2, 2, [Broker, Controller], AlterConfigsRequest => AlterConfigsResponse;
     // 1 is the lowest of Kafka 4.
     AlterReplicaLogDirs = 34, 1..=2, 2, [Broker], AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse;

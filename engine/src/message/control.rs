@@ -232,6 +232,9 @@ pub struct CreatedConfig {
     pub is_sensitive: bool,
 }
 
+/// Listeners of a broker: the name of each, and the address that clients are given.
+pub type Listeners = Vec<(String, Endpoint)>;
+
 /// BrokerRegistration: a broker introduces itself to the controller (KIP-631).
 #[derive(Clone, Default, PartialEq, Debug)]
 pub struct BrokerRegistrationRequest {
@@ -243,6 +246,8 @@ pub struct BrokerRegistrationRequest {
     pub incarnation: IncarnationId,
     /// Where it listens.
     pub endpoint: Endpoint,
+    /// Where it listens besides, for clients.
+    pub other_listeners: Listeners,
     /// Its rack.
     pub rack: Option<String>,
     /// Its epoch before a clean shutdown, or NONE (KIP-966).
@@ -591,10 +596,6 @@ pub(super) fn only_listener(io: &mut Io<'_>, name: &str, endpoint: &mut Endpoint
     for index in 0..count {
         let mut listener = Listener { name: name.to_owned(), endpoint: endpoint.clone() };
         listener.exchange(io)?;
-        if of == "broker" {
-            // The security protocol: PLAINTEXT.
-            0_i16.exchange(io)?;
-        }
         io.end()?;
         if index == 0 {
             *endpoint = listener.endpoint;
@@ -604,12 +605,26 @@ pub(super) fn only_listener(io: &mut Io<'_>, name: &str, endpoint: &mut Endpoint
 }
 
 impl Wire for BrokerRegistrationRequest {
-    /// Our brokers have one listener, named PLAINTEXT. Features and log directories are not spoken of.
+    /// The first listener is the one that brokers use; its name does not count. Features and log directories are not spoken of.
     fn exchange(&mut self, io: &mut Io<'_>) -> Outcome {
         self.broker.exchange(io)?;
         self.cluster_id.exchange(io)?;
         self.incarnation.exchange(io)?;
-        only_listener(io, "PLAINTEXT", &mut self.endpoint, "broker")?;
+        let mut listeners = std::mem::take(&mut self.other_listeners);
+        if !io.fills() {
+            listeners.insert(0, ("PLAINTEXT".to_owned(), self.endpoint.clone()));
+        }
+        io.list(&mut listeners, |(name, endpoint), io| {
+            name.exchange(io)?;
+            endpoint.host.exchange(io)?;
+            endpoint.port.exchange(io)?;
+            // The security protocol: PLAINTEXT.
+            0_i16.exchange(io)?;
+            io.end()
+        })?;
+        let mut listeners = listeners.into_iter();
+        self.endpoint = listeners.next().ok_or_else(|| malformed("the broker has no listener".to_owned()))?.1;
+        self.other_listeners = listeners.collect();
         Vec::<Feature>::new().exchange(io)?;
         self.rack.exchange(io)?;
         if io.is_in(1..) {

@@ -53,8 +53,8 @@ pub use control::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, ApiRange, ApiVersionsRequest,
     ApiVersionsResponse, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest,
     BrokerRegistrationResponse, CreateTopicsRequest, CreateTopicsResponse, CreatedConfig, CreatedTopic,
-    Feature, IsrMember, LogEnd, MetadataBroker, MetadataPartition, MetadataRequest, MetadataResponse,
-    MetadataTopic, NewTopic, PartitionAlteration, Reach, TopicRef,
+    Feature, IsrMember, Listeners, LogEnd, MetadataBroker, MetadataPartition, MetadataRequest,
+    MetadataResponse, MetadataTopic, NewTopic, PartitionAlteration, Reach, TopicRef,
 };
 pub use data::{
     AbortedTransaction, Acks, DivergingEpoch, EpochEndOffset, FetchPartition, FetchRequest, FetchResponse,

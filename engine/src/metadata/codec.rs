@@ -95,6 +95,16 @@ impl MetadataRecord {
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 put_broker(&mut out, 14, *broker, *broker_epoch);
             }
+            MetadataRecord::OtherListeners { broker, listeners } => {
+                out.put_u8(16);
+                out.put_i32(broker.0);
+                out.put_u32(u32::try_from(listeners.len()).unwrap_or(u32::MAX));
+                for (name, endpoint) in listeners {
+                    put_text(&mut out, name);
+                    put_text(&mut out, &endpoint.host);
+                    out.put_u16(endpoint.port);
+                }
+            }
             MetadataRecord::Feature { name, level } => {
                 out.put_u8(15);
                 put_text(&mut out, name);
@@ -173,6 +183,12 @@ impl MetadataRecord {
                 value: input.option(Reader::quota_amount)?,
             },
             15 => MetadataRecord::Feature { name: input.text()?, level: input.i16()? },
+            16 => MetadataRecord::OtherListeners {
+                broker: input.node()?,
+                listeners: (0..input.length(1)?)
+                    .map(|_| Ok((input.text()?, Endpoint::new(&input.text()?, input.u16()?))))
+                    .collect::<Result<_, RecordError>>()?,
+            },
             _ => return Err(RecordError("unknown kind")),
         };
         if input.0.has_remaining() { Err(RecordError("bytes after the end")) } else { Ok(record) }
@@ -429,6 +445,10 @@ mod tests {
             MetadataRecord::UnfenceBroker { broker, broker_epoch },
             MetadataRecord::ControlledShutdown { broker, broker_epoch },
             MetadataRecord::UnregisterBroker { broker, broker_epoch },
+            MetadataRecord::OtherListeners {
+                broker: NodeId(1),
+                listeners: vec![("HOST".into(), Endpoint::new("localhost", 29092))],
+            },
             MetadataRecord::Feature { name: "group.version".into(), level: 0 },
             MetadataRecord::Topic { name: TopicName::new("orders"), id: topic },
             MetadataRecord::RemoveTopic { id: topic },

@@ -11,6 +11,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch, PartitionEpoch};
 use crate::id::{
     Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
 };
+use crate::message::Listeners;
 use crate::message::{FEATURES, KnownFeature};
 use crate::offset::Offset;
 use crate::variant::ProtocolVariant;
@@ -141,6 +142,7 @@ impl PartitionImage {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct MetadataImage {
     brokers: BTreeMap<NodeId, BrokerImage>,
+    other_listeners: BTreeMap<NodeId, Listeners>,
     topics: BTreeMap<TopicName, TopicImage>,
     names: BTreeMap<TopicId, TopicName>,
     broker_settings: BTreeMap<NodeId, Properties>,
@@ -160,6 +162,16 @@ impl MetadataImage {
     #[must_use]
     pub fn brokers(&self) -> &BTreeMap<NodeId, BrokerImage> {
         &self.brokers
+    }
+
+    /// The address of a broker for clients of the listener `name`, which is not the one that brokers use.
+    #[must_use]
+    pub fn other_listener(&self, broker: NodeId, name: &str) -> Option<&Endpoint> {
+        self.other_listeners
+            .get(&broker)?
+            .iter()
+            .find(|(known, _)| known == name)
+            .map(|(_, endpoint)| endpoint)
     }
 
     /// Every topic.
@@ -260,6 +272,7 @@ impl MetadataImage {
         // A field that is added must be written, too.
         let MetadataImage {
             brokers,
+            other_listeners,
             topics,
             names: _,
             broker_settings,
@@ -274,6 +287,10 @@ impl MetadataImage {
             .iter()
             .map(|(broker, state)| MetadataRecord::Broker { broker: *broker, state: state.clone() })
             .collect();
+        records.extend(other_listeners.iter().map(|(broker, listeners)| MetadataRecord::OtherListeners {
+            broker: *broker,
+            listeners: listeners.clone(),
+        }));
         let configs = |resource: ConfigResource, settings: &Properties| {
             let set = settings.clone().into_iter();
             set.map(move |(name, value)| MetadataRecord::Config {
@@ -372,6 +389,10 @@ impl MetadataImage {
                     in_controlled_shutdown: false,
                 };
                 self.brokers.insert(*broker, image);
+                self.other_listeners.remove(broker);
+            }
+            MetadataRecord::OtherListeners { broker, listeners } => {
+                self.other_listeners.insert(*broker, listeners.clone());
             }
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.broker_mut(*broker, *broker_epoch)?.fenced = true;
@@ -385,6 +406,7 @@ impl MetadataImage {
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 self.broker_mut(*broker, *broker_epoch)?;
                 self.brokers.remove(broker);
+                self.other_listeners.remove(broker);
             }
             MetadataRecord::Feature { name, level } => {
                 self.features.insert(name.clone(), *level);

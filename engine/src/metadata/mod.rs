@@ -7,6 +7,7 @@
 
 mod codec;
 mod committed;
+pub(crate) mod described;
 mod image;
 mod record;
 mod snapshot;

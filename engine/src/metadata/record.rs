@@ -11,6 +11,7 @@ use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::id::{
     DirectoryId, Endpoint, IncarnationId, NodeId, PartitionIndex, ProducerId, TopicId, TopicName,
 };
+use crate::message::Listeners;
 
 /// One change of the cluster's metadata.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,6 +19,8 @@ use crate::id::{
 pub enum MetadataRecord {
     /// A broker registered; it starts fenced. Its epoch is the offset of this record.
     RegisterBroker { broker: NodeId, incarnation: IncarnationId, endpoint: Endpoint, rack: Option<String> },
+    /// Where the broker that has just registered listens besides. It holds until its next registration.
+    OtherListeners { broker: NodeId, listeners: Listeners },
     /// A broker may lead and be in sync no more.
     FenceBroker { broker: NodeId, broker_epoch: BrokerEpoch },
     /// A broker may lead and be in sync.

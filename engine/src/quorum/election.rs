@@ -171,14 +171,8 @@ impl Quorum {
                     self.lose_pre_vote(now, effects);
                 }
             }
-            Role::Candidate { votes, until } if !ballot.pre_vote => {
-                let was_lost = votes.lost(voters, needed);
+            Role::Candidate { votes, .. } if !ballot.pre_vote => {
                 votes.record(voter, answer);
-                if votes.lost(voters, needed) && !was_lost {
-                    // A pause of another length for each, so that the next candidates do not meet again.
-                    let pause = self.settings.rng.duration(Duration::ZERO, self.settings.config.backoff_max);
-                    *until = now.mono.after(pause);
-                }
                 self.maybe_win(now, effects);
             }
             _ => {}
@@ -296,8 +290,10 @@ impl Quorum {
             if let Role::Follower(following) = &mut self.role
                 && following.leader == request.current_leader.leader
             {
-                let share = u32::try_from(candidates.len().max(place + 1)).unwrap_or(u32::MAX);
-                let wait = backoff_max / share * u32::try_from(place).unwrap_or(u32::MAX);
+                // Kafka's rule: each place waits twice as long as the one before.
+                let halvings = u32::try_from(candidates.len() - place).unwrap_or(u32::MAX);
+                let wait =
+                    if place == 0 { Duration::ZERO } else { backoff_max / 2_u32.saturating_pow(halvings) };
                 following.until = following.until.min(now.mono.after(wait));
                 following.fetched = false;
             }

@@ -52,6 +52,29 @@ impl Quorum {
         }
     }
 
+    /// What is appended next waits for more, unless something waits already: then they go together.
+    pub(super) fn linger(&mut self, now: Now) {
+        let (from, linger) = (self.log.end_offset(), self.settings.config.append_linger);
+        if let Role::Leader(leading) = &mut self.role
+            && !linger.is_zero()
+        {
+            leading.lingering.get_or_insert((from, now.mono.after(linger)));
+        }
+    }
+
+    pub(super) fn end_linger(&mut self, now: Now, effects: &mut Effects) {
+        let Role::Leader(leading) = &mut self.role else { return };
+        if leading.lingering.take_if(|(_, until)| *until <= now.mono).is_some() {
+            self.advance_high_watermark();
+            self.release_fetches(now, effects);
+        }
+    }
+
+    /// The end of what voters may fetch, and of what may be committed.
+    pub(super) fn released_end(&self) -> Offset {
+        self.leading().and_then(|leading| leading.lingering).map_or(self.log.end_offset(), |(from, _)| from)
+    }
+
     /// Its process is about to end: another voter takes over at once instead of after a timeout.
     pub fn step_down(&mut self, now: Now, effects: &mut Effects) {
         self.note_last(now, effects);
@@ -96,7 +119,8 @@ impl Quorum {
     pub(super) fn advance_high_watermark(&mut self) {
         let Role::Leader(leading) = &self.role else { return };
         let (others, needed) = (self.counting_others(), self.voters_needed());
-        let end = leading.majority_end(self.log.progress().durable(), &others, needed);
+        let end =
+            leading.majority_end(self.log.progress().durable(), &others, needed).min(self.released_end());
         if end > leading.epoch_start {
             self.high_watermark = self.high_watermark.max(end);
         }

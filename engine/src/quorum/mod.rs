@@ -213,6 +213,7 @@ impl Quorum {
     /// If this voter does not lead.
     pub fn append(&mut self, now: Now, records: &[MetadataRecord], effects: &mut Effects) {
         assert!(self.leading().is_some(), "only the leader of the quorum appends");
+        self.linger(now);
         self.append_in_epoch(now.wall, records, effects);
         self.release_fetches(now, effects);
     }
@@ -361,6 +362,7 @@ impl Quorum {
 
     /// Does what time demands. After every step.
     pub fn tick(&mut self, now: Now, effects: &mut Effects) {
+        self.end_linger(now, effects);
         self.expire_fetches(now, effects);
         self.expire_role(now, effects);
         self.lead_on(now, effects);
@@ -378,7 +380,12 @@ impl Quorum {
             | Role::Resigned { until } => Some((*until, Wakeup::Election)),
             Role::Leader(leading) => {
                 let begin = (!leading.voters.is_empty()).then_some(leading.begin_at);
-                [begin, leading.check_quorum_at].into_iter().flatten().min().map(|at| (at, Wakeup::Election))
+                let linger = leading.lingering.map(|(_, until)| until);
+                [begin, leading.check_quorum_at, linger]
+                    .into_iter()
+                    .flatten()
+                    .min()
+                    .map(|at| (at, Wakeup::Election))
             }
             Role::Follower(following) => {
                 let fetch = self.may_fetch().then_some(following.pause_until);

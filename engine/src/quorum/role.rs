@@ -17,7 +17,7 @@ pub(super) enum Role {
     Unattached { until: Instant },
     /// It asks whether it would be elected (KIP-996). Gives up at `until`.
     Prospective { votes: Votes, until: Instant },
-    /// It asks to be elected. At `until` it has lost, or ends its pause after it has lost.
+    /// It asks to be elected. At `until` it tries again, also if it knew earlier that it had lost.
     Candidate { votes: Votes, until: Instant },
     /// It leads.
     Leader(Leading),
@@ -154,6 +154,8 @@ pub(super) struct Leading {
     pub(super) check_quorum_at: Option<Instant>,
     /// When silent voters are told of the epoch next.
     pub(super) begin_at: Instant,
+    /// Records from this offset on are held back until then (`controller.quorum.append.linger.ms`).
+    pub(super) lingering: Option<(Offset, Instant)>,
 }
 
 /// A replica that fetches, as the leader sees it.
@@ -198,6 +200,7 @@ impl Leading {
             observers: BTreeMap::new(),
             check_quorum_at: None,
             begin_at: now,
+            lingering: None,
         }
     }
 

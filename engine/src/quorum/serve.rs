@@ -160,7 +160,7 @@ impl Quorum {
             let answer = FetchedPartition { snapshot: Some(self.newest_snapshot()), ..self.nothing() };
             return respond(&fetch.context, answer, effects);
         }
-        let up_to = if fetch.by_voter { self.log.end_offset() } else { self.high_watermark };
+        let up_to = if fetch.by_voter { self.released_end() } else { self.high_watermark };
         match self.log.read(fetch.offset, fetch.max_bytes, up_to) {
             Ok(Some(ReadPlan { op, trim, .. })) => {
                 let planned = PlannedFetch { context: fetch.context, epoch: self.election.epoch, trim };

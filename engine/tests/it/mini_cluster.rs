@@ -116,10 +116,15 @@ impl MiniCluster {
             sent: BTreeMap::new(),
             asked: 0,
             answers: BTreeMap::new(),
-            properties: properties
-                .iter()
-                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-                .collect(),
+            // Time passes only when a test says so, so nothing may wait for it unasked.
+            properties: [
+                ("controller.quorum.append.linger.ms", "0"),
+                ("group.consumer.assignment.interval.ms", "0"),
+            ]
+            .iter()
+            .chain(properties)
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .collect(),
             variant,
             transcript: String::new(),
             acknowledged: Vec::new(),

@@ -114,13 +114,13 @@ fn open(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<O
     let planned = match arguments.node {
         Some(node) => {
             let (cluster_id, data) = (arguments.cluster_id.clone(), arguments.data.clone());
-            NodePlan::new(NodeId(node), properties, cluster_id, data).map(Planned::Node)
+            NodePlan::new(NodeId(node), properties, cluster_id, data).map(Box::new).map(Planned::Node)
         }
         None => {
             let data = arguments.data.clone().map_or(Data::Temporary, Data::Kept);
             let controllers = arguments.controllers.as_ref().and_then(|count| count.parse().ok());
             ClusterPlan::new(arguments.brokers, controllers, arguments.port, properties, arguments.judge)
-                .map(|plan| Planned::Cluster(plan, data))
+                .map(|plan| Planned::Cluster(Box::new(plan), data))
         }
     };
     match planned {
@@ -136,8 +136,8 @@ fn open(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<O
 }
 
 enum Planned {
-    Cluster(ClusterPlan, Data),
-    Node(NodePlan),
+    Cluster(Box<ClusterPlan>, Data),
+    Node(Box<NodePlan>),
 }
 
 impl Planned {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::config::kafka::setting;
 use tribunal_engine::config::librdkafka::{self, kafkas_name, kafkas_value};
+use tribunal_engine::config::nearest::is_slip;
 use tribunal_engine::config::refusals::refusals;
 use tribunal_engine::config::unbuilt::{
     has_no_meaning, in_millis, is_about_people, is_unbuilt, may_be_passed_over,
@@ -77,6 +78,13 @@ impl Given {
                 if has_no_effect(&entry, scope) || of_program && is_passed_over(&entry, scope) {
                     tell_wrong(sink, &entry, scope);
                     passed_over.push((entry.key, entry.key_span));
+                    continue;
+                }
+                if of_program && tell_misplaced(sink, &entry, scope) {
+                    continue;
+                }
+                let is_replaced = |table: &Table| table.entries.iter().any(|later| later.key == entry.key);
+                if of_program && value.contains("${") && table.is_some_and(is_replaced) {
                     continue;
                 }
                 if let Some((millis, value)) = in_millis(&entry.key, &entry.node.scalar().unwrap_or_default())
@@ -233,7 +241,20 @@ fn is_passed_over(entry: &Entry, scope: Scope) -> bool {
         return false;
     }
     let is_known = is_unbuilt(name) || KEYS.iter().any(|key| key.name == name);
-    may_be_passed_over(name, &value) || !is_known && near(scope, name).is_none()
+    may_be_passed_over(name, &value)
+        || !is_known && !near(scope, name).is_some_and(|near| is_slip(name, near))
+}
+
+/// Notes a setting of another scope in the file of a program, if it is one. Kafka ignores it, so people believe that it works.
+fn tell_misplaced(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
+    let name = in_millis(&entry.key, "").map_or(entry.key.as_str(), |(millis, _)| millis);
+    let others: Vec<&Key> = KEYS.iter().filter(|key| key.name == name).collect();
+    let Some(other) = others.first().filter(|_| key(scope, name).is_none()) else { return false };
+    let message =
+        format!("`{}` is a {} setting: a {scope} ignores it, also in Kafka", entry.key, other.scope);
+    let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
+    sink.push(entry.key_span, problem.help(format!("if it is meant to count, put it in {}", place(&others))));
+    true
 }
 
 /// Notes a setting without effect whose value Kafka refuses all the same.
@@ -370,7 +391,13 @@ fn bad_value(sink: &mut Sink<'_>, node: &Node, key: &Key, value: &str, problem: 
     }
     let message = format!("`{name}` cannot be `{}`", shorten(value));
     let problem = TextProblem::new(codes::BAD_SETTING, 0..0, message).label(problem.to_owned());
-    sink.push(node.span, problem.help(key.doc.to_owned()));
+    let help = match value.contains("${") {
+        true => format!(
+            "a run does not depend on variables or providers; give the value in the scenario: config = {{ \"{name}\" = ... }}"
+        ),
+        false => key.doc.to_owned(),
+    };
+    sink.push(node.span, problem.help(help));
 }
 
 fn unknown(sink: &mut Sink<'_>, section: &Section<'_>, entry: &Entry, scope: Scope) {

@@ -480,3 +480,23 @@ fn advice_to_read_from_the_start_says_what_is_repeated() {
     assert_says(&advice, "skipped records: auto.offset.reset=earliest. Checked");
     assert_says(&advice, "it processes again");
 }
+
+#[test]
+fn a_silent_controller_holds_up_a_follower_that_comes_back() {
+    let file = "silent-controller.toml";
+    let setting = |changes| {
+        let artifact = judged(file, changes, &[1]);
+        artifact.variants[0]
+            .figures
+            .longest_outage
+            .clone()
+            .and_then(|outage| outage.setting)
+            .unwrap_or_default()
+    };
+    assert_eq!(setting(&[]), "controller.socket.timeout.ms=30000");
+    assert_eq!(
+        setting(&[("[cluster]", "[cluster]\nprotocol = \"longest-log-leads\"")]),
+        "min.insync.replicas=2"
+    );
+    assert_says(&advice(file, &[]), "controller.socket.timeout.ms=5000. Checked");
+}

@@ -121,12 +121,13 @@ impl hosting::Shard for Shard {
 }
 
 impl Broker {
-    /// Tells the coordinators which groups have settings of their own.
+    /// Tells the coordinators the settings of all groups, and of those that have their own.
     pub(in crate::broker) fn apply_group_settings(&mut self) {
         let config = &self.settings.config;
         let own = self.image.group_settings().iter();
         self.groups.own = Arc::new(own.map(|(group, own)| (group.clone(), config.of_group(own))).collect());
         for shard in self.groups.shards.all_mut() {
+            shard.set_config(config.group);
             shard.set_own_configs(self.groups.own.clone());
         }
     }

@@ -3,18 +3,16 @@
 //! Loggers are no part of the metadata: the broker that is asked answers for its own. A request may name other resources
 //! beside them, which are the controller's concern.
 
-use super::configs::Refusal;
 use crate::broker::Broker;
 use crate::error::ErrorCode;
 use crate::machine::{Effects, RequestContext};
 use crate::message::{
     AlteredConfigs, ConfigChange, ConfigChanges, ConfigEntry, ConfigOperation, ConfigResourceType,
-    ConfigSource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, Response,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, Response,
 };
+use crate::metadata::described::Refusal;
 use crate::time::Now;
 
-/// Kafka's name of the logger above all others. The level is under this name among the settings of the process.
-const ROOT: &str = "root";
 /// Kafka's `LogLevelConfig`.
 const LEVELS: [&str; 6] = ["FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE"];
 
@@ -23,25 +21,6 @@ fn invalid<T>(problem: impl Into<String>) -> Result<T, Refusal> {
 }
 
 impl Broker {
-    /// The level of each logger, if `name` is this broker's id. A simulated broker has no log.
-    pub(super) fn logger_levels(&self, name: &str) -> Result<Vec<ConfigEntry>, Refusal> {
-        if name.parse() != Ok(self.settings.node.0) {
-            return invalid(format!(
-                "Unexpected broker id, expected {} but received {name}",
-                self.settings.node
-            ));
-        }
-        let level = self.static_config.of_process.get(ROOT).cloned();
-        let entry = |level| ConfigEntry {
-            name: ROOT.to_owned(),
-            value: Some(level),
-            is_read_only: true,
-            source: ConfigSource::DynamicBrokerLogger,
-            ..ConfigEntry::default()
-        };
-        Ok(level.map(entry).into_iter().collect())
-    }
-
     /// Answers for the loggers, and asks the controller for the rest.
     pub(in crate::broker) fn alter_with_loggers(
         &mut self,
@@ -65,7 +44,7 @@ impl Broker {
 
     fn alter_logger(&self, changes: ConfigChanges) -> AlteredConfigs {
         let ConfigChanges { resource, changes } = changes;
-        let levels = self.logger_levels(&resource.name);
+        let levels = self.described().logger_levels(&resource.name);
         let outcome = levels.and_then(|levels| changes.iter().try_for_each(|change| refuse(&levels, change)));
         let (error, error_message) = match outcome {
             Ok(()) => (ErrorCode::None, None),

@@ -22,7 +22,7 @@ impl Broker {
         let response: Response = match request {
             Request::DescribeCluster(request) => self.describe_cluster(&request).into(),
             Request::DescribeTopicPartitions(request) => self.describe_topic_partitions(&request).into(),
-            Request::DescribeConfigs(request) => self.describe_configs(&request).into(),
+            Request::DescribeConfigs(request) => self.described().describe(&request).into(),
             Request::ListConfigResources(request) => self.list_config_resources(&request).into(),
             Request::AlterReplicaLogDirs(request) => self.alter_replica_log_dirs(&request).into(),
             Request::DescribeLogDirs(request) => self.describe_log_dirs(&request).into(),

@@ -4,7 +4,6 @@
 //! nothing has happened yet, and a port the system chose is known to everybody before anybody starts.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -38,8 +37,8 @@ pub fn listen(endpoint: &Endpoint) -> io::Result<std::net::TcpListener> {
 /// The sockets of one process.
 #[derive(Clone, Default)]
 pub struct TcpNetwork {
-    /// Opened before the start, by the endpoint that others are told.
-    opened: Rc<RefCell<BTreeMap<Endpoint, std::net::TcpListener>>>,
+    /// Opened before the start, each with the endpoint that others are told. Two may have the same.
+    opened: Rc<RefCell<Vec<(Endpoint, std::net::TcpListener)>>>,
     /// Told once that there are no descriptors for connections, in words for a person.
     trouble: Rc<RefCell<Option<Trouble>>>,
 }
@@ -54,10 +53,14 @@ impl TcpNetwork {
     /// A network where whoever binds `advertised` gets `listener`, wherever that listens.
     #[must_use]
     pub fn with_listener(advertised: Endpoint, listener: std::net::TcpListener) -> TcpNetwork {
-        TcpNetwork {
-            opened: Rc::new(RefCell::new(BTreeMap::from([(advertised, listener)]))),
-            ..Default::default()
-        }
+        TcpNetwork { opened: Rc::new(RefCell::new(vec![(advertised, listener)])), ..Default::default() }
+    }
+
+    /// The same, with more listeners.
+    #[must_use]
+    pub(super) fn and(self, others: Vec<(Endpoint, std::net::TcpListener)>) -> TcpNetwork {
+        self.opened.borrow_mut().extend(others);
+        self
     }
 
     /// The same, and `trouble` is told when connections cannot be taken.
@@ -75,8 +78,8 @@ impl Network for TcpNetwork {
     const GATHERS: bool = true;
 
     async fn bind(&self, endpoint: &Endpoint) -> io::Result<TcpListener> {
-        let opened = self.opened.borrow_mut().remove(endpoint);
-        TcpListener::from_std(opened.map_or_else(|| listen(endpoint), Ok)?)
+        let opened = self.opened.borrow_mut().extract_if(.., |(known, _)| known == endpoint).next();
+        TcpListener::from_std(opened.map_or_else(|| listen(endpoint), |(_, listener)| Ok(listener))?)
     }
 
     fn address(stream: &TcpStream) -> Option<IpAddr> {

@@ -123,6 +123,19 @@ impl Process {
     /// # Errors
     /// If the system gives no thread, or no sockets at all.
     pub fn start(settings: ProcessSettings, hear: Hear, tell: Tell) -> io::Result<Process> {
+        Process::start_with_listeners(settings, Vec::new(), hear, tell)
+    }
+
+    /// The same for a broker with other listeners: their sockets, each with its advertised address.
+    ///
+    /// # Errors
+    /// If the system gives no thread, or no sockets at all.
+    pub fn start_with_listeners(
+        settings: ProcessSettings,
+        others: Vec<(Endpoint, std::net::TcpListener)>,
+        hear: Hear,
+        tell: Tell,
+    ) -> io::Result<Process> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_io()
             .enable_time()
@@ -132,7 +145,7 @@ impl Process {
         let (stopped, name) = (stop.clone(), settings.name.clone());
         let thread_name = name.clone();
         let body = move || {
-            let run = || run(runtime, settings, &hear, &tell, &stopped);
+            let run = || run(runtime, settings, others, &hear, &tell, &stopped);
             let end = catch_unwind(AssertUnwindSafe(run)).unwrap_or(ProcessEnd::Panicked);
             tell(Report::Ended { name, end });
         };
@@ -154,7 +167,14 @@ impl Process {
     }
 }
 
-fn run(runtime: Runtime, settings: ProcessSettings, hear: &Hear, tell: &Tell, stop: &Notify) -> ProcessEnd {
+fn run(
+    runtime: Runtime,
+    settings: ProcessSettings,
+    others: Vec<(Endpoint, std::net::TcpListener)>,
+    hear: &Hear,
+    tell: &Tell,
+    stop: &Notify,
+) -> ProcessEnd {
     let disk = {
         let (hear, name) = (hear.clone(), settings.name.clone());
         FileDisk::new(&settings.directory, move |words| hear(&name, Err(words)))
@@ -169,7 +189,7 @@ fn run(runtime: Runtime, settings: ProcessSettings, hear: &Hear, tell: &Tell, st
         let shutdown = ShutdownSignal::new();
         let mut stopped = pin!(stop.notified().fuse());
         let mut panicked = pin!(spawner.panicked().fuse());
-        let mut serving = pin!(serve(settings, &disk, &spawner, &shutdown, hear, tell).fuse());
+        let mut serving = pin!(serve(settings, others, &disk, &spawner, &shutdown, hear, tell).fuse());
         let mut checking = pin!(disk.check_files().fuse());
         loop {
             select_biased! {
@@ -195,6 +215,7 @@ fn run(runtime: Runtime, settings: ProcessSettings, hear: &Hear, tell: &Tell, st
 /// Serves until `shutdown` was requested and the machine has stopped.
 async fn serve(
     settings: ProcessSettings,
+    others: Vec<(Endpoint, std::net::TcpListener)>,
     disk: &FileDisk,
     spawner: &LocalSpawner,
     shutdown: &ShutdownSignal,
@@ -226,7 +247,7 @@ async fn serve(
         tell,
     });
     let platform = |advertised: &Endpoint| {
-        let network = TcpNetwork::with_listener(advertised.clone(), listener).telling(trouble);
+        let network = TcpNetwork::with_listener(advertised.clone(), listener).and(others).telling(trouble);
         RealPlatform::new(network, disk.clone(), spawner.clone())
     };
     match role {

@@ -61,7 +61,15 @@ impl Shard {
         let (current, is_new) = identify(&mut change, &id, request)?;
         let changed = update(&mut change, &id, caller, (request, topics), is_new);
         change.attend_topics(topics, changed);
-        change.assign(&self.config, topics);
+        let config = *self.config_of(name);
+        let last = self.consumers.get(name).and_then(|timers| timers.assigned_at);
+        // Without a first assignment a member would have no epoch.
+        if group.target_epoch <= 0
+            || last.is_none_or(|at| now.mono.since(at) >= config.consumer_assignment_interval)
+        {
+            change.assign(&self.config, topics);
+        }
+        let has_assigned = change.group.target_epoch != group.target_epoch;
         let says = request.topic_partitions.as_ref().map(|owned| Assignment::of_wire(owned));
         let next = change.reconcile(&id, &current, says.as_ref(), topics);
         change.note_stable();
@@ -70,8 +78,10 @@ impl Shard {
         let records: Vec<Record> = before.into_iter().chain(change.records).collect();
         let notes = change.notes;
 
-        let config = *self.config_of(name);
         let timers = self.consumers.entry(name.to_owned()).or_default();
+        if has_assigned {
+            timers.assigned_at = Some(now.mono);
+        }
         timers.keep_session(&id, now.mono.after(config.consumer_session_timeout));
         if next.state != MemberState::UnrevokedPartitions {
             timers.revoke_by(&id, None);

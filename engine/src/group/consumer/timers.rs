@@ -25,6 +25,8 @@ pub(in crate::group) struct Timers {
     members: BTreeMap<String, Deadlines>,
     /// Nothing is due before.
     next: Option<Instant>,
+    /// When this coordinator made the last assignment.
+    pub(super) assigned_at: Option<Instant>,
 }
 
 impl Timers {

@@ -353,3 +353,15 @@ fn an_operator_removes_a_static_member_and_deletes_the_group() {
     assert!(bench.shard.stored().groups().is_empty());
     assert_eq!(delete(&mut bench), ErrorCode::GroupIdNotFound);
 }
+
+#[test]
+fn a_member_that_joins_right_after_an_assignment_waits_for_the_next() {
+    let (mut bench, topics) = (Bench::new(&[("group.consumer.assignment.interval.ms", "1000")]), orders(2));
+    assert_eq!(bench.told(&topics, &joining("a", None)), (1, Some(vec![0, 1])));
+    assert_eq!(bench.told(&topics, &joining("b", None)), (1, Some(vec![])));
+    bench.advance(Duration::from_millis(999));
+    assert_eq!(bench.told(&topics, &beat("a", 1)), (1, None));
+    assert_eq!(bench.consumers().state(), "Assigning");
+    bench.advance(Duration::from_millis(1));
+    assert_eq!(bench.told(&topics, &beat("a", 1)), (1, Some(vec![0])));
+}

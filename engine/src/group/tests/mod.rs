@@ -31,10 +31,13 @@ const SESSION: Duration = Duration::from_secs(10);
 const FORMING: Duration = Duration::from_secs(7);
 const REBALANCE: Duration = Duration::from_secs(60);
 
-/// The settings of these tests: Kafka's defaults, but for what is named.
+/// The settings of these tests: Kafka's defaults, but for what is named. Members join at one instant, so assignments do not wait.
 fn config(given: &[(&str, &str)]) -> GroupConfig {
-    let given: Properties =
-        given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    let given: Properties = [("group.consumer.assignment.interval.ms", "0")]
+        .iter()
+        .chain(given)
+        .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+        .collect();
     BrokerConfig::from_properties(&given).expect("settings of a test").group
 }
 

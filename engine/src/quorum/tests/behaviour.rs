@@ -214,3 +214,18 @@ fn nobody_can_use_up_the_epochs_of_a_quorum() {
     assert_eq!(claim(Some("another"), 1), (ErrorCode::InconsistentClusterId, 0));
     assert_eq!(claim(Some("test"), 3), (ErrorCode::None, 3));
 }
+
+#[test]
+fn records_linger_and_are_committed_together() {
+    for count in [1, 3] {
+        let config = super::QuorumConfig { append_linger: seconds(1), ..Voters::default_config() };
+        let (mut voters, leader) = super::led(count, ProtocolVariant::SAFE, config);
+        let before = voters.quorum(leader).high_watermark();
+        voters.append(leader);
+        voters.run(Duration::from_millis(800));
+        voters.append(leader);
+        assert_eq!(voters.quorum(leader).high_watermark(), before);
+        voters.run(Duration::from_millis(400));
+        assert_eq!(voters.quorum(leader).high_watermark(), voters.quorum(leader).end_offset());
+    }
+}

@@ -166,6 +166,7 @@ fn a_registration_with_features_directories_and_listeners_is_read() {
             panic!("BrokerRegistration")
         };
         assert_eq!(registration.endpoint.port, 9092);
+        assert_eq!(registration.other_listeners[0].1.port, 9093);
     }
 }
 

@@ -35,6 +35,8 @@ public final class Failures {
                     new Row("", "rolling restart: longest wait for an acknowledgement, for each node")),
             new Case("follower", Unit.SECONDS, DEFAULTS, Failures::pauseFollowers,
                     new Row("", "a follower stands still: it is out of the ISR")),
+            new Case("silent-controller", Unit.SECONDS, SHORT_SESSION, Failures::pauseControllers,
+                    new Row("", "the active controller stands still while a follower comes back: it is in the ISR")),
             new Case("members", Unit.SECONDS, DEFAULTS, Failures::killMembers,
                     new Row("protocol=eager", "`kill -9` of a group member, eager protocol: all its partitions are read again"),
                     new Row("protocol=cooperative", "the same, cooperative protocol"),
@@ -182,6 +184,23 @@ public final class Failures {
         }
     }
 
+    /** The controller's broker leaves the ISR, so writes wait until the leader has got the follower back into it. */
+    private static void pauseControllers(Cluster cluster, int rounds, Found found) throws Exception {
+        for (int round = 0; round < rounds; round++) {
+            int controller = cluster.activeController();
+            int leader = Cluster.after(controller);
+            int follower = Cluster.after(leader);
+            try (var writer = new Writer(cluster.bootstrap, cluster.topic(leader, 1), 1, 150, "all")) {
+                writer.longestWait(() -> cluster.signal(follower, "STOP"));
+                found.add("", writer.longestWait(() -> {
+                    cluster.signal(controller, "STOP");
+                    cluster.signal(follower, "CONT");
+                }));
+                cluster.signal(controller, "CONT");
+            }
+        }
+    }
+
     /** Each round has groups of its own, all at the same time: a session takes 45 seconds to end. */
     private static void killMembers(Cluster cluster, int rounds, Found found) throws Exception {
         String topic = cluster.topic(1, GROUP_PARTITIONS);
@@ -234,6 +253,7 @@ public final class Failures {
                     found.add(name, takeover.get("max_ns").asLong() / 1e9);
                 } else {
                     for (JsonNode fault : figures.get("recovery_times")) {
+                        if (fault.get("fault").asText().equals("preparation")) continue;
                         if (fault.get("never").asInt() > 0) throw new IllegalStateException("seed " + seed + ": no write after " + fault.get("fault"));
                         found.add(name, fault.get("max_ns").asLong() / 1e9);
                     }

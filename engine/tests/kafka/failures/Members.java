@@ -4,6 +4,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.RangeAssignor;
@@ -46,6 +48,8 @@ final class Members implements AutoCloseable {
     }
 
     private void run(Map<String, Object> settings, String topic, String group) {
+        // When a member is missed depends on its last heartbeat. Members that start together would all give the same figure.
+        LockSupport.parkNanos(ThreadLocalRandom.current().nextLong(Duration.ofSeconds(5).toNanos()));
         try (var consumer = new KafkaConsumer<>(settings, new LongDeserializer(), new LongDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (!isEnding) {

@@ -90,6 +90,7 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     }
     if problem.kind == Kind::WritersWait {
         all.retain(|one| !one.changes.iter().any(|change| waits_longer(plan, change)));
+        all.retain(|one| one.is_named || !one.names().any(|name| name == "controller.socket.timeout.ms"));
     }
     all.retain(|one| plan.with(&one.changes).is_some());
     all.sort_by_key(|one| !one.is_named);

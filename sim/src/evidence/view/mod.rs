@@ -731,6 +731,7 @@ pub fn partition_of(event: &Event) -> Option<&TopicPartition> {
         | Event::TransactionDecided { .. }
         | Event::TransactionsLoaded { .. }
         | Event::TransactionsResigned { .. }
+        | Event::ControllerSilent { .. }
         | Event::ConnectionClosed { .. } => None,
     }
 }

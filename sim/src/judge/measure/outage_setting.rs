@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::broker::partition_of_group;
+use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 
@@ -52,6 +53,14 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     }
     if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
         return Some(machines);
+    }
+    if let Some(waited) = silent_controller(run, &steps, outage).filter(|_| awaited.waits_for_all) {
+        let timeout = plan.cluster.config.controller_socket_timeout;
+        let setting = format!("controller.socket.timeout.ms={}", timeout.as_millis());
+        return Some(match waited + GIVES_UP_WITHIN >= timeout {
+            true => setting,
+            false => format!("the leader waited for a silent controller, for at most {setting}"),
+        });
     }
     let request = writers().next()?.config.request_timeout;
     let silent = silent_leader(plan, run, &steps, outage);
@@ -187,6 +196,18 @@ fn silent_leader(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span
         Some(What::Crashed | What::Stopped) => None,
         _ => (is_held_up(run, &[leader], outage) || clients_cut_off(plan, run, outage)).then_some(leader),
     }
+}
+
+/// How long the leader waited for a controller that was active no more, if that was much of the outage and its end.
+fn silent_controller(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<Duration> {
+    let last = steps.iter().rfind(|step| step.at <= outage.end)?;
+    let own = run.view.happenings.iter().filter(|one| one.node == last.leader);
+    own.filter(|one| one.at <= last.at && outage.end.since(one.at) <= HEARD_WITHIN).find_map(|one| match one
+        .what
+    {
+        What::Event(Event::ControllerSilent { waited, .. }) if waited >= outage.length() / 3 => Some(waited),
+        _ => None,
+    })
 }
 
 /// Whether a fault held up a follower that counted as in sync all the time: its leader waits for it.

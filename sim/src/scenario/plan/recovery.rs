@@ -24,6 +24,8 @@ impl Plan {
         let quorum = broker.quorum.fetch_timeout + broker.quorum.election_timeout;
         let travel = self.cluster.network.latency.max() * 2 * ROUND_TRIPS;
         let clients = requests.max().unwrap_or_default().max(groups.max().unwrap_or_default());
+        // Meanwhile a leader may wait for a controller that is gone.
+        let clients = clients.max(broker.controller_socket_timeout);
         // A client may wait that long before it connects again.
         let backoffs = self.writers().map(|writer| writer.config.reconnect_backoff);
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();

@@ -131,6 +131,13 @@ fn plan(
     }
     hosts::check(sink, &top, &load);
     group::one_table_each(sink, &top, &load.consumers);
+    // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
+    let read = load.topics.len() + load.producers.len() + load.consumers.len();
+    if sink.has_errors()
+        && read < load.topic_names.len() + load.producer_names.len() + load.consumer_names.len()
+    {
+        return None;
+    }
     let axis_values: BTreeMap<String, String> = matrix
         .axes
         .iter()

@@ -971,3 +971,45 @@ fn more_controllers_than_brokers_are_refused() {
     let expected = "--controllers 5: controllers are brokers, too, and there are 3 of those";
     assert!(said.contains(expected), "{said}");
 }
+
+#[test]
+fn brokers_find_their_controller_and_give_each_client_the_addresses_of_its_listener() {
+    let (folder, port) = (folder("listeners"), free_port());
+    fs::write(folder.join("provided"), format!("controller=127.0.0.1:{port}")).expect("written");
+    let start = |node: u8, roles: &str, more: &str| {
+        let (file, folder) = (folder.join(format!("{node}.properties")), folder.display());
+        let (outside, inside) = (free_port(), free_port());
+        let text = format!(
+            "process.roles={roles}\nlog.dirs={folder}/{node}a,{folder}/{node}b\nlog.cleanup.interval.mins=1\n\
+             config.providers=file\n\
+             config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+             controller.quorum.bootstrap.servers=${{file:{folder}/provided:controller}}\n\
+             listeners=outside://127.0.0.1:{outside},INSIDE://127.0.0.1:{inside}{more}\n\
+             advertised.listeners=OUTSIDE://outside-{node}.invalid:1,INSIDE://127.0.0.1:{inside}\n\
+             inter.broker.listener.name=INSIDE\n"
+        );
+        fs::write(&file, text).expect("written");
+        let served = Served::start(&["--node", &node.to_string(), "--config", file.to_str().expect("UTF-8")]);
+        (served, Endpoint::new("127.0.0.1", outside), Endpoint::new("127.0.0.1", inside))
+    };
+    let _first = start(1, "broker,controller", &format!(",CONTROLLER://127.0.0.1:{port}"));
+    let (second, outside, inside) = start(2, "broker", "");
+    assert_eq!(second.bootstrap, [Endpoint::new("outside-2.invalid", 1)]);
+    let addresses = |at: &Endpoint| {
+        let mut stream = connect(at);
+        stream.write_all(&request(3, 1, 1, &[0; 4])).expect("sent");
+        let metadata = String::from_utf8_lossy(&answer(&mut stream)).into_owned();
+        ["outside-1.invalid", "outside-2.invalid", "127.0.0.1"].map(|host| metadata.matches(host).count())
+    };
+    assert_eq!((addresses(&outside), addresses(&inside)), ([1, 1, 0], [0, 0, 2]));
+    // Both replicas are needed, so the brokers reach each other.
+    let bootstrap = [inside];
+    client(async |platform| {
+        create_with(&platform, &bootstrap, "orders", 2, 2).await;
+        produce(&platform, &bootstrap, "orders", &values("a")).await;
+    });
+    let mut controller = connect(&Endpoint::new("127.0.0.1", port));
+    controller.write_all(&request(32, 1, 1, b"\0\0\0\x01\x02\0\x06orders\xff\xff\xff\xff\0")).expect("sent");
+    let settings = String::from_utf8_lossy(&answer(&mut controller)).into_owned();
+    assert!(settings.contains("min.insync.replicas\0\x012"), "a controller describes settings: {settings:?}");
+}

@@ -349,7 +349,7 @@ impl FileDisk {
         let aside = directory.join(format!("{}{ASIDE}", name.name));
         // Not yet there, or moved away: whoever does it alone knows what to do.
         let (path, content) = (aside.clone(), content.clone());
-        let written = self.call_alone(move || fs::write(path, content)).await;
+        let written = self.call_alone(move || File::create(path)?.write_all(&content)).await;
         if written.is_err() || !self.0.together.write(&directory).await {
             return Ok(false);
         }
