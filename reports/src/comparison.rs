@@ -295,6 +295,9 @@ fn is_of_choice(artifact: &RunArtifact, measure: &Measure, variant: &Variant) ->
         // The brokers' default for a setting of topics has another name.
         let name = if name == "log.flush.interval.messages" { "flush.messages" } else { name };
         let mut rows = artifact.configuration.iter().filter(|setting| setting.name == name);
+        if name == "consumer_byte_rate" {
+            return true;
+        }
         // A commit mode is no setting of Kafka: the axis has it.
         rows.any(|setting| setting.variant.is_some()) || variant.axes.iter().any(|axis| axis.value == value)
     })
@@ -417,18 +420,23 @@ fn recommended(artifact: &RunArtifact, best: &Variant) -> String {
 
 /// The best has the smallest value; of those that do not differ the one whose sends do not fail, then one that promises to lose
 /// nothing, then one of whose sends not a single one failed, then one with more copies, then one whose groups process fewer records again, then
-/// the fastest.
+/// one with Kafka's own timeouts, then the fastest.
 fn rank(
     (measure, least): (&Measure, u64),
     artifact: &RunArtifact,
     variant: &Variant,
-) -> (u64, u64, bool, bool, Reverse<u64>, u64, u64) {
+) -> (u64, u64, bool, bool, Reverse<u64>, u64, bool, u64) {
     let failed = failed_share(&variant.figures);
     let (some_failed, _) = failed_of(&variant.figures);
     let lucky =
         luck(variant).or(measure.guarantee.and_then(|name| verdict(variant, name)?.luck.as_ref())).is_some();
     let failed = if failed < FAILED_MIN { 0 } else { failed };
     let value = (measure.value)(variant);
+    let is_tuned = |setting: &Setting| {
+        setting.variant.as_ref() == Some(&variant.label)
+            && setting.name.ends_with("timeout.ms")
+            && setting.default.as_ref().is_some_and(|default| *default != setting.value)
+    };
     (
         if (measure.differ)(least, value) { value } else { least },
         failed,
@@ -436,6 +444,7 @@ fn rank(
         some_failed > 0,
         Reverse(copies(artifact, variant)),
         format::total(variant.figures.groups.iter().filter_map(|group| group.repeated)),
+        measure.guarantee.is_none() && artifact.configuration.iter().any(is_tuned),
         // What only readers do differently moves the latency of writes by chance: the first of the file is taken.
         if measure.has_price { p50(variant) } else { 0 },
     )

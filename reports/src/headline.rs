@@ -22,7 +22,7 @@ pub struct Headline {
     pub outcome: Outcome,
     /// One character: `✖`, `○`, `✔`, `?`.
     pub glyph: &'static str,
-    /// `ANSWER`, `UNEXPECTED`, `BROKEN`, `UNAVAILABLE`, `UNDECIDED`, `ALLOWED`, `HELD` or `NOT TESTED`.
+    /// `ANSWER`, `UNEXPECTED`, `BROKEN`, `UNAVAILABLE`, `UNDECIDED`, `ALLOWED`, `TOO SLOW`, `HELD` or `NOT TESTED`.
     pub word: &'static str,
     /// With a number and a subject.
     pub sentence: String,
@@ -71,7 +71,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     });
     let Lead { outcome, word, sentence, cause } = lead;
     // A group that cannot keep up is news whatever else went wrong.
-    let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER"].contains(&word));
+    let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER", "TOO SLOW"].contains(&word));
     let also = also.or(failed).into_iter().chain(slow).collect::<Vec<_>>().join(" ");
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
 }
@@ -313,6 +313,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(given_up)
         .chain(uncommitted)
         .chain(slow)
+        .chain(readers::deserted(artifact, least))
         .chain(readers::longest_wait(artifact, least))
         .chain(readers::too_slow(artifact))
         .chain(readers::repeated(artifact))
@@ -413,6 +414,18 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         None => cause,
     };
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();
+    let is_overloaded = |variant| readers::behind(variant).is_some_and(|(group, _)| group.overload.is_some());
+    if artifact.variants.iter().all(is_overloaded) {
+        let who =
+            if artifact.variants.len() > 1 { "No variant keeps" } else { "A consumer group does not keep" };
+        let sentence = format!("{who} up with what is written.");
+        return Lead {
+            outcome: Outcome::Allowed,
+            word: "TOO SLOW",
+            sentence,
+            cause: format!("{text} {cause}"),
+        };
+    }
     if let Some(sentence) = costs::compared(artifact) {
         // Who compares settings that all keep what they promise asks what they cost.
         return Lead { outcome: Outcome::Held, word: "ANSWER", sentence, cause: format!("{text} {cause}") };

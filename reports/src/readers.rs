@@ -3,8 +3,11 @@
 use crate::artifact::{GroupFigures, RunArtifact, Variant};
 use crate::format;
 
-/// From here on a rebalance is worth a sentence, in nanoseconds. The first one waits for all members to start.
-const REBALANCE_MIN: u64 = 6_000_000_000;
+/// From here on a rebalance is worth a sentence, in nanoseconds. That of an empty group waits 6 s for more members.
+const REBALANCE_MIN: u64 = 6_500_000_000;
+
+/// What the others may take to hear that a member is missed, and to take over.
+const REJOIN_MILLIS: u64 = 15_000;
 
 /// A time for which records were there and nobody read them.
 pub(crate) struct Wait<'a> {
@@ -19,12 +22,14 @@ pub(crate) fn with(variant: &Variant) -> String {
     if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) }
 }
 
-/// Whether a time was at least half as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
-/// long before it is missed.
+/// Whether a time was about as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
+/// long before it is missed, and if every member is away, nobody takes over when it is.
 #[must_use]
 pub fn lasted(setting: &str, nanos: u64) -> bool {
     let millis = setting.split_once('=').and_then(|(_, value)| value.parse::<u64>().ok());
-    millis.is_none_or(|millis| nanos / 1_000_000 >= millis / 2)
+    millis.is_none_or(|millis| {
+        (millis / 2..=millis.saturating_add((millis / 2).max(REJOIN_MILLIS))).contains(&(nanos / 1_000_000))
+    })
 }
 
 /// What is risked by shortening a timeout that readers wait for, given as `session.timeout.ms=45000` or by its name.
@@ -34,6 +39,9 @@ pub fn price_of_shorter(setting: &str) -> Option<&'static str> {
         "transaction.timeout.ms" => Some("A transaction that takes longer than its timeout is aborted."),
         "session.timeout.ms" | "group.consumer.session.timeout.ms" => {
             Some("A member that is silent for longer than its session loses its partitions.")
+        }
+        "min.insync.replicas" => {
+            Some("With fewer replicas required, readers may get records that are lost later.")
         }
         _ => None,
     }
@@ -71,8 +79,9 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         );
         Wait { nanos, setting, sentence }
     });
-    let rebalanced = groups().filter(|group| group.rebalance_time.max_ns >= REBALANCE_MIN).map(|group| {
-        let nanos = group.rebalance_time.max_ns;
+    let rebalances =
+        groups().map(|group| (group, group.rebalance_under_load_ns.unwrap_or(group.rebalance_time.max_ns)));
+    let rebalanced = rebalances.filter(|(_, nanos)| *nanos >= REBALANCE_MIN).map(|(group, nanos)| {
         let sentence = format!(
             "A rebalance of group {} took {}{with}: it lasts until every member has polled again.",
             group.group,
@@ -93,13 +102,25 @@ pub(crate) fn longest_wait(artifact: &RunArtifact, least: u64) -> Option<String>
     (longest.nanos >= least).then_some(longest.sentence)
 }
 
+/// `Group billing had no running member for 80.0 s.`, if that took `least` nanoseconds or more.
+pub(crate) fn deserted(artifact: &RunArtifact, least: u64) -> Option<String> {
+    let groups = artifact
+        .variants
+        .iter()
+        .flat_map(|variant| variant.figures.groups.iter().map(move |group| (variant, group)));
+    let (variant, group) = groups.max_by_key(|(_, group)| group.without_members_ns)?;
+    let time = format::duration(group.without_members_ns.filter(|nanos| *nanos >= least)?);
+    Some(format!("Group {} had no running member for {time}{}.", group.group, with(variant)))
+}
+
 /// The group that is furthest behind, and by how many records in its worst run, if it is too slow for what is written.
 pub(crate) fn behind(variant: &Variant) -> Option<(&GroupFigures, u64)> {
     let written = variant.figures.acked / variant.seeds.max(1);
     // A group that stands still has a reason of its own, which its verdict names.
     let stands = variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0);
     let groups = variant.figures.groups.iter().filter_map(|group| {
-        let records = group.lag_at_end.max(group.fell_behind).filter(|records| *records > 0)?;
+        let records =
+            group.too_slow_for.or(group.lag_at_end.max(group.fell_behind)).filter(|records| *records > 0)?;
         let counts = group.overload.is_some() || !stands && records.saturating_mul(20) >= written;
         counts.then_some((group, records))
     });

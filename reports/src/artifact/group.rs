@@ -41,6 +41,15 @@ pub struct GroupFigures {
     /// of it, and in older files.
     #[serde(default)]
     pub fell_behind: Option<u64>,
+    /// Records that it was too slow for; 0 if they waited for another reason. Absent in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub too_slow_for: Option<u64>,
+    /// The longest time of the load without a running member, if there was one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_members_ns: Option<u64>,
+    /// The longest rebalance that began under load. Absent in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance_under_load_ns: Option<u64>,
     /// What the group lacks if it has more work than it can do, as a sentence; absent otherwise, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overload: Option<String>,

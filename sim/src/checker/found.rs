@@ -17,6 +17,24 @@ impl Found {
     pub(super) fn finding(&mut self, guarantee: Guarantee, checked: u64, unit: &'static str) -> Finding {
         Finding { guarantee, checked, unit, violations: std::mem::take(&mut self.0), undecided: None }
     }
+
+    /// The same for what readers do. If the load wrote nothing, they have only read the probes of the end, which proves nothing.
+    pub(super) fn finding_of_load(
+        &mut self,
+        run: &super::FinishedRun<'_>,
+        guarantee: Guarantee,
+        checked: u64,
+        what: &'static str,
+    ) -> Finding {
+        let finding = self.finding(guarantee, checked, what);
+        let mut sends = run.history.load_sends().peekable();
+        let wrote_nothing = sends.peek().is_some() && sends.all(|(_, send)| send.acknowledged().is_none());
+        if wrote_nothing && finding.violations.is_empty() {
+            Finding { checked: 0, ..finding }
+        } else {
+            finding
+        }
+    }
 }
 
 impl Violation {

@@ -5,11 +5,13 @@
 //! without a break (`kafka.md` 1.7): where it begins is another guarantee's business.
 //!
 //! Why not stricter: offsets need not be dense, so a jump counts only if a record is known to lie in between. A
-//! position that was set anew (`auto.offset.reset`) may jump. So may a member that does not know yet that another one has its
+//! position that was set anew (`auto.offset.reset`) may jump, but what retention took from a reader without a group counts.
+//! A member may jump, too, that does not know yet that another one has its
 //! partition: after an aborted transaction it goes on where its group is. Reading starts where the reader first reads: what
 //! lies below was never asked for. Going back is not skipping. Records above the last read are merely late.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -55,14 +57,28 @@ impl Checker for NoSkippedRecords {
                     && !walk.group_went_on(run, partition, before, step)
                 {
                     found.add(|| violation(walk.name, partition, before, step, &skipped));
+                } else if walk.group.is_none()
+                    && walk.was_reset(before, step)
+                    && let Some((first, _)) = deleted(run, partition, before.offset.next()..step.offset)
+                {
+                    let text = format!(
+                        "reader {} went from offset {} to {} of {partition}: records in between had been deleted",
+                        walk.name, before.offset, step.offset
+                    );
+                    found.add(|| Violation {
+                        text,
+                        ..violation(walk.name, partition, before, step, &[first])
+                    });
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "steps of readers")
+        found.finding_of_load(run, self.guarantee(), checked, "steps of readers")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        run.after_unclean_election(violation)
+        let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
+        let by_retention = deleted(run, partition, offset..offset.next()).map(|(_, excuse)| excuse);
+        by_retention.or_else(|| run.after_unclean_election(violation))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -71,6 +87,19 @@ impl Checker for NoSkippedRecords {
             false => "no consumer read two records of one partition".to_owned(),
         }
     }
+}
+
+/// A record among these that retention took, and the setting.
+fn deleted(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offsets: Range<Offset>,
+) -> Option<(Offset, Excuse)> {
+    run.history.load_sends().find_map(|(_, send)| {
+        let (own, offset) = send.acknowledged()?;
+        let offset = offset.filter(|offset| own == partition && offsets.contains(offset))?;
+        Some((offset, run.retention(partition, offset, send)?))
+    })
 }
 
 /// One record given to somebody who reads on.

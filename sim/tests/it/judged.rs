@@ -500,3 +500,87 @@ fn a_silent_controller_holds_up_a_follower_that_comes_back() {
     );
     assert_says(&advice(file, &[]), "controller.socket.timeout.ms=5000. Checked");
 }
+
+/// A small group under these faults.
+fn small_group(faults: &str, changes: &[(&str, &str)]) -> RunArtifact {
+    let faults = format!("[fault]\n{faults}");
+    judged("group-and-a-fault.toml", &[changes, &[("[fault]", &faults)]].concat(), &[1])
+}
+
+const NO_GROUP: (&str, &str) = ("members = 2", "");
+
+#[test]
+fn commits_that_go_with_every_disk_break_no_promise() {
+    let fault = r#"disks = { at = "10s", action = "replace-disk", target = "all-brokers", for = "2s", stagger = "2s" }"#;
+    let allowed =
+        |fault: &str| allowed_by(&small_group(fault, &[]).variants[0], "acknowledged-commit-survives");
+    assert_eq!(allowed(fault), "replace-disk before the ISR was complete again");
+    assert_eq!(allowed(&fault.replace(r#", stagger = "2s""#, "")), "offsets.topic.replication.factor=3");
+}
+
+#[test]
+fn readers_wait_for_enough_replicas_although_writes_go_on() {
+    let fault = r#"two = { at = "5s", action = "crash", target = ["broker 1", "broker 2"], for = "40s" }"#;
+    let acks = ("keys = 50", "keys = 50\nconfig = { acks = 1 }");
+    assert_says(&headline(&small_group(fault, &[acks])).cause, "it waited for min.insync.replicas=2");
+    assert_says(&headline(&small_group(fault, &[acks, NO_GROUP])).cause, "were there: min.insync.replicas=2");
+}
+
+#[test]
+fn a_reader_that_retention_overtakes_has_skipped_records() {
+    let fault = r#"cut = { at = "5s", action = "partition", side-a = "consumer billing", side-b = "rest", for = "35s" }"#;
+    let short = ("= 2 }", r#"= 2, "retention.ms" = 5000, "segment.ms" = 2000 }"#);
+    assert_eq!(
+        allowed_by(&small_group(fault, &[short, NO_GROUP]).variants[0], "no-skipped-records"),
+        "retention.ms=5000"
+    );
+}
+
+#[test]
+fn a_reader_that_waits_for_its_quota_is_told_so() {
+    let artifact =
+        small_group("", &[("members = 2", "quota = \"1kB/s\""), ("keys = 50", "value-size = \"2kB\"")]);
+    assert_says(&headline(&artifact).cause, "consumer_byte_rate=1000 decides");
+}
+
+#[test]
+fn a_group_without_members_or_without_committed_records_is_not_too_slow() {
+    let gone = headline(&small_group(
+        r#"all = { at = "10s", action = "remove", target = "consumer billing" }"#,
+        &[],
+    ))
+    .cause;
+    assert_says(&gone, "had no running member for");
+    let aborts = [
+        ("keys = 50", "transaction = { abort = \"100%\" }"),
+        ("\"earliest\"", "\"earliest\", \"isolation.level\" = \"read_committed\""),
+    ];
+    for cause in [gone, headline(&small_group("", &aborts)).cause] {
+        assert!(!cause.contains("too slow") && !cause.contains("A rebalance"), "{cause}");
+    }
+}
+
+#[test]
+fn readers_of_nothing_are_not_tested() {
+    let artifact = small_group(
+        "",
+        &[("keys = 50", "value-size = \"2kB\""), ("= 2 }", "= 2, \"max.message.bytes\" = 1000 }")],
+    );
+    for guarantee in ["no-skipped-records", "at-least-once-processing", "groups-progress"] {
+        assert_eq!(verdict(&artifact.variants[0], guarantee).outcome, Outcome::NotTested, "{guarantee}");
+    }
+}
+
+#[test]
+fn no_session_decides_how_long_a_whole_group_is_cut_off() {
+    let fault = r#"cut = { at = "2s", action = "partition", side-a = "consumer billing", side-b = "rest", for = "35s" }"#;
+    let cause =
+        headline(&small_group(fault, &[("\"earliest\"", "\"earliest\", \"session.timeout.ms\" = 6000")]))
+            .cause;
+    assert!(cause.contains("billing") && !cause.contains("session.timeout.ms"), "{cause}");
+}
+
+#[test]
+fn a_group_that_can_never_keep_up_is_the_headline() {
+    assert_eq!(headline(&judged("too-slow-and-a-crash.toml", &[], &[1])).word, "TOO SLOW");
+}

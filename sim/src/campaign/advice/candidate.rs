@@ -1,6 +1,6 @@
 //! Settings that may help, and which are tried first.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
@@ -39,6 +39,18 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
+    /// False if it raises a limit at which no send has failed.
+    pub(super) fn answers(&self, refusals: &BTreeMap<String, u64>) -> bool {
+        let said = |words: &[&str]| refusals.keys().any(|why| words.iter().any(|word| why.contains(word)));
+        self.names().all(|name| match name {
+            "max.message.bytes" | "max.request.size" => {
+                said(&["TOO_LARGE", "max.message.bytes", "max.request.size"])
+            }
+            "max.block.ms" => said(&[name]),
+            _ => true,
+        })
+    }
+
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         self.changes.iter().filter_map(|change| match change {
             Change::Broker(name, _)
@@ -68,7 +80,12 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     let defaults = named.iter().filter(|name| !has_value(name)).filter_map(|name| {
         let keys = SCOPES.iter().filter_map(|(scope, change)| Some((key(*scope, name)?, change)));
         let keys: Vec<_> = keys.collect();
-        let label = format!("{name}={}", keys.first()?.0.default);
+        let of_brokers = keys.len() > 1 && plan.cluster.config.given.contains_key(name);
+        let label = format!(
+            "{name}={}{}",
+            keys.first()?.0.default,
+            if of_brokers { ", also for the brokers" } else { "" }
+        );
         let changes = keys.iter().map(|(key, change)| change(key.name, key.default)).collect();
         Some(Candidate { label, changes, is_named: true })
     });
@@ -98,10 +115,10 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
 }
 
 /// Larger groups for all that are overloaded, the smallest first: enough members for the work with a tenth to spare, one for each
-/// partition, and twice as many for keys that are not spread evenly.
+/// partition, and a quarter more or twice as many for keys that are not spread evenly.
 pub(super) fn larger_groups(plan: &Plan, hit: &[&RunSummary]) -> Vec<Candidate> {
     let mut all: Vec<Candidate> = Vec::new();
-    for step in 0..3 {
+    for step in 0..4 {
         let groups = plan.consumers.iter().enumerate().filter_map(|(table, consumer)| {
             let overload = hit.iter().filter_map(|summary| summary.overloads.get(&consumer.name)).max()?;
             let read = plan.topics.iter().filter(|topic| consumer.topics.contains(&topic.name));
@@ -112,7 +129,8 @@ pub(super) fn larger_groups(plan: &Plan, hit: &[&RunSummary]) -> Vec<Candidate> 
                 each => partitions.div_ceil(each),
             };
             let enough = enough.max(overload.members);
-            let count = [enough, enough.max(partitions), 2 * enough.max(partitions)][step];
+            let each = enough.max(partitions);
+            let count = [enough, each, each + each.div_ceil(4), 2 * each][step];
             let more = if count > partitions { format!(" and {count} partitions") } else { String::new() };
             let count = u16::try_from(count).ok().filter(|count| *count <= MEMBERS_MAX)?;
             Some((format!("{count} members{more} for {}", consumer.name), Change::Members { table, count }))

@@ -123,10 +123,11 @@ pub fn advise(
             let (variant, solved) = (plan.label.clone(), problem.solved.to_owned());
             return Some(Advice { variant, solved, changes: Vec::new(), sentence });
         }
-        let candidates = match problem.kind {
+        let mut candidates = match problem.kind {
             Kind::Overload => larger_groups(plan, &hit),
             _ => candidates(problem, plan, &named(problem, result, &hit)),
         };
+        candidates.retain(|one| one.is_named || one.answers(&result.totals.refusals));
         let events = hit.iter().map(|summary| summary.event_count).max().unwrap_or(1).max(1);
         let runs = candidates.len() as u64 + 1;
         let affordable = usize::try_from(EVENTS_MAX / (events * runs)).unwrap_or(usize::MAX);
@@ -191,6 +192,14 @@ fn worth_it<'a>(scenario: &Scenario, campaign: &'a Campaign, problem: &Problem) 
         let failed = (unsent * 100).checked_div(sent).unwrap_or(0);
         (failed, result.totals.latency.outside_faults.nanos_at(5_000))
     };
+    // A variant whose readers do well is the answer already, and another size or timeout beside it would only confuse.
+    if matches!(problem.kind, Kind::Overload | Kind::ReadersWait) {
+        let does_well = campaign.variants.iter().find(|result| !has(result));
+        let faults = |result: &VariantResult| &scenario.variants[result.variant].faults;
+        if does_well.is_some_and(|well| campaign.variants.iter().all(|other| faults(other) == faults(well))) {
+            return None;
+        }
+    }
     let worst = campaign.variants.iter().filter(has);
     worst.reduce(|best, next| if rank(&next) > rank(&best) { next } else { best })
 }
@@ -314,8 +323,7 @@ impl Trial<'_> {
             };
             let groups = plan.consumers.iter().filter(commits);
             let groups = groups.filter_map(|table| measured.groups.get(&table.name));
-            let unread =
-                groups.filter_map(|group| group.lag_at_end.max(group.fell_behind)).max().unwrap_or(0);
+            let unread = groups.filter_map(|group| group.too_slow_for).max().unwrap_or(0);
             // Whatever they wait for now: it need not be the timeout that they waited for before.
             let takeovers = measured.groups.values().filter_map(|group| group.takeovers.max());
             let alone = measured.longest_read_outage().map(|(_, span)| span.length());

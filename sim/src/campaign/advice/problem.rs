@@ -199,6 +199,17 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
+        name: "records that a reader missed",
+        about: &[Guarantee::NoSkippedRecords],
+        kind: Kind::Happens,
+        remedies: &[],
+        solved: "no reader skipped a record",
+        costs_during_faults: false,
+        may_be_normal: false,
+        is_there: |case| !lost(case) && violated(case, &[Guarantee::NoSkippedRecords]),
+        changes: RETENTION,
+    },
+    Problem {
         name: "reads of what was aborted",
         about: &[Guarantee::NoAbortedRead],
         kind: Kind::Happens,
@@ -313,6 +324,8 @@ pub(super) const PROBLEMS: &[Problem] = &[
                 ],
             ),
             ("buffer.memory=268435456", &[Change::Producer("buffer.memory", "268435456")]),
+            ("max.block.ms=60000", &[Change::Producer("max.block.ms", "60000")]),
+            ("max.block.ms=300000", &[Change::Producer("max.block.ms", "300000")]),
             // It lets records be lost that a larger one keeps: nothing else may have helped.
             ("min.insync.replicas=1", &[Change::Topic("min.insync.replicas", "1")]),
         ],

@@ -58,7 +58,7 @@ impl Checker for AtLeastOnceProcessing {
         for one in &missed {
             found.add(|| violation(one));
         }
-        found.finding(self.guarantee(), checked, "records that groups have passed")
+        found.finding_of_load(run, self.guarantee(), checked, "records that groups have passed")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

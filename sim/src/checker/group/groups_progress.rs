@@ -71,7 +71,7 @@ impl Checker for GroupsProgress {
                 found.add(|| violation(standstill));
             }
         }
-        found.finding(self.guarantee(), checked, "steps of groups")
+        found.finding_of_load(run, self.guarantee(), checked, "steps of groups")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -238,7 +238,7 @@ pub(crate) fn gaps(group: &Group<'_>, view: &ClusterView, end_of_run: Instant, b
 }
 
 /// When at least one member's process ran, by start.
-fn running(group: &Group<'_>, end: Instant) -> Vec<(Instant, Instant)> {
+pub(crate) fn running(group: &Group<'_>, end: Instant) -> Vec<(Instant, Instant)> {
     let mut lives: Vec<(Instant, Instant)> =
         group.lives.iter().map(|life| (life.began, life.ended.unwrap_or(end))).collect();
     lives.sort_unstable();

@@ -9,11 +9,12 @@ use std::collections::BTreeSet;
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::ElectionReason;
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
+use super::coordinator::brokers_struck;
 use super::copies::unclean;
 use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
@@ -132,6 +133,10 @@ pub(in crate::checker) fn lost_what_it_stored(
     group_elected_uncleanly(run, &stored.group, from, until)
         .or_else(|| offsets_topic_lost_power(run, from, until))
         .or_else(|| last_coordinator_lost_power(run, &stored.group, from, until))
+        .or_else(|| {
+            let home = run.view.groups.get(&stored.group)?.home?;
+            run.coordinator_lost_files(&TopicPartition::new(TopicName::CONSUMER_OFFSETS, home.0), from, until)
+        })
 }
 
 /// Whether a coordinator may have lost how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and no
@@ -339,17 +344,6 @@ fn kept_on(run: &FinishedRun<'_>, needed: usize) -> String {
         }
         _ => format!("min.insync.replicas={needed}"),
     }
-}
-
-fn brokers_struck(
-    run: &FinishedRun<'_>,
-    from: Instant,
-    until: Instant,
-    by: impl Fn(&What) -> bool,
-) -> BTreeSet<NodeId> {
-    let happenings = run.view.happenings.iter();
-    let within = happenings.filter(|happening| from <= happening.at && happening.at <= until);
-    within.filter(|happening| by(&happening.what)).filter_map(|happening| happening.node).collect()
 }
 
 #[cfg(test)]

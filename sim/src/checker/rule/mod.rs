@@ -13,6 +13,7 @@ use tribunal_engine::time::Instant;
 
 use crate::evidence::history::RecordId;
 
+mod coordinator;
 mod copies;
 pub(super) mod group;
 mod readership;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::broker::partition_of_group;
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::variant::TransactionProtocol;
 
@@ -48,6 +49,15 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     let one = run.history.transactions.get(torn.transaction)?;
     run.given_up(&torn.place.0, torn.place.1)
         .or_else(|| super::group::offsets_topic_lost_power(run, one.began, run.end))
+        .or_else(|| {
+            let home =
+                partition_of_group(&one.id, run.plan.cluster.config.transaction.state_log_num_partitions);
+            run.coordinator_lost_files(
+                &TopicPartition::new(TopicName::TRANSACTION_STATE, home.0),
+                one.began,
+                run.end,
+            )
+        })
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

@@ -30,6 +30,9 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         max_lag_age_ns: figures.max_lag.map(|(_, age)| u64::try_from(age.as_nanos()).unwrap_or(u64::MAX)),
         lag_at_end: figures.lag_at_end,
         fell_behind: figures.fell_behind,
+        too_slow_for: figures.too_slow_for,
+        without_members_ns: figures.without_members.and_then(|time| time.as_nanos().try_into().ok()),
+        rebalance_under_load_ns: figures.rebalance_under_load.as_nanos().try_into().ok(),
         overload: figures.overload.as_ref().map(measure::Overload::reason),
         standstill_ns: figures
             .longest_standstill

@@ -17,6 +17,7 @@ use tribunal_engine::time::Instant;
 use super::Span;
 use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
+use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
 use crate::evidence::history::{History, Progress, RecordId, TransactionEnd};
 use crate::run::RunOutcome;
@@ -130,7 +131,15 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                     waited(&reads, span, timeout)
                         .then(|| format!("request.timeout.ms={}", timeout.as_millis()))
                 };
-                of_transaction().or_else(of_request)
+                let of_replicas = || {
+                    (span.length() >= KEPT_MIN).then(|| below_minimum(plan, &run.view, partition, span))?
+                };
+                let of_quota = || {
+                    let mut faults = run.faults.iter().filter_map(|fault| super::active(fault, load.end));
+                    let is_it = span.length() >= KEPT_MIN && !faults.any(|fault| fault.overlaps(&span));
+                    table.quota.filter(|_| is_it).map(|quota| format!("consumer_byte_rate={quota}"))
+                };
+                of_transaction().or_else(of_quota).or_else(of_replicas).or_else(of_request)
             });
             let name = match setting {
                 Some(setting) => format!("{}: {setting}", reader.name),

@@ -113,6 +113,23 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     waited.then(|| format!("request.timeout.ms={}", request.as_millis()))
 }
 
+/// `min.insync.replicas=2`, if readers of a partition waited because it had too few replicas in sync. With acks=1 writes go on then.
+pub(super) fn below_minimum(
+    plan: &Plan,
+    view: &ClusterView,
+    partition: &TopicPartition,
+    wait: Span,
+) -> Option<String> {
+    let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
+    let awaited = Awaited {
+        partition: partition.clone(),
+        copies: ("replication.factor", topic.replication),
+        least: ("min.insync.replicas", topic.config.min_insync_replicas),
+        waits_for_all: true,
+    };
+    awaited.decides(plan, view, wait).filter(|setting| setting.starts_with(awaited.least.0))
+}
+
 /// Whether an outage lasted for at least half of a timeout: otherwise something else ended it.
 fn lasted(outage: Span, timeout: Duration) -> bool {
     outage.length() >= timeout / 2

@@ -49,14 +49,14 @@ impl Overload {
             format!("{all}, and the assignment gives one of its {members} members more than it can do.")
         } else if owners < members {
             format!(
-                "{all}, which takes {needed} members, but only {owners} of its {members} got a partition."
+                "{all}, which takes at least {needed} members, but only {owners} of its {members} got a partition."
             )
         } else if needed > *partitions {
             format!(
-                "{all}, which takes {needed} members and as many partitions; it has {members} and {partitions}."
+                "{all}, which takes at least {needed} members and as many partitions; it has {members} and {partitions}."
             )
         } else {
-            format!("{all}, which takes {needed} members; it has {members}.")
+            format!("{all}, which takes at least {needed} members; it has {members}.")
         }
     }
 }

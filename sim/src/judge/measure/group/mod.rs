@@ -38,7 +38,7 @@ pub(super) use standstill::held_up_by_a_transaction;
 
 use super::{Latencies, Span};
 use crate::checker::Case;
-use crate::checker::group::groups_progress::Reason;
+use crate::checker::group::groups_progress::{Reason, only_aborted};
 use crate::checker::group::{Group, groups};
 use crate::evidence::history::MemberLife;
 use crate::evidence::view::GroupView;
@@ -80,6 +80,15 @@ pub struct GroupFigures {
     /// load. Of many runs the most.
     #[serde(default)]
     pub fell_behind: Option<u64>,
+    /// The larger of the two, or 0 if its speed is not why: no member is left, or all that waits was aborted.
+    #[serde(default)]
+    pub too_slow_for: Option<u64>,
+    /// The longest time of the load in which no member's process ran.
+    #[serde(default)]
+    pub without_members: Option<Duration>,
+    /// The longest rebalance that began under load. The one before waits for members to start.
+    #[serde(default)]
+    pub rebalance_under_load: Duration,
     /// What it lacks, if it fell behind because it has more work than it can do. Of many runs the worst.
     #[serde(default)]
     pub overload: Option<Overload>,
@@ -126,6 +135,9 @@ impl GroupFigures {
         };
         self.lag_at_end = self.lag_at_end.max(other.lag_at_end);
         self.fell_behind = self.fell_behind.max(other.fell_behind);
+        self.too_slow_for = self.too_slow_for.max(other.too_slow_for);
+        self.without_members = self.without_members.max(other.without_members);
+        self.rebalance_under_load = self.rebalance_under_load.max(other.rebalance_under_load);
         self.overload = self.overload.take().max(other.overload.clone());
         let longer = |one: &GroupFigures| (one.longest_standstill, one.standstill_setting.clone());
         (self.longest_standstill, self.standstill_setting) = longer(self).max(longer(other));
@@ -184,6 +196,9 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> Gr
         figures.rebalances += 1;
         if let Some(ended) = rebalance.ended {
             figures.rebalance_time.record(ended.since(rebalance.began));
+            if rebalance.began >= run.load().0 {
+                figures.rebalance_under_load = figures.rebalance_under_load.max(ended.since(rebalance.began));
+            }
         }
     }
     figures.longest_rebalance = group.view.and_then(|view| longest_rebalance(view, end));
@@ -207,7 +222,15 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> Gr
         };
         figures.stopped += group.lives.iter().map(|life| lived(life)).sum::<Duration>();
     }
-    standstill::measure(group, &run.finished(plan), &mut figures);
+    let finished = run.finished(plan);
+    standstill::measure(group, &finished, &mut figures);
+    if let Some((time, setting)) = standstill::withheld(group, &finished)
+        && Some(time) > figures.longest_standstill
+    {
+        (figures.longest_standstill, figures.standstill_setting) = (Some(time), Some(setting));
+    }
+    let deserted = standstill::without_members(group, run.load());
+    figures.without_members = deserted.iter().map(Span::length).max();
     figures.quota = group.table.quota;
     moves::between_owners(group, run, &mut figures);
     moves::deliveries(group, &mut figures);
@@ -220,6 +243,9 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> Gr
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, run, &lag, overload.is_some());
     figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
+    let is_not_why = deserted.last().is_some_and(|last| last.end == run.load().1)
+        || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);
+    figures.too_slow_for = if is_not_why { Some(0) } else { figures.lag_at_end.max(figures.fell_behind) };
     figures
 }
 

@@ -1,5 +1,7 @@
 //! The longest time in which a group got no further, and the timeout that decided how long it was.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
@@ -7,9 +9,10 @@ use tribunal_engine::time::{Duration, Instant};
 use super::GroupFigures;
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
-use crate::checker::group::groups_progress::{gaps, only_aborted, open_transaction};
+use crate::checker::group::groups_progress::{gaps, only_aborted, open_transaction, running};
+use crate::evidence::history::Progress;
 use crate::judge::measure::Span;
-use crate::judge::measure::outage_setting::Awaited;
+use crate::judge::measure::outage_setting::{Awaited, below_minimum};
 use crate::scenario::plan::ConsumerPlan;
 
 /// Fills in how long the group stood still, and the setting that explains at least half of it.
@@ -41,6 +44,34 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
     figures.longest_standstill = Some(longest.length());
     let cause = cause.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
     figures.standstill_setting = cause.or_else(|| waited_for_its_offsets(group, run, longest));
+}
+
+/// The longest time for which brokers kept an acknowledged record from the group because too few replicas were in sync, and the
+/// setting. Its lag does not show that: the high watermark stands still, too.
+pub(super) fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+    let readable = |partition| {
+        Some((partition, Progress::of(run.view.partitions.get(partition)?.readable.iter().copied())))
+    };
+    let readable: BTreeMap<&TopicPartition, Progress> =
+        group.partitions.iter().filter_map(readable).collect();
+    let waits = run.history.load_sends().filter_map(|(_, send)| {
+        let (partition, offset) = send.acknowledged()?;
+        Some((partition, Span { start: send.completed?, end: readable.get(partition)?.passed(offset?)? }))
+    });
+    let (partition, wait) =
+        waits.filter(|(_, wait)| wait.start < wait.end).max_by_key(|(_, wait)| wait.length())?;
+    Some((wait.length(), below_minimum(run.plan, run.view, partition, wait)?))
+}
+
+/// The times of the load in which no member's process ran.
+pub(super) fn without_members(group: &Group<'_>, (start, end): (Instant, Instant)) -> Vec<Span> {
+    let lives = running(group, Instant::from_nanos(u64::MAX));
+    let next = lives.iter().skip(1).map(|(began, _)| *began).chain([end]);
+    let gaps = lives
+        .iter()
+        .zip(next)
+        .map(|((_, ended), next)| Span { start: start.max(*ended), end: next.min(end) });
+    gaps.filter(|gap| gap.start < gap.end).collect()
 }
 
 /// What decides how long a transaction that nobody ended held up a reader of committed records, if one did for most of a time.
