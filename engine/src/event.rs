@@ -119,7 +119,7 @@ pub enum Event {
     /// A leader asked the controller for another ISR.
     IsrProposed { partition: TopicPartition, isr: Vec<NodeId> },
     /// A broker has waited in vain for a controller to change ISRs, and asks the active one now.
-    ControllerSilent { controller: NodeId, waited: crate::time::Duration },
+    ControllerSilent { controller: NodeId, waited: std::time::Duration },
     /// A leader learnt the ISR the controller committed.
     IsrCommitted { partition: TopicPartition, isr: Vec<NodeId>, partition_epoch: PartitionEpoch },
     /// A leader acknowledged records to a producer.

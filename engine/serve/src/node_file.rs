@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tracing::warn;
 use tribunal_engine::broker::BrokerSettings;
@@ -17,6 +17,7 @@ use tribunal_engine::message::Listeners;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::variant::ProtocolVariant;
 
+use super::controllers::{has_log, need_metadata};
 use super::members::{self, Member, Process, ServeError};
 use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::{bootstrap, providers, settings};
@@ -68,9 +69,10 @@ impl NodePlan {
         let roles = properties.take("process.roles");
         let (is_broker, is_controller) = reader.roles(roles.as_ref());
         let named = properties.take("controller.quorum.voters").filter(|given| !given.value.is_empty());
-        let (voters, bootstrap) = match (named, properties.take("controller.quorum.bootstrap.servers")) {
-            (None, Some(given)) if is_controller => (reader.alone(node, &given), Vec::new()),
-            (None, Some(given)) => (Vec::new(), reader.endpoints(&given)),
+        let addresses = properties.take("controller.quorum.bootstrap.servers").filter(|_| named.is_none());
+        let (voters, bootstrap) = match (named, &addresses) {
+            (None, Some(given)) if is_controller => (reader.alone(node, given), Vec::new()),
+            (None, Some(given)) => (Vec::new(), reader.endpoints(given)),
             (voters, _) => (reader.voters(voters), Vec::new()),
         };
         let names = properties.take("controller.listener.names");
@@ -80,6 +82,13 @@ impl NodePlan {
         let listeners = reader.listeners(given.clone());
         reader.plaintext_only(protocols.as_ref(), given.as_ref(), &listeners);
         let advertised = reader.listeners(properties.take("advertised.listeners"));
+        for (name, _) in
+            advertised.iter().filter(|(name, _)| listeners.iter().all(|(known, _)| known != name))
+        {
+            warn!(
+                "Apache Kafka does not start with this `advertised.listeners`: {name} is not in `listeners`"
+            );
+        }
         let (of_controller, of_broker): (Listeners, Listeners) =
             listeners.into_iter().partition(|(name, _)| names.split(',').any(|known| known.trim() == name));
         let listeners = if is_broker { reader.broker(of_broker, &advertised) } else { Vec::new() };
@@ -90,6 +99,11 @@ impl NodePlan {
             reader.is_no_voter(node, &given, &voters);
         }
         let directory = reader.directory(data, properties.take("log.dirs"), properties.take("log.dir"));
+        if let Some((given, own)) = addresses.as_ref().zip(controller.as_ref())
+            && !directory.as_deref().is_some_and(is_used)
+        {
+            reader.is_itself(given, own);
+        }
         let rack = properties.take("broker.rack").map(|given| given.value);
         let config =
             settings::broker_config(&properties).map_err(|problems| reader.problems.extend(problems)).ok();
@@ -213,13 +227,24 @@ impl NodePlan {
             },
             false => bootstrap::find(&self.bootstrap).map_err(ServeError::System)?,
         };
-        Ok(bootstrap::Quorum { cluster_id: self.cluster_id.clone().unwrap_or(found.cluster_id), ..found })
+        let mut known = self.cluster_id.clone();
+        if self.controller.is_some() && self.voters.len() == 1 {
+            // The only controller is its cluster, whatever its address is now, and nobody else has its metadata.
+            need_metadata(&self.directory)?;
+            known = known.or(DataDirectory::identity(&self.directory)?.map(|identity| identity.cluster_id));
+        }
+        Ok(bootstrap::Quorum { cluster_id: known.unwrap_or(found.cluster_id), ..found })
     }
 }
 
 /// A listener without a host listens everywhere.
 fn bindable(endpoint: Endpoint) -> Endpoint {
     if endpoint.host.is_empty() { Endpoint::new("0.0.0.0", endpoint.port) } else { endpoint }
+}
+
+/// Whether a node has started in it before.
+fn is_used(directory: &Path) -> bool {
+    !matches!(DataDirectory::identity(directory), Ok(None))
 }
 
 fn socket(bind: &Endpoint) -> Result<std::net::TcpListener, ServeError> {
@@ -450,6 +475,43 @@ impl Reader {
         }
     }
 
+    /// A node has one directory: of several the one that it has used before, whatever their order is now.
+    fn one_of(&mut self, given: &Given) -> Option<PathBuf> {
+        let named: Vec<&Path> =
+            given.value.split(',').map(str::trim).filter(|path| !path.is_empty()).map(Path::new).collect();
+        let mut used = named.iter().filter(|path| is_used(path) || has_log(path));
+        let chosen = used.next().or(named.first())?;
+        if let Some(other) = used.next() {
+            let message = format!(
+                "a node has one log directory here, and both {} and {} have data",
+                chosen.display(),
+                other.display()
+            );
+            self.push(
+                given,
+                message,
+                "move the folders of all partitions into one of them, and name only that",
+            );
+        } else if named.len() > 1 {
+            warn!("a node has one log directory here: everything goes to {}", chosen.display());
+        }
+        Some(chosen.to_path_buf())
+    }
+
+    /// A new controller that is given another one's address wants to join it, not to begin a cluster of its own.
+    fn is_itself(&mut self, given: &Given, own: &Listening) {
+        let is_elsewhere = listen(&Endpoint::new(&own.advertised.host, 0))
+            .is_err_and(|error| error.kind() == std::io::ErrorKind::AddrNotAvailable);
+        if is_elsewhere || own.advertised.port != own.bind.port {
+            let message = format!("{} is not this controller, and a quorum cannot grow", own.advertised);
+            self.push(
+                given,
+                message,
+                "name all controllers in `controller.quorum.voters`, or make this node only a broker",
+            );
+        }
+    }
+
     fn directory(
         &mut self,
         data: Option<PathBuf>,
@@ -457,18 +519,7 @@ impl Reader {
         dir: Option<Given>,
     ) -> Option<PathBuf> {
         let given = dirs.or(dir);
-        let mut named = given
-            .iter()
-            .flat_map(|given| given.value.split(','))
-            .map(str::trim)
-            .filter(|path| !path.is_empty());
-        let directory = data.or_else(|| {
-            let first = named.next()?;
-            if named.next().is_some() {
-                warn!("a node has one log directory here: everything goes to {first}");
-            }
-            Some(PathBuf::from(first))
-        });
+        let directory = data.or_else(|| self.one_of(&given?));
         if directory.is_none() {
             self.missing("log.dirs", "log.dirs = /var/lib/tribunal/broker-1, or --data DIR");
         }
@@ -571,6 +622,12 @@ min.insync.replicas=2
             let problems = problems(&GOOD.replace("1@127.0.0.1:9093", voters));
             assert!(problems.iter().any(|one| one.contains(expected)), "{voters}: {problems:#?}");
         }
+    }
+
+    #[test]
+    fn a_controller_that_wants_to_join_another_begins_no_cluster_of_its_own() {
+        let problems = problems(&GOOD.replace("voters=1@127.0.0.1:9093", "bootstrap.servers=127.0.0.1:9193"));
+        assert!(problems[0].starts_with("f:6: 127.0.0.1:9193 is not this controller"), "{problems:#?}");
     }
 
     #[test]

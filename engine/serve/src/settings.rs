@@ -8,7 +8,9 @@ use tracing::{info, warn};
 use tribunal_engine::config::kafka::setting;
 use tribunal_engine::config::nearest::{is_slip, nearest};
 use tribunal_engine::config::refusals::refusals;
-use tribunal_engine::config::unbuilt::{has_no_meaning, in_millis, is_missed, may_be_passed_over};
+use tribunal_engine::config::unbuilt::{
+    has_no_meaning, in_larger_units, in_millis, is_missed, may_be_passed_over,
+};
 use tribunal_engine::config::{BrokerConfig, ConfigError, KEYS, Properties, Scope, key};
 use tribunal_engine::id::Endpoint;
 
@@ -70,6 +72,16 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
     if !passed_over.is_empty() {
         let (names, others): (Vec<&str>, Vec<&str>) =
             passed_over.keys().map(String::as_str).partition(|name| is_name(name));
+        let is_read = |name: &&str| name.starts_with("config.providers") && !name.contains(".param.");
+        let (relied_on, names): (Vec<&str>, Vec<&str>) =
+            names.into_iter().filter(|name| !is_read(name)).partition(|name| {
+                *name == "metadata.log.dir"
+                    || name.ends_with("policy.class.name")
+                    || name.starts_with("config.providers")
+            });
+        if !relied_on.is_empty() {
+            warn!("these settings are not built and are ignored: {}", relied_on.join(", "));
+        }
         if !names.is_empty() {
             info!("these settings have no effect here: {}", names.join(", "));
         }
@@ -157,7 +169,8 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
     let given = properties.get(name).or_else(|| properties.iter().find(same).map(|(_, given)| given));
     let origin =
         given.map_or_else(|| Origin::Flag("the settings together".to_owned()), |given| given.origin.clone());
-    let problem = Problem::new(&origin, error.to_string());
+    let message = if is_missed(name) { format!("`{name}` cannot be used here") } else { error.to_string() };
+    let problem = Problem::new(&origin, message);
     match error {
         ConfigError::Unknown { .. } if PROCESS_KEYS.contains(&name.as_str()) => problem.help(
             "this is a setting of one process; it belongs into a file for `tribunal serve --node ID --config FILE`",
@@ -170,7 +183,7 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
 /// The setting that was probably meant.
 fn misspelt(name: &str) -> Option<&'static str> {
     let known = KEYS.iter().filter(|key| key.scope == Scope::Broker).map(|key| key.name);
-    nearest(name, known.chain(PROCESS_KEYS.iter().copied()))
+    nearest(name, known.chain(PROCESS_KEYS.iter().copied()).chain(in_larger_units()))
 }
 
 fn suggestion(name: &str) -> String {

@@ -99,16 +99,23 @@ pub fn is_missed(name: &str) -> bool {
     MISSED.contains(&name)
 }
 
+/// Each with the setting in milliseconds, and the milliseconds of its unit.
+const IN_LARGER_UNITS: [(&str, &str, i64); 4] = [
+    ("log.retention.hours", "log.retention.ms", 3_600_000),
+    ("log.retention.minutes", "log.retention.ms", 60_000),
+    ("log.roll.hours", "log.roll.ms", 3_600_000),
+    ("log.roll.jitter.hours", "log.roll.jitter.ms", 3_600_000),
+];
+
+/// The broker settings in minutes or hours.
+pub fn in_larger_units() -> impl Iterator<Item = &'static str> {
+    IN_LARGER_UNITS.into_iter().map(|(name, ..)| name)
+}
+
 /// What a setting in minutes or hours is in the setting in milliseconds that Kafka prefers to it.
 #[must_use]
 pub fn in_millis(name: &str, value: &str) -> Option<(&'static str, String)> {
-    let (millis, factor) = match name {
-        "log.retention.hours" => ("log.retention.ms", 3_600_000),
-        "log.retention.minutes" => ("log.retention.ms", 60_000),
-        "log.roll.hours" => ("log.roll.ms", 3_600_000),
-        "log.roll.jitter.hours" => ("log.roll.jitter.ms", 3_600_000),
-        _ => return None,
-    };
+    let (_, millis, factor) = IN_LARGER_UNITS.into_iter().find(|(known, ..)| *known == name)?;
     // What is no number is refused as one of the setting in milliseconds.
     let scaled = value.trim().parse::<i64>().map_or_else(
         |_| value.to_owned(),

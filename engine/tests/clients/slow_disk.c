@@ -9,7 +9,7 @@
 
 #define REAL(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
 
-static void wait_for_journal(void) { usleep(20000); }
+static void wait_for_journal(void) { usleep(100000); }
 
 int open64(const char *path, int flags, ...) {
     mode_t mode = 0;

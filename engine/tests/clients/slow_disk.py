@@ -15,7 +15,7 @@ from checks import Steps, equal, until
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-PARTITIONS = int(sys.argv[2]) if len(sys.argv) > 2 else 600
+PARTITIONS = int(sys.argv[2]) if len(sys.argv) > 2 else 100
 WAIT = 90.0
 
 
@@ -43,6 +43,7 @@ def main():
         library, data, log = (Path(folder, name) for name in ["slow_disk.so", "data", "log"])
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_suffix(".c"), "-ldl"], check=True)
         command = [sys.argv[1], "serve", "--port", "0", "--data", data, "--log-level", "info"]
+        command += ["--config", "broker.session.timeout.ms=3000", "--config", "broker.heartbeat.interval.ms=500"]
         with log.open("wb") as said:
             server = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=said, env={**os.environ, "LD_PRELOAD": library})
         try:

@@ -144,6 +144,11 @@ impl Voters {
         BrokerConfig::from_properties(&Properties::new()).expect("defaults").quorum
     }
 
+    /// For tests that count on each record going out alone and at once.
+    fn without_linger() -> QuorumConfig {
+        QuorumConfig { append_linger: Duration::ZERO, ..Voters::default_config() }
+    }
+
     fn with_config(count: i32, variant: ProtocolVariant, config: QuorumConfig) -> Voters {
         Voters::start_all(count, variant, config, true)
     }

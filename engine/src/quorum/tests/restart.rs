@@ -72,7 +72,7 @@ fn fetch(voters: &mut Voters, of: NodeId, replica: NodeId, at: Offset, last: Lea
 
 #[test]
 fn a_record_of_an_older_epoch_is_not_committed_by_being_on_a_majority() {
-    let (mut voters, old, next, away) = led(Voters::default_config());
+    let (mut voters, old, next, away) = led(Voters::without_linger());
     voters.crash(away);
     voters.append(old);
     voters.run(millis(100));
@@ -101,7 +101,7 @@ fn a_record_of_an_older_epoch_is_not_committed_by_being_on_a_majority() {
 
 #[test]
 fn whoever_has_no_vote_gets_nothing_that_is_not_committed() {
-    let (mut voters, leader, one, other) = led(Voters::default_config());
+    let (mut voters, leader, one, other) = led(Voters::without_linger());
     let committed = voters.quorum(leader).high_watermark();
     voters.crash(one);
     voters.crash(other);
@@ -140,7 +140,7 @@ fn elect_a_voter_that_lacks_a_committed_record(
 #[test]
 #[should_panic(expected = "below the high watermark")]
 fn a_voter_rather_stops_than_cuts_what_it_knows_to_be_committed() {
-    let (mut voters, leader, behind, wiped) = led_with(WITHOUT_DIRECTORIES, Voters::default_config());
+    let (mut voters, leader, behind, wiped) = led_with(WITHOUT_DIRECTORIES, Voters::without_linger());
     elect_a_voter_that_lacks_a_committed_record(&mut voters, leader, behind, wiped);
     voters.run(millis(5000));
 }
@@ -148,7 +148,7 @@ fn a_voter_rather_stops_than_cuts_what_it_knows_to_be_committed() {
 #[test]
 #[should_panic(expected = "below the high watermark")]
 fn a_voter_rather_stops_than_cuts_what_its_snapshot_holds_even_after_a_restart() {
-    let defaults = Voters::default_config();
+    let defaults = Voters::without_linger();
     let log = MetadataLogConfig { snapshot_bytes: 1, ..defaults.log };
     let (mut voters, leader, behind, wiped) = led_with(WITHOUT_DIRECTORIES, QuorumConfig { log, ..defaults });
     elect_a_voter_that_lacks_a_committed_record(&mut voters, leader, behind, wiped);

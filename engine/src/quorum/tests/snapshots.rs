@@ -21,7 +21,7 @@ fn millis(millis: u64) -> Duration {
 
 /// After every batch a snapshot, a segment for every batch, and nothing is kept that need not be.
 fn config() -> QuorumConfig {
-    let defaults = Voters::default_config();
+    let defaults = Voters::without_linger();
     let log = MetadataLogConfig { snapshot_bytes: 1, segment_bytes: 1, retention_bytes: 0, ..defaults.log };
     QuorumConfig { log, ..defaults }
 }
