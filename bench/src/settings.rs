@@ -165,13 +165,18 @@ fn note_reads(outcome: &RunOutcome, reads: &mut Reads) {
     let sends = &outcome.history.sends;
     let due = outcome.history.load_sends().filter(|(_, send)| second_half.contains(&send.intended));
     reads.due += due.count() as u64;
+    let started = outcome.history.load_sends().filter_map(|(_, send)| send.completed).min();
     let given = outcome.history.readers.iter().flat_map(|reader| &reader.reads);
     for read in given.filter(|read| read.at < end) {
         let Some(record) = read.record else { continue };
         let sent = usize::try_from(record.sequence).ok();
         let sent = sent.and_then(|place| sends.get(record.producer as usize)?.get(place));
         reads.got += u64::from(second_half.contains(&read.at));
-        reads.latencies.record(read.at.since(sent.expect("what is read was sent").intended));
+        let due = sent.expect("what is read was sent").intended;
+        // Until its first answer the producer starts: it connects and waits for its id.
+        if Some(due) >= started {
+            reads.latencies.record(read.at.since(due));
+        }
     }
 }
 

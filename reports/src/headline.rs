@@ -121,14 +121,25 @@ fn worst(artifact: &RunArtifact, outcome: Outcome) -> Option<Lead> {
     Some(Lead { outcome, word, sentence, cause })
 }
 
-/// ` It happened with 2 other variants, too, least often with acks=all: 12 times.`; nothing if it did not.
+/// ` It happened with 2 other variants, too, least often with acks=all: 12 times.`, or with which it did not.
 fn elsewhere(artifact: &RunArtifact, (variant, verdict): (&Variant, &GuaranteeVerdict)) -> String {
     let alike =
         |one: &&GuaranteeVerdict| one.guarantee == verdict.guarantee && one.outcome == verdict.outcome;
     let others = artifact.variants.iter().filter(|one| one.label != variant.label);
     let others: Vec<(&Variant, u64)> =
         others.filter_map(|one| Some((one, one.verdicts.iter().find(alike)?.occurrences))).collect();
-    let Some((least, times)) = others.iter().min_by_key(|(_, times)| *times) else { return String::new() };
+    let Some((least, times)) = others.iter().min_by_key(|(_, times)| *times) else {
+        let held =
+            |one: &GuaranteeVerdict| one.guarantee == verdict.guarantee && one.outcome == Outcome::Held;
+        let spared = artifact.variants.iter().filter(|one| one.verdicts.iter().any(held));
+        let spared: Vec<&str> = spared.map(|one| one.label.as_str()).collect();
+        return match spared.len() {
+            1..=3 if verdict.outcome == Outcome::Allowed => {
+                format!(" It did not happen with {}.", spared.join(" or "))
+            }
+            _ => String::new(),
+        };
+    };
     let (number, least_often) = match others.len() {
         1 => ("1 other variant".to_owned(), ""),
         more => (format!("{} other variants", format::count(more as u64)), "least often "),
@@ -330,7 +341,9 @@ fn leading_verdict(artifact: &RunArtifact, outcome: Outcome) -> Option<(&Variant
                 (
                     verdict.guarantee == FIRST_QUESTION && !by_retention(verdict),
                     // That old records go is what was asked for; that a group had not read them is news.
-                    verdict.guarantee != FIRST_QUESTION,
+                    // The jumps of a single reader say less than the number of records.
+                    verdict.guarantee != FIRST_QUESTION
+                        && !(verdict.guarantee == "no-skipped-records" && by_retention(verdict)),
                     verdict.seeds_affected,
                     verdict.occurrences,
                 )

@@ -88,7 +88,8 @@ impl Checker for OrderPerPartition {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Inversion(pair) = &violation.case else { return None };
-        record::inversion(run, pair)
+        // No checksum covers the offset of a batch.
+        record::inversion(run, pair).or_else(|| run.rot(violation))
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {

@@ -59,8 +59,8 @@ impl Checker for Recovers {
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
-        // Every fault has been healed and every process runs again: only rot stays.
-        run.any_rot()
+        // Every fault has been healed and every process runs again: only rot and lost disks stay.
+        run.quorum_lost().or_else(|| run.any_rot())
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -256,7 +256,11 @@ impl<'a> Sink<'a> {
 
 /// `text` without control characters, cut if it repeats a very long part of the file.
 fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(MESSAGE_MAX).collect()
+    text.chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .take(MESSAGE_MAX)
+        .chain(text.chars().nth(MESSAGE_MAX).map(|_| '…'))
+        .collect()
 }
 
 fn is_syntax(id: &str) -> bool {

@@ -11,7 +11,7 @@ use tribunal_engine::config::librdkafka::{self, kafkas_name, kafkas_value};
 use tribunal_engine::config::nearest::is_slip;
 use tribunal_engine::config::refusals::refusals;
 use tribunal_engine::config::unbuilt::{
-    has_no_meaning, in_millis, is_about_people, is_unbuilt, may_be_passed_over,
+    has_no_meaning, in_larger_units, in_millis, is_about_people, is_unbuilt, may_be_passed_over,
 };
 use tribunal_engine::config::{ConfigError, KEYS, Key, Properties, Scope, key, properties};
 
@@ -304,7 +304,13 @@ fn tell_passed_over(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
 
 /// The setting of the scope that was probably meant.
 fn near(scope: Scope, name: &str) -> Option<&'static str> {
-    nearest(name, KEYS.iter().filter(|key| key.scope == scope).map(|key| key.name))
+    nearest(
+        name,
+        KEYS.iter()
+            .filter(|key| key.scope == scope)
+            .map(|key| key.name)
+            .chain(in_larger_units().filter(|_| scope == Scope::Broker)),
+    )
 }
 
 /// The settings of the section's `properties-file`.

@@ -498,7 +498,8 @@ fn a_silent_controller_holds_up_a_follower_that_comes_back() {
         setting(&[("[cluster]", "[cluster]\nprotocol = \"longest-log-leads\"")]),
         "min.insync.replicas=2"
     );
-    assert_says(&advice(file, &[]), "controller.socket.timeout.ms=5000. Checked");
+    let longer_than_any_session = [("\"5s\"", "\"12s\""), ("6990ms", "13990ms")];
+    assert_says(&advice(file, &longer_than_any_session), "controller.socket.timeout.ms=5000. Checked");
 }
 
 /// A small group under these faults.
@@ -583,4 +584,24 @@ fn no_session_decides_how_long_a_whole_group_is_cut_off() {
 #[test]
 fn a_group_that_can_never_keep_up_is_the_headline() {
     assert_eq!(headline(&judged("too-slow-and-a-crash.toml", &[], &[1])).word, "TOO SLOW");
+}
+
+#[test]
+fn a_quorum_survives_the_loss_of_one_disk_and_promises_nothing_for_two() {
+    let combined = [("[topic", "[cluster]\nmode = \"combined\"\n[topic"), NO_GROUP];
+    let of = |target: &str| {
+        small_group(
+            &format!(r#"disks = {{ at = "10s", action = "replace-disk", target = {target}, for = "2s" }}"#),
+            &combined,
+        )
+    };
+    assert_eq!(verdict(&of(r#""broker 1""#).variants[0], "recovers").outcome, Outcome::Held);
+    assert_eq!(allowed_by(&of(r#"["broker 1", "broker 2"]"#).variants[0], "recovers"), "controllers=3");
+}
+
+#[test]
+fn a_replica_that_moved_away_while_its_files_were_gone_is_not_waited_for() {
+    let faults = r#"disk = { at = "5s", action = "replace-disk", target = "broker 1", for = "25s" }
+        away = { at = "18s", action = "reassign", partition = "orders/0", replicas = [2, 3] }"#;
+    assert_eq!(verdict(&small_group(faults, &[NO_GROUP]).variants[0], "recovers").outcome, Outcome::Held);
 }

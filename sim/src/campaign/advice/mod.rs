@@ -18,9 +18,8 @@ use tribunal_reports::artifact::Advice;
 use tribunal_reports::format;
 
 use super::{Campaign, Runner, VariantResult, pool};
-use crate::checker::TOO_SOON;
 use crate::judge::measure::{Measured, ProduceLatency, measure};
-use crate::judge::promise::Verdict;
+use crate::judge::promise::{TOO_SOON, Verdict};
 use crate::judge::summary::RunSummary;
 use crate::scenario::plan::{Change, Commit, ConsumerPlan};
 use crate::scenario::{Plan, Scenario};

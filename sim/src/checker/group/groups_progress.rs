@@ -80,6 +80,7 @@ impl Checker for GroupsProgress {
         standstill.reason.excuse(run, table).or_else(|| {
             let group = table.group.as_ref().filter(|_| standstill.reason == Reason::Unknown)?;
             rule::group::waits_for_a_lost_end(run, &group.id, (standstill.from, standstill.until))
+                .or_else(|| run.quorum_lost())
         })
     }
 

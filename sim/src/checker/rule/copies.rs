@@ -167,7 +167,7 @@ impl<'a> FinishedRun<'a> {
     /// rot, or a flush that failed or lied. A full, slow or unreadable disk takes nothing that was acknowledged.
     fn disk_fault(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> Option<DiskFaultKind> {
         let name = format!("broker {broker}");
-        let mut struck = self.faults.iter().filter_map(|fault| {
+        let struck = self.faults.iter().filter_map(|fault| {
             let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
             let here = disk.partition.as_ref().is_none_or(|only| only == partition)
                 && matches!(disk.files, FileKind::All | FileKind::Log)
@@ -176,14 +176,16 @@ impl<'a> FinishedRun<'a> {
                 && fault.began.is_some_and(|began| began <= at);
             here.then_some(disk.kind)
         });
-        struck.find(|kind| {
+        let harmful = struck.filter(|kind| {
             matches!(
                 kind,
                 DiskFaultKind::Corrupt { .. }
                     | DiskFaultKind::FsyncError { .. }
                     | DiskFaultKind::FsyncLies { .. }
             )
-        })
+        });
+        // Rot needs no power loss to do harm, so no other fault may hide it.
+        harmful.min_by_key(|kind| !matches!(kind, DiskFaultKind::Corrupt { .. }))
     }
 
     /// Whether bits rotted in the log of a replica before `at`.

@@ -16,6 +16,7 @@ use crate::evidence::history::RecordId;
 mod coordinator;
 mod copies;
 pub(super) mod group;
+mod quorum;
 mod readership;
 pub(super) mod record;
 mod retention;

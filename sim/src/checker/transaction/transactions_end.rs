@@ -48,7 +48,9 @@ impl Checker for TransactionsEnd {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let (partition, offset) = (violation.partition.as_ref()?, violation.offset?);
         // With the records its end may have been lost.
-        transaction::left_open_unverified(run.plan).or_else(|| run.given_up(partition, offset))
+        transaction::left_open_unverified(run.plan)
+            .or_else(|| run.given_up(partition, offset))
+            .or_else(|| run.quorum_lost())
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

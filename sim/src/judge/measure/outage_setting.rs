@@ -48,7 +48,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
     let session = plan.cluster.config.broker_session_timeout;
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
-    if is_one_session && waited_to_register(run, &steps, outage) {
+    if is_one_session && waited_to_register(run, &steps, outage, awaited.least.1) {
         return Some(format!("broker.session.timeout.ms={}", session.as_millis()));
     }
     if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
@@ -137,7 +137,7 @@ fn lasted(outage: Span, timeout: Duration) -> bool {
 
 /// Whether every replica was running again when the controller gave up their old sessions. Until then it takes no restarted broker,
 /// so the session decides, however many were down.
-fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> bool {
+fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span, least: usize) -> bool {
     let Some(before) = steps.iter().rfind(|step| step.at <= outage.start) else { return false };
     let mut within = steps.iter().filter(|step| outage.start < step.at && step.at <= outage.end);
     let Some(fenced) = within.rfind(|step| step.gone.iter().any(|(_, why)| *why == Gone::Fenced)) else {
@@ -145,7 +145,9 @@ fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> boo
     };
     let some_down =
         |start, end| !too_few(&run.view, before.isr, before.isr.len(), Span { start, end }).is_zero();
-    some_down(outage.start, fenced.at) && !some_down(fenced.at, outage.end)
+    // If enough others went on, nobody waited for them.
+    let down_at_once = !too_few(&run.view, before.isr, least.min(before.isr.len()), outage).is_zero();
+    down_at_once && !some_down(fenced.at, outage.end)
 }
 
 /// What is missing if too few machines ran for most of the time.

@@ -65,6 +65,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use crate::checker::TOO_SOON;
 use crate::checker::{self, Excuse, Finding};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{Guarantee, Plan};

@@ -25,6 +25,8 @@ pub(super) struct Witness {
     told: Rc<Cell<Offset>>,
     /// This controller tells of records that another has told of before.
     repeats: Cell<bool>,
+    /// This broker has been seen to serve.
+    serves: Cell<bool>,
     /// Ends the process.
     halt: Rc<dyn Fn()>,
 }
@@ -38,7 +40,16 @@ impl Witness {
         told: Rc<Cell<Offset>>,
         halt: Rc<dyn Fn()>,
     ) -> Witness {
-        Witness { recorder, handle, host, node, told, repeats: Cell::new(false), halt }
+        Witness {
+            recorder,
+            handle,
+            host,
+            node,
+            told,
+            repeats: Cell::new(false),
+            serves: Cell::new(false),
+            halt,
+        }
     }
 
     fn hear(&self, event: &Event) {
@@ -77,7 +88,23 @@ impl Observer<Broker> for Witness {
         self.hear(event);
     }
 
-    fn stepped(&self, _now: Now, _machine: &Broker) {}
+    /// A broker cannot tell of a replica that was moved away while it was down, if the files are gone, too.
+    fn stepped(&self, _now: Now, broker: &Broker) {
+        if self.serves.get() || !broker.serves() {
+            return;
+        }
+        self.serves.set(true);
+        let view = self.recorder.view();
+        let had = view.partitions.iter().filter(|(_, state)| state.replicas.contains_key(&self.node));
+        let is_elsewhere =
+            |name| broker.image().partition(name).is_some_and(|now| !now.replicas.contains(&self.node));
+        let gone: Vec<_> =
+            had.filter(|(name, _)| is_elsewhere(*name)).map(|(name, _)| name.clone()).collect();
+        drop(view);
+        for partition in gone {
+            self.hear(&Event::ReplicaRemoved { partition, end: Offset::ZERO });
+        }
+    }
 }
 
 impl Observer<Controller> for Witness {

@@ -1013,3 +1013,34 @@ fn brokers_find_their_controller_and_give_each_client_the_addresses_of_its_liste
     let settings = String::from_utf8_lossy(&answer(&mut controller)).into_owned();
     assert!(settings.contains("min.insync.replicas\0\x012"), "a controller describes settings: {settings:?}");
 }
+
+#[test]
+fn a_single_node_finds_its_data_after_its_file_has_changed() {
+    let folder = folder("changed-file");
+    let file = folder.join("server.properties");
+    let write = |[first, second]: [&str; 2]| {
+        let (broker, controller, folder) = (free_port(), free_port(), folder.display());
+        let text = format!(
+            "process.roles=broker,controller\nlog.dirs={folder}/{first},{folder}/{second}\n\
+             listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
+             controller.quorum.bootstrap.servers=127.0.0.1:{controller}\n"
+        );
+        fs::write(&file, text).expect("written");
+    };
+    let arguments = ["--node", "1", "--config", file.to_str().expect("UTF-8")];
+    write(["a", "b"]);
+    let node = Served::start(&arguments);
+    client(async |platform| {
+        create_one(&platform, &node.bootstrap, "orders").await;
+        produce(&platform, &node.bootstrap, "orders", &values("a")).await;
+    });
+    assert_eq!(node.stop().0, Some(0));
+    write(["b", "a"]);
+    let node = Served::start(&arguments);
+    assert!(!folder.join("b").exists());
+    assert_eq!(client(async |platform| consume(&platform, &node.bootstrap, "orders", 20).await), values("a"));
+    assert_eq!(node.stop().0, Some(0));
+    fs::remove_dir_all(folder.join("a/__cluster_metadata-0")).expect("removed");
+    let (code, said) = refused(&arguments);
+    assert!(code == Some(2) && said.contains("metadata is gone"), "{said}");
+}
