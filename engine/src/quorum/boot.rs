@@ -153,6 +153,7 @@ impl Quorum {
             memory: Memory::recovered(notes, noted, has_noted),
             last_batches,
             failed: None,
+            epochs_without_leader: 0,
         })
     }
 }

@@ -370,7 +370,10 @@ impl Quorum {
     }
 
     pub(super) fn election_deadline(&mut self, now: Now) -> Instant {
-        let timeout = self.settings.config.election_timeout;
+        // A timeout shorter than it takes a slow disk to store the votes would end every election. So it grows, up to Kafka's default.
+        let set = self.settings.config.election_timeout;
+        let grown = set.saturating_mul(2_u32.saturating_pow(self.epochs_without_leader.saturating_sub(1)));
+        let timeout = grown.min(Duration::from_secs(1)).max(set);
         now.mono.after(timeout + self.settings.rng.duration(Duration::ZERO, timeout))
     }
 

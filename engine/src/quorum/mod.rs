@@ -149,6 +149,8 @@ pub struct Quorum {
     voters: VoterSets,
     election: ElectionState,
     role: Role,
+    /// Epochs that have begun since it last knew a leader.
+    epochs_without_leader: u32,
     high_watermark: Offset,
     /// Batches from `applied` to the end of the log, committed or not.
     ahead: VecDeque<RecordBatch>,
@@ -473,6 +475,10 @@ impl Quorum {
     /// that comes of it is said.
     fn become_role(&mut self, election: ElectionState, role: Role, effects: &mut Effects) {
         assert!(election.epoch >= self.election.epoch, "the epoch of a voter never decreases");
+        self.epochs_without_leader = match election.leader {
+            Some(_) => 0,
+            None => self.epochs_without_leader + u32::from(election.epoch > self.election.epoch),
+        };
         if election != self.election {
             self.election = election;
             self.write_election_state(effects);

@@ -89,7 +89,7 @@ impl Checker for OrderPerPartition {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Inversion(pair) = &violation.case else { return None };
         // No checksum covers the offset of a batch.
-        record::inversion(run, pair).or_else(|| run.rot(violation))
+        record::inversion(run, pair).or_else(|| run.rot(&Violation { at: None, ..violation.clone() }))
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {

@@ -41,8 +41,12 @@ public final class Failures {
                     new Row("protocol=eager", "`kill -9` of a group member, eager protocol: all its partitions are read again"),
                     new Row("protocol=cooperative", "the same, cooperative protocol"),
                     new Row("protocol=kip-848", "the same, KIP-848")),
-            new Case("acks-1", Unit.LOST_RECORDS, SHORT_SESSION, Failures::loseRecords,
-                    new Row("", "`kill -9` of a leader, `acks=1`, 1 000 records/s: rounds that lose records, and how many")));
+            new Case("acks-1", Unit.LOST_RECORDS, SHORT_SESSION, (cluster, rounds, found) -> loseRecords(cluster, rounds, found, "1", 1000),
+                    new Row("", "`kill -9` of a leader, `acks=1`, 1 000 records/s: rounds that lose records, and how many")),
+            new Case("acks-1-light", Unit.LOST_RECORDS, SHORT_SESSION, (cluster, rounds, found) -> loseRecords(cluster, rounds, found, "1", 100),
+                    new Row("", "the same, `acks=1`, 100 records/s")),
+            new Case("acks-all", Unit.LOST_RECORDS, SHORT_SESSION, (cluster, rounds, found) -> loseRecords(cluster, rounds, found, "all", 2000),
+                    new Row("", "the same, `acks=all`, 2 000 records/s")));
 
     private enum Unit { SECONDS, LOST_RECORDS }
 
@@ -148,10 +152,10 @@ public final class Failures {
         }
     }
 
-    private static void loseRecords(Cluster cluster, int rounds, Found found) throws Exception {
+    private static void loseRecords(Cluster cluster, int rounds, Found found, String acks, int perSecond) throws Exception {
         for (int round = 0; round < rounds; round++) {
             int victim = Cluster.after(cluster.activeController());
-            try (var writer = new Writer(cluster.bootstrap, cluster.topic(victim, 1), 1, 1000, "1")) {
+            try (var writer = new Writer(cluster.bootstrap, cluster.topic(victim, 1), 1, perSecond, acks)) {
                 writer.longestWait(() -> cluster.kill(victim));
                 found.add("", writer.lost());
             }
