@@ -79,8 +79,17 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         );
         Wait { nanos, setting, sentence }
     });
-    let rebalances =
-        groups().map(|group| (group, group.rebalance_under_load_ns.unwrap_or(group.rebalance_time.max_ns)));
+    still.chain(silent).chain(orphaned).reduce(longer)
+}
+
+/// The longest rebalance of a variant. It is told and not compared: with some protocols members read on while it lasts.
+fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
+    let with = with(variant);
+    let rebalances = variant
+        .figures
+        .groups
+        .iter()
+        .map(|group| (group, group.rebalance_under_load_ns.unwrap_or(group.rebalance_time.max_ns)));
     let rebalanced = rebalances.filter(|(_, nanos)| *nanos >= REBALANCE_MIN).map(|(group, nanos)| {
         let sentence = format!(
             "A rebalance of group {} took {}{with}: it lasts until every member has polled again.",
@@ -89,7 +98,7 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         );
         Wait { nanos, setting: None, sentence }
     });
-    still.chain(silent).chain(orphaned).chain(rebalanced).reduce(longer)
+    rebalanced.reduce(longer)
 }
 
 fn longer<'a>(best: Wait<'a>, next: Wait<'a>) -> Wait<'a> {
@@ -98,7 +107,12 @@ fn longer<'a>(best: Wait<'a>, next: Wait<'a>) -> Wait<'a> {
 
 /// The longest wait of all variants, if it took `least` nanoseconds or more.
 pub(crate) fn longest_wait(artifact: &RunArtifact, least: u64) -> Option<String> {
-    let longest = artifact.variants.iter().filter_map(wait).reduce(longer)?;
+    let longest = artifact
+        .variants
+        .iter()
+        .flat_map(|variant| [wait(variant), rebalance(variant)])
+        .flatten()
+        .reduce(longer)?;
     (longest.nanos >= least).then_some(longest.sentence)
 }
 

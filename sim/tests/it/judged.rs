@@ -605,3 +605,16 @@ fn a_replica_that_moved_away_while_its_files_were_gone_is_not_waited_for() {
         away = { at = "18s", action = "reassign", partition = "orders/0", replicas = [2, 3] }"#;
     assert_eq!(verdict(&small_group(faults, &[NO_GROUP]).variants[0], "recovers").outcome, Outcome::Held);
 }
+
+#[test]
+fn a_rebalance_during_which_members_read_on_is_no_wait() {
+    let matrix = [
+        ("[run]", "[matrix]\nkind = [\"classic\", \"consumer\"]\n[run]"),
+        ("\"earliest\"", "\"earliest\", \"group.protocol\" = \"${kind}\""),
+    ];
+    let mut artifact = small_group("", &matrix);
+    artifact.variants[1].figures.groups[0].rebalance_under_load_ns = Some(60_000_000_000);
+    let headline = headline(&artifact);
+    assert!(!headline.sentence.contains("readers waiting"), "{}", headline.sentence);
+    assert_says(&headline.cause, "A rebalance of group billing took");
+}
