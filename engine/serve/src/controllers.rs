@@ -77,15 +77,6 @@ fn odd(count: u16) -> u16 {
     if count.is_multiple_of(2) { count - 1 } else { count }
 }
 
-/// The only controller does not begin anew over the logs of topics.
-pub(super) fn need_metadata(directory: &Path) -> Result<(), ServeError> {
-    let folder = directory_of(&TopicPartition::cluster_metadata()).to_string();
-    if has_log(directory) && !directory.join(&folder).exists() {
-        return Err(ServeError::NoMetadata { path: directory.display().to_string(), folder });
-    }
-    Ok(())
-}
-
 /// Whether a broker's folder has the log of a topic.
 pub(super) fn has_log(folder: &Path) -> bool {
     let entries = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);

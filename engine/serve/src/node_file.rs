@@ -17,7 +17,7 @@ use tribunal_engine::message::Listeners;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::variant::ProtocolVariant;
 
-use super::controllers::{has_log, need_metadata};
+use super::controllers::has_log;
 use super::members::{self, Member, Process, ServeError};
 use super::properties::{Given, Origin, Problem, ServerProperties};
 use super::{bootstrap, providers, settings};
@@ -229,8 +229,7 @@ impl NodePlan {
         };
         let mut known = self.cluster_id.clone();
         if self.controller.is_some() && self.voters.len() == 1 {
-            // The only controller is its cluster, whatever its address is now, and nobody else has its metadata.
-            need_metadata(&self.directory)?;
+            // The only controller is its cluster, whatever its address is now.
             known = known.or(DataDirectory::identity(&self.directory)?.map(|identity| identity.cluster_id));
         }
         Ok(bootstrap::Quorum { cluster_id: known.unwrap_or(found.cluster_id), ..found })

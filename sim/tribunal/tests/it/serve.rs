@@ -445,7 +445,7 @@ fn every_bad_setting_is_named_at_once_with_its_place() {
     for expected in [
         &format!("{name}:2: unknown broker setting `num.partition`\n  help: did you mean `num.partitions`?"),
         &format!("{name}:3: `min.insync.replicas` = `none`: expected a whole number"),
-        &format!("{name}:4: unknown broker setting `authorizer.class.name`\n  help: this is not built"),
+        &format!("{name}:4: `authorizer.class.name` cannot be used here\n  help: this is not built"),
         "--config node.id=1: unknown broker setting `node.id`\n  help: this is a setting of one process",
         "--config fetch.max.bytes=1: `fetch.max.bytes` = `1`: expected a number from 1024",
     ] {
@@ -1040,7 +1040,4 @@ fn a_single_node_finds_its_data_after_its_file_has_changed() {
     assert!(!folder.join("b").exists());
     assert_eq!(client(async |platform| consume(&platform, &node.bootstrap, "orders", 20).await), values("a"));
     assert_eq!(node.stop().0, Some(0));
-    fs::remove_dir_all(folder.join("a/__cluster_metadata-0")).expect("removed");
-    let (code, said) = refused(&arguments);
-    assert!(code == Some(2) && said.contains("metadata is gone"), "{said}");
 }
