@@ -1,0 +1,117 @@
+// One measurement with librdkafka, on a topic of its own; prints JSON. It is in C so that the client takes little of the machine.
+//
+//     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
+//
+// RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record.
+#include <librdkafka/rdkafka.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define PATIENCE_MS 120000
+
+static void need(int is_so, const char *otherwise) {
+    if (is_so) return;
+    fprintf(stderr, "%s\n", otherwise);
+    exit(1);
+}
+
+static double now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec + time.tv_nsec / 1e9;
+}
+
+// A record carries the place where its time of sending is; the time it took is left there.
+static void answered(rd_kafka_t *client, const rd_kafka_message_t *record, void *unused) {
+    need(!record->err, rd_kafka_err2str(record->err));
+    double *time = record->_private;
+    if (time) *time = now() - *time;
+}
+
+static rd_kafka_t *start(rd_kafka_type_t kind, const char **settings) {
+    char why[256];
+    rd_kafka_conf_t *config = rd_kafka_conf_new();
+    for (; *settings; settings += 2) need(!rd_kafka_conf_set(config, settings[0], settings[1], why, sizeof why), why);
+    if (kind == RD_KAFKA_PRODUCER) rd_kafka_conf_set_dr_msg_cb(config, answered);
+    rd_kafka_t *client = rd_kafka_new(kind, config, why, sizeof why);
+    need(client != NULL, why);
+    return client;
+}
+
+// Asks again until every broker is there.
+static void create(rd_kafka_t *client, const char *name, int partitions, int replicas, int fsync) {
+    char why[256];
+    rd_kafka_NewTopic_t *topic = rd_kafka_NewTopic_new(name, partitions, replicas, why, sizeof why);
+    if (fsync) rd_kafka_NewTopic_set_config(topic, "flush.messages", "1");
+    rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
+    for (double end = now() + PATIENCE_MS / 1e3; now() < end;) {
+        size_t count;
+        rd_kafka_CreateTopics(client, &topic, 1, NULL, answers);
+        rd_kafka_event_t *answer = rd_kafka_queue_poll(answers, -1);
+        // Brokers have to hear of it, or to start.
+        rd_kafka_queue_poll(answers, 500);
+        if (!rd_kafka_event_error(answer) && !rd_kafka_topic_result_error(rd_kafka_CreateTopics_result_topics(answer, &count)[0])) return;
+    }
+    need(0, "the topic cannot be created");
+}
+
+// Seconds to read so many records from the start.
+static double read_back(const char *servers, const char *name, int partitions, long records) {
+    // With a full queue the client would pause for a second.
+    rd_kafka_t *client = start(RD_KAFKA_CONSUMER, (const char *[]){"bootstrap.servers", servers, "log_level", "0",
+        "queued.min.messages", "10000000", "queued.max.messages.kbytes", "2000000", "fetch.wait.max.ms", "10", NULL});
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
+    rd_kafka_queue_t *queue = rd_kafka_queue_new(client);
+    for (int partition = 0; partition < partitions; partition++) rd_kafka_consume_start_queue(topic, partition, 0, queue);
+    double began = 0;
+    for (long read = 0; read < records; read++) {
+        rd_kafka_message_t *record = rd_kafka_consume_queue(queue, PATIENCE_MS);
+        need(record && !record->err, "not every record can be read");
+        if (read == 0) began = now();
+        rd_kafka_message_destroy(record);
+    }
+    return now() - began;
+}
+
+static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
+
+int main(int count, char **given) {
+    need(count == 10, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE");
+    int partitions = atoi(given[3]), bytes = atoi(given[7]), rate = atoi(given[9]);
+    long records = atol(given[8]);
+    rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "acks", given[6], "log_level", "0",
+        "linger.ms", rate ? "0" : "5", "socket.nagle.disable", "true", "max.in.flight", "5", NULL});
+    create(client, given[2], partitions, atoi(given[4]), atoi(given[5]));
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(client, given[2], NULL);
+    char *value = calloc(bytes, 1);
+    double *times = calloc(records, sizeof *times);
+
+    // Connections are made and followers begin to fetch before anything counts.
+    for (int partition = 0; partition < partitions; partition++) rd_kafka_produce(topic, partition, 0, value, bytes, NULL, 0, NULL);
+    need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
+
+    double began = now();
+    for (long next = 0; next < records; next++) {
+        // Late records are sent at once, so a stall of the broker counts for all that were due in it.
+        while (rate > 0 && now() < began + (double)next / rate) rd_kafka_poll(client, 1);
+        times[next] = now();
+        while (rd_kafka_produce(topic, next % partitions, 0, value, bytes, NULL, 0, &times[next])) {
+            need(rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL, rd_kafka_err2str(rd_kafka_last_error()));
+            rd_kafka_poll(client, 10);
+        }
+        while (rate < 0 && rd_kafka_outq_len(client)) rd_kafka_poll(client, 100);
+        if (next % 1000 == 0) rd_kafka_poll(client, 0);
+    }
+    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
+    double writing = now() - began, reading = read_back(given[1], given[2], partitions, records + partitions);
+
+    qsort(times, records, sizeof *times, ascending);
+    printf("{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}\n", records / writing, records / reading,
+        times[records / 2] * 1e3, times[records * 99 / 100] * 1e3, times[records * 999 / 1000] * 1e3);
+
+    rd_kafka_DeleteTopic_t *done = rd_kafka_DeleteTopic_new(given[2]);
+    rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
+    rd_kafka_DeleteTopics(client, &done, 1, NULL, answers);
+    rd_kafka_queue_poll(answers, PATIENCE_MS);
+}

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""`tribunal serve` beside Apache Kafka: three processes each, the same files and the same client, on loopback.
+
+Needs Linux, Java, Maven, a C compiler and librdkafka with its headers. Prints a Markdown table."""
+
+import argparse
+import contextlib
+import itertools
+import json
+import os
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+HERE = Path(__file__).resolve().parent
+NODES = [1, 2, 3]
+FLOOD, ONE_BY_ONE = 0, -1
+
+
+class Case(NamedTuple):
+    size: int
+    partitions: int = 1
+    replicas: int = 3
+    acks: str = "all"
+    fsync: bool = False
+    rate: int = FLOOD
+
+    def records(self):
+        return min(1_000_000, 200_000_000 // self.size) if self.rate == FLOOD else 6_000
+
+    def figures(self):
+        return ["written/s", "read/s", "CPU µs/record"] if self.rate == FLOOD else ["p50 ms", "p99 ms", "p99.9 ms"]
+
+    def __str__(self):
+        others = {
+            f"{self.partitions} partitions": self.partitions > 1,
+            "1 replica": self.replicas == 1,
+            f"acks={self.acks}": self.acks != "all",
+            "fsync": self.fsync,
+            f"{self.rate} records/s": self.rate > 0,
+            "one by one": self.rate == ONE_BY_ONE,
+        }
+        return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
+
+
+LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
+USUAL = [Case(1000), Case(100), Case(1000, replicas=1)]
+EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
+
+
+def free_ports(count):
+    with contextlib.ExitStack() as held:
+        return [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+@contextlib.contextmanager
+def cluster(command):
+    """Gives the address of a broker and the ids of the processes. `command` says how a node starts from its file."""
+    ports = free_ports(2 * len(NODES))
+    voters = ",".join(f"{node}@127.0.0.1:{ports[-node]}" for node in NODES)
+    with contextlib.ExitStack() as stack:
+        folder, ids = stack.enter_context(tempfile.TemporaryDirectory(prefix="tribunal-bench-")), []
+        for node in NODES:
+            file = Path(folder, f"{node}.properties")
+            file.write_text(
+                f"node.id={node}\nprocess.roles=broker,controller\nlog.dirs={folder}/{node}\n"
+                f"listeners=PLAINTEXT://127.0.0.1:{ports[node - 1]},CONTROLLER://127.0.0.1:{ports[-node]}\n"
+                f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters={voters}\n"
+                "auto.create.topics.enable=false\nlog.segment.delete.delay.ms=1000\n"
+            )
+            process = stack.enter_context(subprocess.Popen(command(node, file), stdout=subprocess.DEVNULL))
+            stack.callback(process.kill)
+            ids.append(process.pid)
+        yield f"127.0.0.1:{ports[0]}", ids
+
+
+def kafka(_, file):
+    jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
+    # The heap and the collector of Kafka's own start script.
+    java = ["java", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
+    subprocess.check_output([*java, "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
+    return [*java, "kafka.Kafka", file]
+
+
+def processor_seconds(ids):
+    fields = [Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split() for pid in ids]
+    return sum(int(own[11]) + int(own[12]) for own in fields) / os.sysconf("SC_CLK_TCK")
+
+
+def peak_megabytes(ids):
+    return sum(int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) for pid in ids) / 1024
+
+
+def measure(command, client, cases, rounds):
+    """The median of each figure, by case and name. A first round does not count: a JVM compiles in it."""
+    found, topics = {}, itertools.count()
+    with cluster(command) as (bootstrap, ids):
+        for turn, case in itertools.product(range(rounds + 1), cases):
+            print(f"round {turn} of {rounds}: {case}", file=sys.stderr)
+            topic = [f"bench-{next(topics)}", case.partitions, case.replicas, int(case.fsync)]
+            given = [client, bootstrap, *topic, case.acks, case.size, case.records(), case.rate]
+            before = processor_seconds(ids)
+            figures = json.loads(subprocess.check_output(list(map(str, given)), timeout=600))
+            figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
+            for name in case.figures() if turn > 0 else []:
+                found.setdefault((str(case), name), []).append(figures[name])
+        found["all of these", "CPU s, with the start"] = [processor_seconds(ids)]
+        found["all of these", "peak memory MiB"] = [peak_megabytes(ids)]
+    return {key: statistics.median(values) for key, values in found.items()}
+
+
+def shown(number):
+    return f"{float(f'{number:.3g}'):,.10g}".replace(",", " ")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("tribunal", help="the binary")
+    parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
+    parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
+    given = parser.parse_args()
+
+    def tribunal(node, file):
+        return [given.tribunal, "serve", "--node", str(node), "--config", file, "--log-level", "error"]
+
+    with tempfile.TemporaryDirectory() as folder:
+        client = Path(folder, "client")
+        subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
+        cases = (EVERY if given.all else USUAL) + LATENCIES
+        ours, theirs = (measure(command, client, cases, given.rounds) for command in [tribunal, kafka])
+    print("| Load | Figure | Apache Kafka | Tribunal | Tribunal / Kafka |\n|---|---|--:|--:|--:|")
+    for key, own in ours.items():
+        print("|", " | ".join([*key, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"cannot measure: {error}; --help says what is needed")
