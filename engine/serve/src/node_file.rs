@@ -81,7 +81,7 @@ impl NodePlan {
         let given = properties.take("listeners");
         let listeners = reader.listeners(given.clone());
         reader.plaintext_only(protocols.as_ref(), given.as_ref(), &listeners);
-        let advertised = reader.listeners(properties.take("advertised.listeners"));
+        let mut advertised = reader.listeners(properties.take("advertised.listeners"));
         for (name, _) in
             advertised.iter().filter(|(name, _)| listeners.iter().all(|(known, _)| known != name))
         {
@@ -89,8 +89,11 @@ impl NodePlan {
                 "Apache Kafka does not start with this `advertised.listeners`: {name} is not in `listeners`"
             );
         }
+        let is_of_controller =
+            |(name, _): &(String, Endpoint)| names.split(',').any(|known| known.trim() == name);
+        advertised.retain(|listener| !is_of_controller(listener));
         let (of_controller, of_broker): (Listeners, Listeners) =
-            listeners.into_iter().partition(|(name, _)| names.split(',').any(|known| known.trim() == name));
+            listeners.into_iter().partition(is_of_controller);
         let listeners = if is_broker { reader.broker(of_broker, &advertised) } else { Vec::new() };
         let inter_broker = reader.inter_broker(properties.take("inter.broker.listener.name"), &listeners);
         let bind = of_controller.into_iter().next().map(|(_, endpoint)| endpoint);
@@ -414,9 +417,11 @@ impl Reader {
         }
         let mut found = Vec::new();
         for (name, bind) in listeners {
-            let told =
-                advertised.iter().find(|(known, _)| *known == name).map(|(_, endpoint)| endpoint.clone());
-            if told.is_none() && !advertised.is_empty() && !found.is_empty() {
+            let told = advertised.iter().find(|(known, _)| *known == name);
+            // Files of earlier releases may advertise the first listener under another name.
+            let told = told.or(advertised.first().filter(|_| found.is_empty())).map(|(_, at)| at.clone());
+            let is_nowhere = ["0.0.0.0", "::"].contains(&&*bind.host);
+            if told.is_none() && !found.is_empty() && (is_nowhere || !advertised.is_empty()) {
                 warn!("the listener {name} is left out: it is not in `advertised.listeners`");
             } else {
                 found.push(self.listening(name, bind, told));
@@ -596,6 +601,8 @@ min.insync.replicas=2
         assert!(problems(&everywhere)[0].contains("advertised.listeners"));
         let told = format!("{everywhere}advertised.listeners=PLAINTEXT://example:9092\n");
         assert!(read(&told).is_ok());
+        let renamed = read(&told.replace("PLAINTEXT://example", "OTHER://example")).expect("no problem");
+        assert_eq!(renamed.listeners[0].advertised, Endpoint::new("example", 9092));
     }
 
     #[test]
