@@ -590,20 +590,6 @@ impl Wire for Listener {
     }
 }
 
-/// A node's one listener. Of several the first counts.
-pub(super) fn only_listener(io: &mut Io<'_>, name: &str, endpoint: &mut Endpoint, of: &str) -> Outcome {
-    let count = io.count(1)?;
-    for index in 0..count {
-        let mut listener = Listener { name: name.to_owned(), endpoint: endpoint.clone() };
-        listener.exchange(io)?;
-        io.end()?;
-        if index == 0 {
-            *endpoint = listener.endpoint;
-        }
-    }
-    if count == 0 { Err(malformed(format!("the {of} has no listener"))) } else { Ok(()) }
-}
-
 impl Wire for BrokerRegistrationRequest {
     /// The first listener is the one that brokers use; its name does not count. Features and log directories are not spoken of.
     fn exchange(&mut self, io: &mut Io<'_>) -> Outcome {

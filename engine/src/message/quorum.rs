@@ -9,7 +9,7 @@ use crate::codec::{Io, Malformed, Outcome, Tagged, Wire, by_topic, by_topic_as, 
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{DirectoryId, Endpoint, NodeId, PartitionIndex, TopicName, TopicPartition};
-use crate::message::control::{Listener, only_listener};
+use crate::message::control::Listener;
 use crate::offset::Offset;
 use crate::time::Timestamp;
 
@@ -414,12 +414,26 @@ impl Wire for DescribeQuorumResponse {
         if io.is_in(2..) {
             io.list(&mut self.nodes, |(id, endpoint), io| {
                 id.exchange(io)?;
-                only_listener(io, "CONTROLLER", endpoint, "voter")?;
+                voter_listener(io, endpoint)?;
                 io.end()
             })?;
         }
         io.end()
     }
+}
+
+/// A voter's one listener. Of several the first counts.
+fn voter_listener(io: &mut Io<'_>, endpoint: &mut Endpoint) -> Outcome {
+    let count = io.count(1)?;
+    for index in 0..count {
+        let mut listener = Listener { name: "CONTROLLER".to_owned(), endpoint: endpoint.clone() };
+        listener.exchange(io)?;
+        io.end()?;
+        if index == 0 {
+            *endpoint = listener.endpoint;
+        }
+    }
+    if count == 0 { Err(malformed("the voter has no listener")) } else { Ok(()) }
 }
 
 impl Wire for DescribedQuorum {

@@ -66,7 +66,7 @@ pub(super) struct Arguments {
     /// Run this one node of a cluster, as its --config FILE describes it
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node: Option<i32>,
-    /// The id of the cluster the node belongs to; follows from controller.quorum.voters unless given
+    /// The id of the cluster the node belongs to; by default from controller.quorum.voters, a controller, or a single controller's data
     #[arg(long, value_name = "ID", requires = "node")]
     cluster_id: Option<String>,
     /// How much to say on stderr
