@@ -140,7 +140,7 @@ pub enum ControllerChange {
     /// When the old one has refused them, or has been silent for `controller.socket.timeout.ms`.
     #[default]
     AfterFailure,
-    /// When it hears of the new one.
+    /// When it hears of the new one. Controllers also take turns to stand for election, so that their votes do not split.
     AtOnce,
 }
 

@@ -14,10 +14,13 @@ use crate::message::{
     LeaderIdAndEpoch, Response, VoteRequest, VoteResponse,
 };
 use crate::time::{Duration, Instant, Now};
+use crate::variant::ControllerChange;
 
 /// How far the epoch in a request may be ahead of a voter's own. Elections add one each, and pre-votes none: a voter that
 /// was away for years is not so far behind.
 const EPOCHS_AHEAD_MAX: i32 = 1_000_000;
+/// Longer than a pre-vote takes within a data centre.
+const TURN: Duration = Duration::from_millis(25);
 
 impl Quorum {
     /// The role after a boot. A former leader has resigned: in its old epoch it could write other records at
@@ -379,6 +382,18 @@ impl Quorum {
 
     fn fetch_deadline(&self, now: Now) -> Instant {
         now.mono.after(self.settings.config.fetch_timeout)
+    }
+
+    /// When a follower that has just heard from its leader gives it up.
+    ///
+    /// A leader answers all its followers at once. If they give it up in the same moment, too, each grants the other's pre-vote and
+    /// then votes for itself, which costs an election timeout. So served voters take turns, in the order of their ids.
+    pub(super) fn leader_deadline(&self, now: Now) -> Instant {
+        let before = match self.settings.variant.controller_change {
+            ControllerChange::AfterFailure => 0,
+            ControllerChange::AtOnce => self.settings.voters.range(..self.settings.node).count(),
+        };
+        self.fetch_deadline(now).after(TURN * u32::try_from(before).unwrap_or(0))
     }
 
     /// Tells every other voter that this one leads its epoch no more.

@@ -117,7 +117,7 @@ impl Quorum {
 
     /// The leader has answered well: it lives, and may be asked again at once.
     pub(super) fn leader_served(&mut self, now: Now) {
-        let until = now.mono.after(self.settings.config.fetch_timeout);
+        let until = self.leader_deadline(now);
         if let Role::Follower(following) = &mut self.role {
             (following.until, following.fetched, following.pause_until) = (until, true, now.mono);
             self.memory.led();

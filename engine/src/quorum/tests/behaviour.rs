@@ -229,3 +229,20 @@ fn records_linger_and_are_committed_together() {
         assert_eq!(voters.quorum(leader).high_watermark(), voters.quorum(leader).end_offset());
     }
 }
+
+#[test]
+fn served_voters_do_not_split_their_votes_when_their_leader_dies() {
+    let mut voters = Voters::new(3, ProtocolVariant::SERVED);
+    for _ in 0..6 {
+        voters.run(seconds(5));
+        let leader = voters.active().expect("a leader");
+        let epoch = voters.epoch(leader);
+        // Both followers hear from it at the same time.
+        assert!(voters.append(leader));
+        voters.run(seconds(1));
+        voters.crash(leader);
+        voters.run(Duration::from_millis(2_200));
+        assert_eq!(voters.active().map(|next| voters.epoch(next)), Some(epoch.next()));
+        voters.start(leader);
+    }
+}
