@@ -14,6 +14,7 @@ pub mod controller;
 pub mod epoch;
 pub mod error;
 pub mod event;
+mod fetch_session;
 pub mod file_range;
 pub mod group;
 pub mod id;

@@ -89,24 +89,28 @@ impl Broker {
         }
         if is_due(&mut self.maintenance.flush, now.mono, flush) {
             let mut flushed = std::mem::take(&mut self.maintenance.flushed);
-            self.for_each_log(now, effects, |replica, io, _| {
-                let millis = u64::try_from(replica.config().log.flush_millis).unwrap_or(0);
-                let last = flushed.entry(replica.partition().clone()).or_insert(Instant::START);
-                if now.mono.since(*last) >= Duration::from_millis(millis) {
-                    *last = now.mono;
-                    replica.sync(io);
-                }
-            });
+            self.for_each_log(
+                now,
+                effects,
+                |_| true,
+                |replica, io, _| {
+                    let millis = u64::try_from(replica.config().log.flush_millis).unwrap_or(0);
+                    let last = flushed.entry(replica.partition().clone()).or_insert(Instant::START);
+                    if now.mono.since(*last) >= Duration::from_millis(millis) {
+                        *last = now.mono;
+                        replica.sync(io);
+                    }
+                },
+            );
             self.maintenance.flushed = flushed;
         }
     }
 
     /// Deletes what is too old or too much, in logs that are compacted or in the others.
     fn enforce_retention(&mut self, now: Now, compacted: bool, effects: &mut Effects) {
-        self.for_each_log(now, effects, |replica, io, effects| {
-            if replica.config().log.cleanup.compact == compacted {
-                replica.enforce_retention(now.wall, io, effects);
-            }
+        let chosen = |replica: &Replica| replica.config().log.cleanup.compact == compacted;
+        self.for_each_log(now, effects, chosen, |replica, io, effects| {
+            replica.enforce_retention(now.wall, io, effects);
         });
     }
 
@@ -114,9 +118,11 @@ impl Broker {
         &mut self,
         now: Now,
         effects: &mut Effects,
+        chosen: impl Fn(&Replica) -> bool,
         mut work: impl FnMut(&mut Replica, &mut LogIo, &mut Effects),
     ) {
-        let partitions: Vec<TopicPartition> = self.replicas.keys().cloned().collect();
+        let replicas = self.replicas.values().filter(|replica| chosen(replica));
+        let partitions: Vec<TopicPartition> = replicas.map(|replica| replica.partition().clone()).collect();
         for partition in partitions {
             let Some(replica) = self.replicas.get_mut(&partition) else { continue };
             let before = Marks::of(replica);

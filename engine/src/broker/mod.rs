@@ -56,7 +56,7 @@ pub use self::coordinator::partition_of_group;
 pub use self::lost_logs::LostLogs;
 pub use self::metadata_noted::{UnfitMetadata, read_committed_metadata};
 pub use self::whole_logs::WholeLogs;
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, TopicConfig};
 use crate::epoch::{BrokerEpoch, LeaderEpoch};
 use crate::error::ErrorCode;
 use crate::event::Event;
@@ -425,8 +425,8 @@ impl Broker {
 
     /// A partition of this broker in metadata: a new replica, or a new state of one.
     fn apply_partition(&mut self, now: Now, partition: &TopicPartition, why: Gone, effects: &mut Effects) {
-        let topic = self.image.topics().get(&partition.topic).cloned();
-        let image = topic.as_ref().and_then(|topic| topic.partitions.get(&partition.partition)).cloned();
+        let topic = self.image.topics().get(&partition.topic);
+        let image = topic.and_then(|topic| topic.partitions.get(&partition.partition)).cloned();
         let (Some(topic), Some(image)) = (topic, image) else {
             return self.remove_replica(now, partition, why, effects);
         };
@@ -434,16 +434,16 @@ impl Broker {
             // An earlier version let clients create it. Its directory is the controllers'.
             return;
         }
-        let other = self.replicas.get(partition).is_some_and(|replica| replica.topic_id() != topic.id);
+        let (topic, config) = (topic.id, topic.config(self.settings.config.topic_defaults));
+        let other = self.replicas.get(partition).is_some_and(|replica| replica.topic_id() != topic);
         if other || !image.replicas.contains(&self.settings.node) {
             self.remove_replica(now, partition, why, effects);
         }
         if !image.replicas.contains(&self.settings.node) {
             return;
         }
-        let config = topic.config(self.settings.config.topic_defaults);
         if !self.replicas.contains_key(partition) {
-            self.add_replica(partition, &topic, effects);
+            self.add_replica(partition, topic, config, effects);
         }
         if config.log.cleanup.compact {
             self.wake_cleaner(now);
@@ -458,28 +458,33 @@ impl Broker {
         self.after_change(now, partition, before, effects);
     }
 
-    fn add_replica(&mut self, partition: &TopicPartition, topic: &TopicImage, effects: &mut Effects) {
-        let config = topic.config(self.settings.config.topic_defaults);
+    fn add_replica(
+        &mut self,
+        partition: &TopicPartition,
+        topic: TopicId,
+        config: TopicConfig,
+        effects: &mut Effects,
+    ) {
         let mut io = LogIo::default();
         let mut recovered = self.recovered.remove(partition);
-        let of_another = |log: &mut PartitionLog| log.topic_id().is_some_and(|owner| owner != topic.id);
+        let of_another = |log: &mut PartitionLog| log.topic_id().is_some_and(|owner| owner != topic);
         if let Some(log) = recovered.take_if(of_another) {
             // The topic was deleted and created again while this broker was down.
             self.set_aside(&log, effects);
         }
         let mut log = recovered.unwrap_or_else(|| PartitionLog::new(partition.clone(), config.log));
         if log.topic_id().is_none() {
-            self.forget_recovery_point(topic.id, &mut log, &mut io);
+            self.forget_recovery_point(topic, &mut log, &mut io);
         }
-        log.belongs_to(topic.id);
+        log.belongs_to(topic);
         effects.note(Event::Recovered { partition: partition.clone(), end: log.end_offset() });
         let settings = ReplicaSettings {
             broker: self.settings.node,
             lag_time_max: self.settings.config.replica_lag_time_max,
             variant: self.settings.variant,
         };
-        let mut replica = Replica::new(settings, topic.id, config, log);
-        if let Some(noted) = self.high_watermarks.of(partition, topic.id) {
+        let mut replica = Replica::new(settings, topic, config, log);
+        if let Some(noted) = self.high_watermarks.of(partition, topic) {
             let to = replica.log().end_offset();
             if to < noted {
                 effects.note(Event::LogShrank { partition: partition.clone(), from: noted, to });

@@ -1,9 +1,10 @@
-//! The replicas of a broker, and the followers that rest.
+//! The replicas of a broker, and the readers that rest.
 //!
 //! Most partitions of most fetches stand still: their follower has everything, and was told so. Such a partition *rests* in the
 //! follower's fetch session: a fetch does not look at it, and counts for it all the same (`fetched`). So a fetch costs what
 //! has changed, not what there is. Whoever takes a replica to change it ends its rest first, here and nowhere else: then the
 //! follower was last seen when its session was used last, and the session looks at the partition again.
+//! In the same way a partition rests for a consumer that has read all of it.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -18,6 +19,15 @@ use crate::time::Instant;
 pub(super) struct Rest {
     pub(super) session: i32,
     pub(super) place: u64,
+    pub(super) is_consumer: bool,
+}
+
+/// In so many sessions a partition may rest. A consumer that goes away leaves its rests behind, until the replica is next changed.
+const RESTS_MAX: usize = 64;
+
+/// Whether consumers have nothing to wait for but an append. A follower's fetch, which ends no rest, gives them nothing then.
+pub(super) fn is_all_committed(replica: &Replica) -> bool {
+    replica.high_watermark() == replica.log().end_offset()
 }
 
 /// The replicas by partition; to read, a map like any other.
@@ -25,10 +35,10 @@ pub(super) struct Rest {
 pub(super) struct Replicas {
     all: BTreeMap<TopicPartition, Replica>,
     resting: BTreeMap<TopicPartition, Vec<Rest>>,
-    /// Whose session it is in which something rests, and when it was used last.
+    /// Which follower's session it is in which something rests, and when it was used last.
     fetched: BTreeMap<i32, (IsrMember, Instant)>,
     /// What rested, and must be looked at again.
-    woken: Vec<Rest>,
+    woken: Vec<(TopicPartition, Rest)>,
 }
 
 impl Deref for Replicas {
@@ -67,7 +77,7 @@ impl Replicas {
     pub(super) fn get_for_fetch(&mut self, partition: &TopicPartition, session: i32) -> Option<&mut Replica> {
         if let Some(rests) = self.resting.get_mut(partition) {
             let before = rests.len();
-            rests.retain(|rest| rest.session != session);
+            rests.retain(|rest| rest.is_consumer || rest.session != session);
             let (rested, others) = (rests.len() < before, !rests.is_empty());
             if !others {
                 self.resting.remove(partition);
@@ -79,9 +89,15 @@ impl Replicas {
         self.all.get_mut(partition)
     }
 
-    /// From now on the partition rests there.
-    pub(super) fn rest(&mut self, partition: &TopicPartition, rest: Rest) {
-        self.resting.entry(partition.clone()).or_default().push(rest);
+    /// From now on the partition rests there. False if it rests in too many sessions already.
+    pub(super) fn rest(&mut self, partition: &TopicPartition, rest: Rest) -> bool {
+        let rests = self.resting.entry(partition.clone()).or_default();
+        rests.retain(|other| other.session != rest.session);
+        let has_room = rests.len() < RESTS_MAX;
+        if has_room {
+            rests.push(rest);
+        }
+        has_room
     }
 
     /// A session was used: that counts for all that rests in it.
@@ -95,7 +111,7 @@ impl Replicas {
     }
 
     /// What has changed since this was asked last, or may have.
-    pub(super) fn take_woken(&mut self) -> Vec<Rest> {
+    pub(super) fn take_woken(&mut self) -> Vec<(TopicPartition, Rest)> {
         std::mem::take(&mut self.woken)
     }
 
@@ -119,8 +135,10 @@ impl Replicas {
     }
 
     fn end_rest(&mut self, partition: &TopicPartition, rest: Rest) {
-        self.note_fetched(partition, rest.session);
-        self.woken.push(rest);
+        if !rest.is_consumer {
+            self.note_fetched(partition, rest.session);
+        }
+        self.woken.push((partition.clone(), rest));
     }
 
     /// Tells a replica of the fetches that were not counted one by one.
@@ -136,11 +154,13 @@ impl Replicas {
         for (partition, rests) in &self.resting {
             for rest in rests {
                 let follower = self.fetched.get(&rest.session).map(|(follower, _)| follower.broker);
-                let replica = self.all.get(partition);
+                let may_rest = |replica: &Replica| match rest.is_consumer {
+                    true => is_all_committed(replica),
+                    false => follower.is_some_and(|follower| replica.may_rest(follower)),
+                };
                 assert!(
-                    follower
-                        .is_some_and(|follower| replica.is_some_and(|replica| replica.may_rest(follower))),
-                    "{partition} rests, and its follower has not everything"
+                    self.all.get(partition).is_some_and(may_rest),
+                    "{partition} rests, and its reader lacks records"
                 );
             }
         }

@@ -171,6 +171,31 @@ fn q29_a_session_is_told_only_what_is_new() {
 }
 
 #[test]
+fn a_consumer_that_has_long_had_everything_gets_the_next_record_at_once() {
+    let mut cluster = cluster(&[], &[&[1, 2, 3], &[1, 2, 3]]);
+    let first = FetchRequest {
+        session_epoch: FetchRequest::INITIAL_EPOCH,
+        ..fetch(vec![wanted(0, 0), wanted(1, 0)])
+    };
+    let session_id = answer(&mut cluster, 1, 12, first).session_id;
+    let next = |session_epoch| FetchRequest {
+        session_id,
+        session_epoch,
+        ..FetchRequest::new(NodeId::NONE, Vec::new())
+    };
+    for epoch in 1..=2 {
+        assert_eq!(read(&mut cluster, 1, 12, next(epoch)), []);
+    }
+    let patient = FetchRequest { min_bytes: 1, max_wait: Duration::from_secs(10), ..next(3) };
+    assert_eq!(cluster.ask(1, 12, patient.into()), None);
+    let waits = cluster.asked();
+    produce(&mut cluster, 1, 1, &[1]);
+    let Some(Response::Fetch(response)) = cluster.answer_to(waits) else { panic!("a record is there") };
+    let told = response.topics[0].partitions.iter().map(|it| (it.partition.0, offsets(&it.records)));
+    assert_eq!(told.collect::<Vec<_>>(), [(1, vec![0])]);
+}
+
+#[test]
 fn q04_a_topic_is_found_by_its_id_and_an_unknown_one_is_told() {
     let mut cluster = cluster(&[], &[&[1]]);
     produce(&mut cluster, 1, 0, &[1]);

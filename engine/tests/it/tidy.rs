@@ -24,6 +24,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("storage", &["offset", "file_range", "record"]),
     ("record", &[]),
     ("wire", &["codec"]),
+    ("fetch_session", &[]),
     ("log", &["record", "storage"]),
     ("metadata", &["record"]),
     ("machine", &["storage"]),
@@ -45,15 +46,17 @@ const LAYERS: &[(&str, &[&str])] = &[
             "wire",
             "group",
             "transaction",
+            "fetch_session",
         ],
     ),
     ("driver", &["broker", "controller", "quorum", "log", "machine", "storage", "wire"]),
-    ("client", &["driver", "record", "wire", "storage"]),
+    ("client", &["driver", "record", "wire", "storage", "fetch_session"]),
 ];
 /// Modules that may name the vocabulary besides their row.
 const USES_VOCABULARY: &[&str] = &[
     "record",
     "wire",
+    "fetch_session",
     "log",
     "metadata",
     "machine",

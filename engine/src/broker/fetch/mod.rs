@@ -15,7 +15,7 @@ use std::iter;
 use self::plan::{Limits, Plan, Reader, Target, Verdict};
 use self::session::{Answered, Place, Session, Sessions, TopicKey, Wanted};
 use super::parked::{ParkId, Parked};
-use super::replicas::Rest;
+use super::replicas::{Rest, is_all_committed};
 use super::{Broker, BrokerSettings, DiskWait, Marks, partition_of};
 use crate::error::ErrorCode;
 use crate::event::Event;
@@ -152,9 +152,7 @@ impl Broker {
             deadline: now.mono.after(request.max_wait),
         };
         let plan = self.plan_fetch(&fetch, fetch.targets.keys(), &verdicts);
-        if !fetch.reader.is_consumer() {
-            self.let_rest(now, (session, follower), &fetch, &plan, &verdicts);
-        }
+        self.let_rest(now, (session, follower), &fetch, &plan, &verdicts);
         self.serve_or_wait(now, fetch, plan, effects);
     }
 
@@ -251,7 +249,7 @@ impl Broker {
         }
     }
 
-    /// Lets those partitions rest in a follower's session of which there is nothing to say.
+    /// Lets those partitions rest in a session of which there is nothing to say.
     fn let_rest(
         &mut self,
         now: Now,
@@ -265,29 +263,36 @@ impl Broker {
         if self.settings.config.replica_selector_rack_aware {
             return;
         }
-        self.replicas.fetched(session, follower, now.mono);
+        let is_consumer = fetch.reader.is_consumer();
+        if !is_consumer {
+            self.replicas.fetched(session, follower, now.mono);
+        }
         for (place, target) in &fetch.targets {
             let Some(partition) = &target.partition else { continue };
             let has_news = plan.answers.binary_search_by_key(place, |(place, _)| *place).is_ok();
-            let may = |replica: &Replica| replica.may_rest(follower.broker);
-            if !has_news && !verdicts.contains_key(place) && self.replicas.get(partition).is_some_and(may) {
+            let may = |replica: &Replica| match is_consumer {
+                true => {
+                    is_all_committed(replica) && target.wanted.fetch.fetch_offset == replica.high_watermark()
+                }
+                false => replica.may_rest(follower.broker),
+            };
+            if !has_news
+                && !verdicts.contains_key(place)
+                && self.replicas.get(partition).is_some_and(may)
+                && self.replicas.rest(partition, Rest { session, place: *place, is_consumer })
+            {
                 self.fetches.sessions.rest(session, *place);
-                self.replicas.rest(partition, Rest { session, place: *place });
             }
         }
     }
 
     /// What rested and may have changed is looked at again, also by requests that wait.
     fn note_woken(&mut self) {
-        for Rest { session, place } in self.replicas.take_woken() {
+        for (partition, Rest { session, place, .. }) in self.replicas.take_woken() {
             let Some((wanted, waiting)) = self.fetches.sessions.wake(session, place) else { continue };
             let Some(waiting) = waiting else { continue };
             let Some((_, target)) = self.targets([wanted]).pop_first() else { continue };
-            let (Some(partition), Some(fetch)) =
-                (target.partition.clone(), self.fetches.waiting.get_mut(waiting))
-            else {
-                continue;
-            };
+            let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { continue };
             fetch.targets.entry(place).or_insert(target);
             fetch.by_partition.insert(partition.clone(), place);
             self.fetches.waiting.join(waiting, &partition);

@@ -51,9 +51,15 @@ pub(in crate::client) struct Metadata {
     brokers: BTreeMap<NodeId, Endpoint>,
     controller: Option<NodeId>,
     topics: BTreeMap<TopicName, KnownTopic>,
+    version: u64,
 }
 
 impl Metadata {
+    /// Grows with every change.
+    pub(in crate::client) fn version(&self) -> u64 {
+        self.version
+    }
+
     /// Takes over an answer. True if it changed anything.
     pub(in crate::client) fn adopt(&mut self, response: &MetadataResponse) -> bool {
         let mut changed = false;
@@ -72,6 +78,7 @@ impl Metadata {
                 changed |= self.adopt_topic(name, topic);
             }
         }
+        self.version += u64::from(changed);
         changed
     }
 
@@ -116,8 +123,10 @@ impl Metadata {
             return;
         }
         *known = KnownPartition { leader: leader.leader, epoch: leader.epoch };
-        let led = topic.partitions.iter().filter(|(_, partition)| partition.leader != NodeId::NONE);
-        topic.available = led.map(|(index, _)| *index).collect();
+        self.version += 1;
+        if let Err(place) = topic.available.binary_search(&partition.partition) {
+            topic.available.insert(place, partition.partition);
+        }
     }
 
     /// The endpoint of a broker.

@@ -2,7 +2,7 @@
 //!
 //! Pure: it is told the time.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 
@@ -45,7 +45,7 @@ pub(super) struct Assigned {
     pub(super) paused: bool,
     /// No reset: there is no position, and `auto.offset.reset=none` leaves that to the caller.
     pub(super) stuck: bool,
-    /// The broker that was asked about it and has not answered.
+    /// The broker that was asked about its position and has not answered.
     pub(super) busy: Option<NodeId>,
     /// No request for it before this time.
     pub(super) not_before: Instant,
@@ -126,12 +126,33 @@ pub(super) struct Assignment {
     partitions: BTreeMap<TopicPartition, Assigned>,
     /// Partitions with fetched records, in the order the records came.
     ready: VecDeque<TopicPartition>,
+    /// Partitions that may need another request than before, or are assigned no longer. Every change puts its partition here, so
+    /// that a poll need not look at the others.
+    changed: BTreeSet<TopicPartition>,
     generations: u64,
 }
 
 impl Assignment {
     pub(super) fn new() -> Self {
-        Assignment { partitions: BTreeMap::new(), ready: VecDeque::new(), generations: 0 }
+        Assignment {
+            partitions: BTreeMap::new(),
+            ready: VecDeque::new(),
+            changed: BTreeSet::new(),
+            generations: 0,
+        }
+    }
+
+    /// Every partition counts as changed.
+    pub(super) fn touch_all(&mut self) {
+        self.changed.extend(self.partitions.keys().cloned());
+    }
+
+    /// Shows `look` every partition that has changed. Those for which it answers true are shown again next time.
+    pub(super) fn look_at_changed(
+        &mut self,
+        mut look: impl FnMut(&TopicPartition, Option<&Assigned>) -> bool,
+    ) {
+        self.changed.retain(|partition| look(partition, self.partitions.get(partition)));
     }
 
     /// Replaces the assignment as the group says: new partitions wait for what the group has committed.
@@ -146,12 +167,15 @@ impl Assignment {
     /// Replaces the assignment. Partitions that stay keep their position and what was fetched.
     pub(super) fn assign(&mut self, partitions: Vec<TopicPartition>, now: Instant) {
         self.generations += 1;
+        self.touch_all();
+        let partitions = BTreeSet::from_iter(partitions);
         self.partitions.retain(|partition, _| partitions.contains(partition));
         self.ready.retain(|partition| partitions.contains(partition));
         for partition in partitions {
             let generation = self.generations;
             self.partitions.entry(partition).or_insert_with(|| Assigned::new(generation, now));
         }
+        self.touch_all();
     }
 
     /// Moves the position; drops what was fetched. False if the partition is not assigned.
@@ -162,18 +186,16 @@ impl Assignment {
         now: Instant,
     ) -> bool {
         self.generations += 1;
-        let Some(assigned) = self.partitions.get_mut(partition) else { return false };
-        let paused = assigned.paused;
-        *assigned = Assigned::new(self.generations, now);
-        assigned.position = position;
-        assigned.paused = paused;
+        let fresh = Assigned::new(self.generations, now);
+        let Some(assigned) = self.get_mut(partition) else { return false };
+        *assigned = Assigned { position, paused: assigned.paused, ..fresh };
         self.ready.retain(|ready| ready != partition);
         true
     }
 
     /// Neither fetches nor returns records of `partition` until it is resumed. False if it is not assigned.
     pub(super) fn pause(&mut self, partition: &TopicPartition) -> bool {
-        let Some(assigned) = self.partitions.get_mut(partition) else { return false };
+        let Some(assigned) = self.get_mut(partition) else { return false };
         assigned.paused = true;
         self.ready.retain(|ready| ready != partition);
         true
@@ -181,7 +203,7 @@ impl Assignment {
 
     /// Ends a pause; what was fetched before it is returned. False if the partition is not assigned.
     pub(super) fn resume(&mut self, partition: &TopicPartition) -> bool {
-        let Some(assigned) = self.partitions.get_mut(partition) else { return false };
+        let Some(assigned) = self.get_mut(partition) else { return false };
         if std::mem::take(&mut assigned.paused) && assigned.fetched.is_some() {
             self.ready.push_back(partition.clone());
         }
@@ -194,7 +216,7 @@ impl Assignment {
 
     /// The partition, if the question of `generation` is still of interest.
     pub(super) fn current(&mut self, partition: &TopicPartition, generation: u64) -> Option<&mut Assigned> {
-        self.partitions.get_mut(partition).filter(|assigned| assigned.generation == generation)
+        self.get_mut(partition).filter(|assigned| assigned.generation == generation)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &Assigned)> {
@@ -214,16 +236,16 @@ impl Assignment {
     /// Leaves every partition without a position to the caller; gives those that were not left before, with the
     /// position each had.
     pub(super) fn strand(&mut self) -> Vec<(TopicPartition, Option<Offset>)> {
-        let lacking = self.partitions.iter_mut().filter(|(_, assigned)| assigned.needs_reset());
-        lacking
-            .map(|(partition, assigned)| {
-                assigned.stuck = true;
-                (partition.clone(), assigned.lost)
-            })
-            .collect()
+        let strand = |partition: &TopicPartition| {
+            let assigned = self.partitions.get_mut(partition).filter(|assigned| assigned.needs_reset())?;
+            assigned.stuck = true;
+            Some((partition.clone(), assigned.lost))
+        };
+        self.changed.iter().filter_map(strand).collect()
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut Assigned> {
+        self.changed.insert(partition.clone());
         self.partitions.get_mut(partition)
     }
 
@@ -238,7 +260,7 @@ impl Assignment {
         bytes: Bytes,
         committed: Option<CommittedOnly>,
     ) -> Result<(), BatchError> {
-        let Some(assigned) = self.partitions.get_mut(partition) else { return Ok(()) };
+        let Some(assigned) = self.get_mut(partition) else { return Ok(()) };
         let Some(position) = assigned.position else { return Ok(()) };
         let mut fetched = Fetched { records: VecDeque::new(), after: position };
         if let Err(problem) = read_batches(partition, bytes, position, committed, &mut fetched)
@@ -269,7 +291,7 @@ impl Assignment {
             if fetched.records.is_empty() {
                 assigned.position = Some(fetched.after);
                 assigned.fetched = None;
-                self.ready.pop_front();
+                self.changed.extend(self.ready.pop_front());
             } else if let Some(last) = taken.last() {
                 assigned.position =
                     Some(Position { offset: last.offset.next(), leader_epoch: last.leader_epoch });

@@ -1,6 +1,6 @@
 //! Requests of a consumer and their answers (Kafka's `Fetcher` and `OffsetFetcher`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -8,7 +8,7 @@ use super::assignment::{Assigned, Position};
 use super::{ConsumerEvent, Shared, State, sooner};
 use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
-use crate::client::connection::{Call, CallError, ConnectionError, Reply};
+use crate::client::connection::{Call, CallError, Connection, ConnectionError, Reply};
 use crate::client::offsets;
 use crate::client::outcome::is_stale_metadata;
 use crate::config::OffsetReset;
@@ -17,14 +17,14 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{
-    ApiKey, EpochEndOffset, FetchPartition, FetchRequest, FetchResponse, FetchTopic, FetchedPartition,
-    ListedOffset, OffsetForLeaderEpochRequest, OffsetSpec, PartitionEpochQuery, Request, Response,
+    ApiKey, EpochEndOffset, FetchPartition, FetchRequest, FetchResponse, FetchedPartition, ListedOffset,
+    OffsetForLeaderEpochRequest, OffsetSpec, PartitionEpochQuery, Request, Response,
 };
 use crate::offset::Offset;
 use crate::record::CommittedOnly;
 use crate::time::{Instant, Timestamp};
 
-/// A partition a request asks about.
+/// A partition whose position a request asks about.
 struct Asked {
     partition: TopicPartition,
     generation: u64,
@@ -33,7 +33,7 @@ struct Asked {
 }
 
 /// What a request is for.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Purpose {
     /// Records.
     Fetch,
@@ -52,12 +52,14 @@ pub(super) struct InFlight {
 }
 
 impl Purpose {
-    /// True if a request of this purpose is what `assigned` needs next of a leader of `epoch`.
-    fn applies(self, assigned: &Assigned, epoch: LeaderEpoch) -> bool {
-        match self {
-            Purpose::Reset => assigned.needs_reset(),
-            Purpose::Validate => assigned.needs_validation(epoch),
-            Purpose::Fetch => assigned.fetch_offset().is_some() && !assigned.needs_validation(epoch),
+    /// What `assigned` needs next of a leader of `epoch`.
+    fn next_of(assigned: &Assigned, epoch: LeaderEpoch) -> Option<Purpose> {
+        if assigned.needs_reset() {
+            Some(Purpose::Reset)
+        } else if assigned.needs_validation(epoch) {
+            Some(Purpose::Validate)
+        } else {
+            assigned.fetch_offset().map(|_| Purpose::Fetch)
         }
     }
 }
@@ -77,6 +79,12 @@ fn leave_follower(state: &mut State, partition: &TopicPartition, broker: NodeId)
     assigned.is_some_and(|assigned| assigned.return_to_leader(broker))
 }
 
+/// The next request to this broker names all its partitions. Returns those that it was asked for.
+fn end_session(state: &mut State, broker: NodeId) -> Vec<TopicPartition> {
+    state.assignment.touch_all();
+    state.sessions.end(broker)
+}
+
 /// Asks where the epochs of the last records read end.
 fn validation_request(state: &State, partitions: &[(TopicPartition, LeaderEpoch)]) -> Request {
     let query = |(partition, current_leader_epoch): &(TopicPartition, LeaderEpoch)| {
@@ -88,8 +96,21 @@ fn validation_request(state: &State, partitions: &[(TopicPartition, LeaderEpoch)
     Request::OffsetForLeaderEpoch(OffsetForLeaderEpochRequest { replica: NodeId::NONE, partitions })
 }
 
-/// Partitions of one leader to ask about.
-type ByLeader = BTreeMap<NodeId, Vec<(TopicPartition, LeaderEpoch)>>;
+/// What the partitions need, beside what the fetch sessions know.
+#[derive(Default)]
+struct Needs {
+    /// Partitions whose positions are to be asked about.
+    questions: BTreeMap<(Purpose, NodeId), Vec<(TopicPartition, LeaderEpoch)>>,
+    /// A broker is not asked for more while records of it wait here: Kafka's consumer spares its fetch session so.
+    full: BTreeSet<NodeId>,
+    /// When a pause after a failure ends.
+    next: Option<Instant>,
+}
+
+/// Another one comes first in each turn.
+fn rotate<T>(items: &mut [T], turn: usize) {
+    items.rotate_left(turn % items.len().max(1));
+}
 
 impl<P: Platform> Shared<P> {
     /// Takes in every answer that has come.
@@ -105,29 +126,33 @@ impl<P: Platform> Shared<P> {
                 }
             };
             let request = state.in_flight.remove(place);
-            self.take_answer(state, now, request, reply);
+            match request.purpose {
+                Purpose::Fetch => self.take_fetch(state, now, request.broker, reply),
+                Purpose::Reset | Purpose::Validate => self.take_positions(state, now, request, reply),
+            }
         }
     }
 
-    fn take_answer(&self, state: &mut State, now: Instant, request: InFlight, reply: Reply) {
+    fn take_positions(&self, state: &mut State, now: Instant, request: InFlight, reply: Reply) {
         let mut asked = request.asked;
         asked.retain(|asked| {
             let current = state.assignment.current(&asked.partition, asked.generation);
             current.map(|assigned| assigned.busy = None).is_some()
         });
         match reply {
-            Ok(Some(Response::Fetch(response))) if !response.error.is_error() => {
-                self.take_fetch(state, now, request.broker, asked, response);
-            }
             Ok(Some(Response::ListOffsets(response))) => {
+                let answers: BTreeMap<_, _> =
+                    response.partitions.iter().map(|one| (&one.partition, one)).collect();
                 for Asked { partition, epoch, .. } in asked {
-                    let answer = response.partitions.iter().find(|answer| answer.partition == partition);
+                    let answer = answers.get(&partition).copied();
                     self.take_reset(state, now, &partition, epoch, answer);
                 }
             }
             Ok(Some(Response::OffsetForLeaderEpoch(response))) => {
+                let answers: BTreeMap<_, _> =
+                    response.partitions.iter().map(|one| (&one.partition, one)).collect();
                 for Asked { partition, epoch, .. } in asked {
-                    let answer = response.partitions.iter().find(|answer| answer.partition == partition);
+                    let answer = answers.get(&partition).copied();
                     self.take_validation(state, now, &partition, epoch, answer);
                 }
             }
@@ -149,61 +174,91 @@ impl<P: Platform> Shared<P> {
         }
     }
 
-    fn take_fetch(
+    fn take_fetch(&self, state: &mut State, now: Instant, broker: NodeId, reply: Reply) {
+        let was_open = state.sessions.is_open(broker);
+        match reply {
+            Ok(Some(Response::Fetch(response))) if !response.error.is_error() => {
+                let goes_on = state.sessions.answered(broker, &response);
+                let answered = self.take_partitions(state, now, broker, response);
+                let asked = if goes_on { Vec::new() } else { end_session(state, broker) };
+                // Only an answer within a session may leave a partition out.
+                for partition in asked.iter().filter(|partition| !was_open && !answered.contains(partition)) {
+                    self.retry_later(state, now, partition);
+                }
+            }
+            // The broker has lost the session. It is asked for everything again, at once.
+            Ok(Some(Response::Fetch(FetchResponse {
+                error: ErrorCode::FetchSessionIdNotFound | ErrorCode::InvalidFetchSessionEpoch,
+                ..
+            }))) if was_open => drop(end_session(state, broker)),
+            Ok(_) | Err(_) => {
+                self.cluster.request_update();
+                for partition in end_session(state, broker) {
+                    leave_follower(state, &partition, broker);
+                    self.retry_later(state, now, &partition);
+                }
+            }
+        }
+    }
+
+    /// Returns the partitions that the answer has.
+    fn take_partitions(
         &self,
         state: &mut State,
         now: Instant,
         broker: NodeId,
-        asked: Vec<Asked>,
         response: FetchResponse,
-    ) {
-        let endpoints = response.node_endpoints;
-        let mut answers: BTreeMap<TopicPartition, FetchedPartition> = BTreeMap::new();
+    ) -> BTreeSet<TopicPartition> {
+        let mut answered = BTreeSet::new();
         for topic in response.topics {
+            // What is said of a deleted topic must not be taken for its successor's.
             let by_id = || {
-                let metadata = self.cluster.metadata();
-                let mut names = asked.iter().map(|asked| &asked.partition.topic);
-                names.find(|name| metadata.topic_id(name) == topic.id).cloned()
+                state
+                    .sessions
+                    .name(topic.id)
+                    .filter(|name| self.cluster.metadata().topic_id(name) == topic.id)
             };
             let Some(name) = topic.name.or_else(by_id) else { continue };
             for fetched in topic.partitions {
                 let partition = TopicPartition { topic: name.clone(), partition: fetched.partition };
-                answers.insert(partition, fetched);
+                let leader = fetched.current_leader.map(|leader| (partition.clone(), leader));
+                self.cluster.learn_leaders(leader.into_iter(), &response.node_endpoints);
+                self.take_partition(state, now, broker, &partition, fetched);
+                answered.insert(partition);
             }
         }
-        let leaders = answers.iter().filter_map(|(partition, fetched)| {
-            let leader = fetched.current_leader?;
-            Some((partition.clone(), leader))
-        });
-        self.cluster.learn_leaders(leaders, &endpoints);
-        for Asked { partition, epoch, .. } in asked {
-            match answers.remove(&partition) {
-                Some(fetched) if fetched.error.is_error() => {
-                    self.take_fetch_error(state, now, broker, &partition, fetched.error);
-                }
-                Some(fetched) if fetched.preferred_read_replica != NodeId::NONE => {
-                    if let Some(assigned) = state.assignment.get_mut(&partition) {
-                        let until = now.after(self.config.metadata_max_age);
-                        assigned.prefer(fetched.preferred_read_replica, until);
-                    }
-                }
-                Some(fetched) => {
-                    let committed =
-                        self.config.read_committed.then(|| CommittedOnly::new(&fetched.aborted_transactions));
-                    match state.assignment.take_in(&partition, fetched.records, committed) {
-                        Ok(()) => {
-                            if let Some(assigned) = state.assignment.get_mut(&partition) {
-                                assigned.failures = 0;
-                                assigned.validated = epoch;
-                            }
-                        }
-                        Err(problem) => {
-                            self.take_fetch_error(state, now, broker, &partition, problem.error_code());
-                        }
-                    }
-                }
-                None => self.retry_later(state, now, &partition),
-            }
+        answered
+    }
+
+    fn take_partition(
+        &self,
+        state: &mut State,
+        now: Instant,
+        broker: NodeId,
+        partition: &TopicPartition,
+        fetched: FetchedPartition,
+    ) {
+        let Some(assigned) = state.assignment.get_mut(partition) else { return };
+        let Some(asked) = state.sessions.asked(broker, partition, assigned.generation) else { return };
+        // The caller may have moved the position since.
+        if assigned.has_records()
+            || assigned.position.is_none_or(|position| position.offset != asked.fetch_offset)
+        {
+            return;
+        }
+        let epoch = asked.current_leader_epoch;
+        if fetched.error.is_error() {
+            return self.take_fetch_error(state, now, broker, partition, fetched.error);
+        }
+        if fetched.preferred_read_replica != NodeId::NONE {
+            return assigned.prefer(fetched.preferred_read_replica, now.after(self.config.metadata_max_age));
+        }
+        let committed = self.config.read_committed.then(|| CommittedOnly::new(&fetched.aborted_transactions));
+        if let Err(problem) = state.assignment.take_in(partition, fetched.records, committed) {
+            self.take_fetch_error(state, now, broker, partition, problem.error_code());
+        } else if let Some(assigned) = state.assignment.get_mut(partition) {
+            assigned.failures = 0;
+            assigned.validated = epoch;
         }
     }
 
@@ -304,131 +359,132 @@ impl<P: Platform> Shared<P> {
                 .events
                 .extend(stranded.map(|(partition, lost)| ConsumerEvent::NoOffset { partition, lost }));
         }
-        let mut next = None;
-        for purpose in [Purpose::Reset, Purpose::Validate, Purpose::Fetch] {
-            let leaders = self.by_leader(state, now, purpose, &mut next);
-            self.send(state, leaders, purpose, &mut next);
+        let Needs { questions, full, mut next } = self.needs(state, now);
+        for ((purpose, broker), partitions) in questions {
+            let Some(connection) = self.free_connection(state, broker, purpose, &mut next) else { continue };
+            let request = if purpose == Purpose::Reset {
+                self.reset_request(&partitions)
+            } else {
+                validation_request(state, &partitions)
+            };
+            let ask = |(partition, epoch)| {
+                let generation = state.assignment.ask(&partition, broker)?;
+                Some(Asked { partition, generation, epoch })
+            };
+            let asked = partitions.into_iter().filter_map(ask).collect();
+            let call = connection.call(&request, self.config.request_timeout);
+            state.in_flight.push(InFlight { broker, purpose, call, asked });
+        }
+        let purpose = Purpose::Fetch;
+        let free = |broker| Some((broker, self.free_connection(state, broker, purpose, &mut next)?));
+        let free: Vec<_> =
+            state.sessions.brokers().filter(|broker| !full.contains(broker)).filter_map(free).collect();
+        for (broker, connection) in free {
+            let call = connection.call(&self.fetch_request(state, broker), self.config.request_timeout);
+            state.in_flight.push(InFlight { broker, purpose, call, asked: Vec::new() });
         }
         next
     }
 
-    fn by_leader(
-        &self,
-        state: &State,
-        now: Instant,
-        purpose: Purpose,
-        next: &mut Option<Instant>,
-    ) -> ByLeader {
-        let mut leaders = ByLeader::new();
-        let mut leaderless = false;
+    /// Looks at the partitions that have changed, and puts each into the fetch session where it belongs, if any.
+    fn needs(&self, state: &mut State, now: Instant) -> Needs {
+        let State { assignment, sessions, metadata_version, .. } = state;
+        let (mut needs, mut leaderless) = (Needs::default(), false);
         let metadata = self.cluster.metadata();
-        for (partition, assigned) in state.assignment.iter() {
+        if std::mem::replace(metadata_version, metadata.version()) != metadata.version() {
+            assignment.touch_all();
+        }
+        assignment.look_at_changed(|partition, assigned| {
+            let Some(assigned) = assigned else {
+                sessions.forget(partition);
+                return false;
+            };
             let leader = metadata.leader(partition);
-            let epoch = leader.map_or(LeaderEpoch::NONE, |leader| leader.epoch);
-            if !purpose.applies(assigned, epoch) {
-                continue;
-            }
-            let follower = assigned.preferred_replica(now).filter(|_| purpose == Purpose::Fetch);
-            let online = follower.filter(|follower| metadata.endpoint(*follower).is_some());
-            match online.or(leader.map(|leader| leader.broker)) {
-                Some(broker) if assigned.busy == Some(broker) => {}
-                _ if assigned.not_before > now => sooner(next, assigned.not_before),
-                Some(broker) => leaders.entry(broker).or_default().push((partition.clone(), epoch)),
-                None => leaderless = true,
-            }
-        }
-        if purpose == Purpose::Fetch {
-            // A broker is not asked for more while records of it wait here: Kafka's consumer spares its fetch session so.
-            let full =
-                state.assignment.iter().filter(|(_, assigned)| assigned.has_records() && !assigned.paused);
-            for (partition, assigned) in full {
-                let leader = || metadata.leader(partition).map(|leader| leader.broker);
-                if let Some(broker) = assigned.preferred_replica(now).or_else(leader) {
-                    leaders.remove(&broker);
+            let (leader, epoch) =
+                (leader.map(|it| it.broker), leader.map_or(LeaderEpoch::NONE, |it| it.epoch));
+            let follower =
+                assigned.preferred_replica(now).filter(|follower| metadata.endpoint(*follower).is_some());
+            let Some(purpose) = Purpose::next_of(assigned, epoch) else {
+                let is_full = assigned.has_records() && !assigned.paused;
+                needs.full.extend(follower.or(leader).filter(|_| is_full));
+                sessions.forget(partition);
+                return is_full;
+            };
+            let offset = assigned.fetch_offset().filter(|_| purpose == Purpose::Fetch);
+            match (offset.and(follower).or(leader), offset) {
+                (Some(broker), _) if assigned.busy == Some(broker) => {}
+                _ if assigned.not_before > now => sooner(&mut needs.next, assigned.not_before),
+                (Some(broker), Some(fetch_offset)) => {
+                    let fetch = FetchPartition {
+                        partition: partition.partition,
+                        current_leader_epoch: epoch,
+                        fetch_offset,
+                        last_fetched_epoch: LeaderEpoch::NONE,
+                        log_start_offset: Offset::NONE,
+                        max_bytes: self.config.max_partition_fetch_bytes,
+                    };
+                    sessions.ask(
+                        broker,
+                        partition,
+                        assigned.generation,
+                        (metadata.topic_id(&partition.topic), fetch),
+                    );
+                    // The choice of a follower expires.
+                    return follower.is_some();
                 }
+                (Some(broker), None) => {
+                    needs.questions.entry((purpose, broker)).or_default().push((partition.clone(), epoch));
+                }
+                (None, _) => leaderless = true,
             }
-        }
+            sessions.forget(partition);
+            true
+        });
         drop(metadata);
         if leaderless {
             self.cluster.request_update();
         }
-        leaders
+        needs
     }
 
-    fn send(&self, state: &mut State, leaders: ByLeader, purpose: Purpose, next: &mut Option<Instant>) {
-        for (broker, mut partitions) in leaders {
-            let same = |request: &InFlight| request.broker == broker && request.purpose == purpose;
-            if state.in_flight.iter().any(same) {
-                continue;
-            }
-            let connection = match self.cluster.route(broker) {
-                Some(Route::Open(connection))
-                    if connection.quiet_until() > self.cluster.platform().clock().now().mono =>
-                {
-                    sooner(next, connection.quiet_until());
-                    continue;
-                }
-                Some(Route::Open(connection)) => connection,
-                Some(Route::Opening(_)) => continue,
-                Some(Route::Backoff(until, _)) => {
-                    sooner(next, until);
-                    continue;
-                }
-                None => {
-                    self.cluster.request_update();
-                    continue;
-                }
-            };
-            // Another partition comes first each time: an answer is filled in the order of the request.
-            let first = state.turns % partitions.len().max(1);
-            partitions.rotate_left(first);
-            let request = match purpose {
-                Purpose::Fetch => self.fetch_request(state, &partitions),
-                Purpose::Reset => self.reset_request(&partitions),
-                Purpose::Validate => validation_request(state, &partitions),
-            };
-            let mut asked = Vec::with_capacity(partitions.len());
-            for (partition, epoch) in partitions {
-                if let Some(generation) = state.assignment.ask(&partition, broker) {
-                    asked.push(Asked { partition, generation, epoch });
-                }
-            }
-            let call = connection.call(&request, self.config.request_timeout);
-            state.in_flight.push(InFlight { broker, purpose, call, asked });
+    /// The connection to a broker, if a request of this purpose can be sent now.
+    fn free_connection(
+        &self,
+        state: &State,
+        broker: NodeId,
+        purpose: Purpose,
+        next: &mut Option<Instant>,
+    ) -> Option<Connection> {
+        if state.in_flight.iter().any(|request| request.broker == broker && request.purpose == purpose) {
+            return None;
         }
+        match self.cluster.route(broker) {
+            Some(Route::Open(connection)) if connection.quiet_until() > self.cluster.now() => {
+                sooner(next, connection.quiet_until());
+            }
+            Some(Route::Open(connection)) => return Some(connection),
+            Some(Route::Opening(_)) => {}
+            Some(Route::Backoff(until, _)) => sooner(next, until),
+            None => self.cluster.request_update(),
+        }
+        None
     }
 
-    fn fetch_request(&self, state: &State, partitions: &[(TopicPartition, LeaderEpoch)]) -> Request {
-        let metadata = self.cluster.metadata();
-        let mut topics: Vec<FetchTopic> = Vec::new();
-        for (partition, current_leader_epoch) in partitions {
-            let assigned = state.assignment.get(partition);
-            let Some(fetch_offset) = assigned.and_then(Assigned::fetch_offset) else { continue };
-            let wanted = FetchPartition {
-                partition: partition.partition,
-                current_leader_epoch: *current_leader_epoch,
-                fetch_offset,
-                last_fetched_epoch: LeaderEpoch::NONE,
-                log_start_offset: Offset::NONE,
-                max_bytes: self.config.max_partition_fetch_bytes,
-            };
-            match topics.iter_mut().find(|topic| topic.name.as_ref() == Some(&partition.topic)) {
-                Some(topic) => topic.partitions.push(wanted),
-                None => topics.push(FetchTopic {
-                    name: Some(partition.topic.clone()),
-                    id: metadata.topic_id(&partition.topic),
-                    partitions: vec![wanted],
-                }),
-            }
-        }
-        Request::Fetch(FetchRequest {
+    fn fetch_request(&self, state: &mut State, broker: NodeId) -> Request {
+        let request = FetchRequest {
             max_wait: self.config.fetch_max_wait,
             min_bytes: self.config.fetch_min_bytes,
             max_bytes: self.config.fetch_max_bytes,
             isolation_level: i8::from(self.config.read_committed),
             rack_id: self.config.client_rack.clone(),
-            ..FetchRequest::new(NodeId::NONE, topics)
-        })
+            ..FetchRequest::new(NodeId::NONE, Vec::new())
+        };
+        let mut request = state.sessions.complete(broker, request);
+        // Without a session an answer is filled in the order of the request, and no partition may starve.
+        let round = state.turns / request.topics.len().max(1);
+        rotate(&mut request.topics, state.turns);
+        request.topics.iter_mut().for_each(|topic| rotate(&mut topic.partitions, round));
+        Request::Fetch(request)
     }
 
     fn reset_request(&self, partitions: &[(TopicPartition, LeaderEpoch)]) -> Request {

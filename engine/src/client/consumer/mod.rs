@@ -3,7 +3,7 @@
 //! It works inside [`Consumer::poll`], as Kafka's does: poll returns what was fetched, and before it returns it sends
 //! the next fetches, so that they are under way while the caller works. A partition is fetched again only when all
 //! that was fetched of it is returned; that bounds memory by `max.partition.fetch.bytes` a partition. There is at
-//! most one fetch under way a broker.
+//! most one fetch under way a broker, and it names only the partitions that have changed (`sessions`).
 //!
 //! A leader may send it to a replica in its own rack (`client.rack`, KIP-392). It reads there until
 //! `metadata.max.age.ms` has passed or something goes wrong there, then asks the leader again; only the leader's word
@@ -14,14 +14,13 @@
 //!
 //! With `group.id` it may subscribe instead of being assigned partitions: then its group says what it reads (`group`).
 //! A consumer without a group pays nothing for that.
-//!
-//! It reads uncommitted records. Fetch sessions are not here.
 
 mod assignment;
 mod event;
 mod fetcher;
 mod group;
 mod member;
+mod sessions;
 #[cfg(test)]
 mod tests;
 
@@ -37,6 +36,7 @@ pub use self::event::ConsumerEvent;
 use self::fetcher::InFlight;
 use self::group::Group;
 pub use self::group::{Callback, GroupMetadata, Offsets, RebalanceListener, SubscribeError};
+use self::sessions::Sessions;
 use super::cluster::{Cluster, ClusterConfig};
 use super::offsets::{Listed, list_offsets};
 use super::outcome::Outcome;
@@ -71,6 +71,9 @@ pub struct ConsumedRecord {
 
 struct State {
     assignment: Assignment,
+    sessions: Sessions,
+    /// The version of the metadata that the sessions go by.
+    metadata_version: u64,
     in_flight: Vec<InFlight>,
     events: Vec<ConsumerEvent>,
     turns: usize,
@@ -125,6 +128,8 @@ impl<P: Platform> Consumer<P> {
         let cluster = Cluster::start(&platform, bootstrap, client_id, settings, &rng, signal.clone());
         let state = State {
             assignment: Assignment::new(),
+            sessions: Sessions::default(),
+            metadata_version: 0,
             in_flight: Vec::new(),
             events: Vec::new(),
             turns: 0,

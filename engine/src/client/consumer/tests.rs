@@ -12,8 +12,8 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{
-    EpochEndOffset, ListOffsetsResponse, ListedOffset, OffsetForLeaderEpochResponse, OffsetSpec,
-    PartitionEpochQuery, Request, Response,
+    EpochEndOffset, FetchResponse, ListOffsetsResponse, ListedOffset, OffsetForLeaderEpochResponse,
+    OffsetSpec, PartitionEpochQuery, Request, Response,
 };
 use crate::offset::Offset;
 use crate::rng::Rng;
@@ -402,4 +402,29 @@ fn offsets_can_be_asked_for_by_time() {
             .run(async move { consumer.offsets_for_times([(partition(), Timestamp(at))].into()).await });
         assert_eq!(answers.remove(&partition()), Some(Outcome::Ok(found)));
     }
+}
+
+#[test]
+fn a_session_names_a_partition_when_it_has_moved_and_again_when_the_broker_has_lost_the_session() {
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, |request| {
+        let Request::Fetch(fetch) = request else { return log_of_three(request) };
+        let is_first = asked(request).is_some_and(|(offset, _)| offset == Offset(10));
+        let records = if is_first { batch(10, 3, &["a", "b", "c"]) } else { Bytes::new() };
+        let Response::Fetch(answer) = fetched(request, ErrorCode::None, &records) else { panic!("a fetch") };
+        let error =
+            if fetch.session_epoch == 3 { ErrorCode::FetchSessionIdNotFound } else { ErrorCode::None };
+        Answer::After(Duration::from_millis(500), FetchResponse { error, session_id: 7, ..answer }.into())
+    });
+    let consumer = start(&cluster, &[("auto.offset.reset", "earliest")]);
+    let polls = cluster.platform.run(async move { [consumer.poll(WAIT).await, consumer.poll(WAIT).await] });
+    assert_eq!(polls.map(|records| offsets(&records)), [vec![10, 11, 12], vec![]]);
+    let said = |request: &Request| match request {
+        Request::Fetch(fetch) => Some((fetch.session_epoch, asked(request).map(|(offset, _)| offset.0))),
+        _ => None,
+    };
+    assert_eq!(
+        cluster.seen(1).iter().filter_map(said).take(6).collect::<Vec<_>>(),
+        [(0, Some(10)), (1, Some(13)), (2, None), (3, None), (0, Some(13)), (1, None)]
+    );
 }

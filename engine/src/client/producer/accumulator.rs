@@ -58,6 +58,8 @@ pub(super) struct Accumulator {
     troubled: BTreeSet<TopicPartition>,
     free: usize,
     queues: BTreeMap<TopicPartition, Queue>,
+    /// The partitions whose queues are not empty. Of thousands, few have a batch at any time.
+    filled: BTreeSet<TopicPartition>,
     /// First records of all batches without an outcome.
     incomplete: BTreeSet<u64>,
 }
@@ -77,8 +79,21 @@ impl Accumulator {
             troubled: BTreeSet::new(),
             free: config.buffer_memory,
             queues: BTreeMap::new(),
+            filled: BTreeSet::new(),
             incomplete: BTreeSet::new(),
         }
+    }
+
+    fn filled(&self) -> impl Iterator<Item = (&TopicPartition, &Queue)> {
+        self.filled.iter().filter_map(|partition| self.queues.get_key_value(partition))
+    }
+
+    fn pop(&mut self, partition: &TopicPartition) -> Option<Batch> {
+        let batches = &mut self.queues.get_mut(partition)?.batches;
+        if batches.len() == 1 {
+            self.filled.remove(partition);
+        }
+        batches.pop_front()
     }
 
     /// How many batches wait for each of these partitions, once something was sent to all `count` of the topic.
@@ -131,6 +146,7 @@ impl Accumulator {
         batch.push(record, timestamp, promise);
         let bytes = batch.size_bytes();
         queue.batches.push_back(batch);
+        self.filled.insert(partition.clone());
         self.incomplete.insert(number);
         Ok(Appended { is_new: true, bytes })
     }
@@ -141,7 +157,7 @@ impl Accumulator {
         &self,
         hurry: bool,
     ) -> impl Iterator<Item = (&TopicPartition, &Batch, Instant)> {
-        self.queues.iter().filter_map(move |(partition, queue)| {
+        self.filled().filter_map(move |(partition, queue)| {
             if !self.may_give_out(partition, queue) {
                 return None;
             }
@@ -166,7 +182,7 @@ impl Accumulator {
 
     /// When the oldest of the first batches of all queues was made.
     pub(super) fn oldest(&self) -> Option<Instant> {
-        self.queues.values().filter_map(|queue| queue.batches.front()).map(|batch| batch.created).min()
+        self.filled().filter_map(|(_, queue)| queue.batches.front()).map(|batch| batch.created).min()
     }
 
     /// Whether the order allows the first batch of a queue to be sent.
@@ -191,8 +207,8 @@ impl Accumulator {
         if !self.may_give_out(partition, self.queues.get(partition)?) {
             return None;
         }
+        let mut batch = self.pop(partition)?;
         let queue = self.queues.get_mut(partition)?;
-        let mut batch = queue.batches.pop_front()?;
         queue.under_way.insert(batch.first_record);
         if let (true, Some(identity), None) = (self.idempotent, self.identity, batch.number) {
             batch.number = Some(queue.sequences.number(identity, batch.first_record, batch.count));
@@ -221,6 +237,7 @@ impl Accumulator {
             Some(_) => batches.partition_point(|other| other.first_record < batch.first_record),
         };
         batches.insert(place, batch);
+        self.filled.insert(partition.clone());
     }
 
     /// Puts the parts of a batch that was too large in its place.
@@ -265,8 +282,7 @@ impl Accumulator {
     /// Partitions with batches that wait to be announced.
     pub(super) fn to_announce(&self) -> Vec<TopicPartition> {
         let Some(announced) = &self.announced else { return Vec::new() };
-        let waiting = self.queues.iter().filter(|(_, queue)| !queue.batches.is_empty());
-        waiting.map(|(partition, _)| partition).filter(|one| !announced.contains(one)).cloned().collect()
+        self.filled.difference(announced).cloned().collect()
     }
 
     /// The coordinator knows of these partitions.
@@ -323,6 +339,9 @@ impl Accumulator {
                             queue.batches.push_back(batch);
                         }
                     }
+                    if queue.batches.is_empty() {
+                        self.filled.remove(&partition);
+                    }
                 }
             }
         }
@@ -339,14 +358,14 @@ impl Accumulator {
     pub(super) fn take_expired(&mut self, now: Instant) -> Option<(TopicPartition, Batch)> {
         let timeout = self.delivery_timeout;
         let expired = |batch: &Batch| batch.created.after(timeout) <= now;
-        self.queues.iter_mut().find_map(|(partition, queue)| {
-            Some((partition.clone(), queue.batches.pop_front_if(|batch| expired(batch))?))
-        })
+        let partition =
+            self.filled().find(|(_, queue)| queue.batches.front().is_some_and(expired))?.0.clone();
+        self.pop(&partition).map(|batch| (partition, batch))
     }
 
     /// Takes any queued batch.
     pub(super) fn take_any(&mut self) -> Option<Batch> {
-        self.queues.values_mut().find_map(|queue| queue.batches.pop_front())
+        self.pop(&self.filled.first()?.clone())
     }
 
     /// True if every record before `number` knows its outcome.

@@ -5,6 +5,7 @@
 //! returned. A poll that is dropped leaves the future where it is.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::{Context, Poll};
@@ -263,10 +264,9 @@ impl<P: Platform> Shared<P> {
     /// Partitions start where the group has come to, or as `auto.offset.reset` says.
     fn start_from(&self, waiting: &[(TopicPartition, u64)], found: Vec<(TopicPartition, Option<Position>)>) {
         let mut state = self.state.borrow_mut();
+        let waiting: BTreeMap<_, _> = waiting.iter().cloned().collect();
         for (partition, position) in found {
-            let generation =
-                waiting.iter().find(|(one, _)| *one == partition).map(|(_, generation)| *generation);
-            let assigned = generation.and_then(|one| state.assignment.current(&partition, one));
+            let assigned = waiting.get(&partition).and_then(|one| state.assignment.current(&partition, *one));
             if let Some(assigned) = assigned
                 && std::mem::take(&mut assigned.waits_for_committed)
             {

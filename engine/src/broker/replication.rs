@@ -3,16 +3,14 @@
 //! The next fetch goes out when every followed partition has written what the last one brought: a partition left
 //! out would wait for a whole long poll. For the same reason fetches go out at the end of a step: one step may bring the
 //! metadata of many partitions, and the first fetch has to name them all, as in Kafka, where the fetcher of a leader
-//! is given all its partitions in one call. A fetch carries what moved since the last one (`session`, KIP-227), so that
+//! is given all its partitions in one call. A fetch carries what moved since the last one (`fetch_session`, KIP-227), so that
 //! its cost does not grow with the partitions that stand still.
-
-mod session;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::session::FetchSession;
 use super::{Broker, Call, Marks};
 use crate::error::ErrorCode;
+use crate::fetch_session::FetchSession;
 use crate::id::{NodeId, TopicId, TopicPartition};
 use crate::log::LogIo;
 use crate::machine::{CallError, CallToken, Effect, Effects, Lane, Wakeup};

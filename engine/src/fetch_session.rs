@@ -1,4 +1,4 @@
-//! The follower's end of a fetch session (KIP-227, Kafka's `FetchSessionHandler`): what a leader was told of each
+//! A follower's or a consumer's end of a fetch session (KIP-227, Kafka's `FetchSessionHandler`): what a leader was told of each
 //! partition, so that the next fetch carries only what changed.
 //!
 //! It promises: while the session is open, what the leader keeps is what `told` says, once the request under way has
@@ -9,44 +9,52 @@
 use std::collections::BTreeMap;
 
 use crate::error::ErrorCode;
-use crate::id::{PartitionIndex, TopicId, TopicPartition};
+use crate::id::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::message::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 
 /// What is asked of a partition, and of which topic under its name.
-pub(super) type Asked = (TopicId, FetchPartition);
+pub(crate) type Asked = (TopicId, FetchPartition);
 
 /// What one leader was told.
 #[derive(Debug, Default)]
-pub(super) struct FetchSession {
+pub(crate) struct FetchSession {
     /// The leader's name for it, or 0.
     id: i32,
     /// The number of the next request; [`FetchRequest::INITIAL_EPOCH`] while no session is open.
     epoch: i32,
+    /// Requests have the names of topics beside their ids, for brokers before Kafka 3.1.
+    has_names: bool,
     told: BTreeMap<TopicPartition, Asked>,
     /// What the next request asks for, or takes out (none). Never what `told` says already.
     changes: BTreeMap<TopicPartition, Option<Asked>>,
 }
 
 impl FetchSession {
+    /// A session with a broker that may know topics only by their names.
+    #[cfg(feature = "driver")]
+    pub(crate) fn with_names() -> FetchSession {
+        FetchSession { has_names: true, ..FetchSession::default() }
+    }
+
     /// True if the leader remembers what it was told. Otherwise the next request must name every partition.
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.epoch != FetchRequest::INITIAL_EPOCH
     }
 
     /// True if the next request would leave nothing to fetch.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.changes.values().all(Option::is_none) && self.changes.len() == self.told.len()
     }
 
     /// Forgets what was told: the next request begins a session, and ends the one that was.
-    pub(super) fn begin_anew(&mut self) {
+    pub(crate) fn begin_anew(&mut self) {
         self.epoch = FetchRequest::INITIAL_EPOCH;
         self.told.clear();
         self.changes.clear();
     }
 
     /// The next request asks for this, if the leader does not know so already.
-    pub(super) fn ask(&mut self, partition: &TopicPartition, topic: TopicId, fetch: FetchPartition) {
+    pub(crate) fn ask(&mut self, partition: &TopicPartition, topic: TopicId, fetch: FetchPartition) {
         let asked = (topic, fetch);
         if self.told.get(partition) == Some(&asked) {
             self.changes.remove(partition);
@@ -56,7 +64,7 @@ impl FetchSession {
     }
 
     /// The next request takes this out of the session, if it is in it.
-    pub(super) fn forget(&mut self, partition: &TopicPartition) {
+    pub(crate) fn forget(&mut self, partition: &TopicPartition) {
         if self.told.contains_key(partition) {
             self.changes.insert(partition.clone(), None);
         } else {
@@ -65,16 +73,33 @@ impl FetchSession {
     }
 
     /// What the leader was told of a partition, by the request under way at the latest.
-    pub(super) fn told(&self, partition: &TopicPartition) -> Option<&Asked> {
+    pub(crate) fn told(&self, partition: &TopicPartition) -> Option<&Asked> {
         self.told.get(partition)
     }
 
+    /// Whether the broker could misread a request that has only the changes. By name, a topic that was created anew would be asked for
+    /// and taken out in one request. And without ids, a request that names no topic would go out in a version with ids.
+    fn must_be_whole(&self) -> bool {
+        let is_replaced = |(partition, asked): (&TopicPartition, &Option<Asked>)| {
+            asked.as_ref().zip(self.told.get(partition)).is_some_and(|(new, old)| new.0 != old.0)
+        };
+        let lacks_ids = self.told.values().next().is_some_and(|(topic, _)| *topic == TopicId::ZERO);
+        self.has_names && (lacks_ids || self.changes.iter().any(is_replaced))
+    }
+
     /// Adds to a request what changed since the last one.
-    pub(super) fn complete(&mut self, request: FetchRequest) -> FetchRequest {
-        let mut topics: BTreeMap<TopicId, Vec<FetchPartition>> = BTreeMap::new();
-        let mut forgotten: BTreeMap<TopicId, Vec<PartitionIndex>> = BTreeMap::new();
+    pub(crate) fn complete(&mut self, request: FetchRequest) -> FetchRequest {
+        type Topic = (TopicId, Option<TopicName>);
+        if self.must_be_whole() {
+            self.epoch = FetchRequest::INITIAL_EPOCH;
+            for (partition, asked) in std::mem::take(&mut self.told) {
+                self.changes.entry(partition).or_insert(Some(asked));
+            }
+        }
+        let mut topics: BTreeMap<Topic, Vec<FetchPartition>> = BTreeMap::new();
+        let mut forgotten: BTreeMap<Topic, Vec<PartitionIndex>> = BTreeMap::new();
         for (partition, asked) in std::mem::take(&mut self.changes) {
-            let index = partition.partition;
+            let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
             let before = match &asked {
                 Some(asked) => self.told.insert(partition, asked.clone()),
                 None => self.told.remove(&partition),
@@ -82,15 +107,15 @@ impl FetchSession {
             let topic = asked.as_ref().map(|(topic, _)| *topic);
             // A topic of this name that is there no more is taken out, whatever took its place.
             if let Some((before, _)) = before.filter(|(before, _)| Some(*before) != topic) {
-                forgotten.entry(before).or_default().push(index);
+                forgotten.entry((before, name.clone())).or_default().push(index);
             }
             if let Some((topic, fetch)) = asked {
-                topics.entry(topic).or_default().push(fetch);
+                topics.entry((topic, name)).or_default().push(fetch);
             }
         }
-        let topics = topics.into_iter().map(|(id, partitions)| FetchTopic { name: None, id, partitions });
+        let topics = topics.into_iter().map(|((id, name), partitions)| FetchTopic { name, id, partitions });
         let forgotten_topics =
-            forgotten.into_iter().map(|(id, partitions)| ForgottenTopic { name: None, id, partitions });
+            forgotten.into_iter().map(|((id, name), partitions)| ForgottenTopic { name, id, partitions });
         FetchRequest {
             session_id: self.id,
             session_epoch: self.epoch,
@@ -104,7 +129,7 @@ impl FetchSession {
     ///
     /// # Errors
     /// The answer's. The session is given up.
-    pub(super) fn answered(&mut self, response: &FetchResponse) -> Result<(), ErrorCode> {
+    pub(crate) fn answered(&mut self, response: &FetchResponse) -> Result<(), ErrorCode> {
         if response.error.is_error() {
             self.begin_anew();
             return Err(response.error);
@@ -226,6 +251,13 @@ mod tests {
         let mut session = opened();
         session.ask(&partition(0), RECREATED, at(0, 0));
         assert_eq!(said(&request(&mut session)), ((77, 1), vec![(0, 0)], vec![(TOPIC, 0)]));
+    }
+
+    #[test]
+    fn with_names_a_topic_created_anew_begins_a_new_session() {
+        let mut session = FetchSession { has_names: true, ..opened() };
+        session.ask(&partition(0), RECREATED, at(0, 0));
+        assert_eq!(said(&request(&mut session)), ((77, 0), vec![(1, 6), (0, 0)], vec![]));
     }
 
     #[test]

@@ -1,0 +1,92 @@
+//! A consumer's fetch sessions (KIP-227), one with each broker, and which partition is read in which.
+
+use std::collections::BTreeMap;
+
+use crate::fetch_session::{Asked, FetchSession};
+use crate::id::{NodeId, TopicId, TopicName, TopicPartition};
+use crate::message::{FetchPartition, FetchRequest, FetchResponse};
+
+#[derive(Default)]
+pub(super) struct Sessions {
+    sessions: BTreeMap<NodeId, FetchSession>,
+    /// With the generation that the partition had when it was put there.
+    read_at: BTreeMap<TopicPartition, (NodeId, u64)>,
+    /// Answers have only the ids.
+    names: BTreeMap<TopicId, TopicName>,
+}
+
+impl Sessions {
+    /// From the next request on the partition is read at this broker, and nowhere else.
+    pub(super) fn ask(
+        &mut self,
+        broker: NodeId,
+        partition: &TopicPartition,
+        generation: u64,
+        (topic, fetch): Asked,
+    ) {
+        if self.read_at.get(partition) != Some(&(broker, generation)) {
+            self.forget(partition);
+            self.read_at.insert(partition.clone(), (broker, generation));
+        }
+        self.names.entry(topic).or_insert_with(|| partition.topic.clone());
+        self.sessions.entry(broker).or_insert_with(FetchSession::with_names).ask(partition, topic, fetch);
+    }
+
+    /// The partition is not read for now. What a request under way brings of it is dropped.
+    pub(super) fn forget(&mut self, partition: &TopicPartition) {
+        if let Some(session) =
+            self.read_at.remove(partition).and_then(|(broker, _)| self.sessions.get_mut(&broker))
+        {
+            session.forget(partition);
+        }
+    }
+
+    /// The brokers at which something is to be read.
+    pub(super) fn brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.sessions.iter().filter(|(_, session)| !session.is_empty()).map(|(broker, _)| *broker)
+    }
+
+    /// Whether the broker remembers what it was asked for.
+    pub(super) fn is_open(&self, broker: NodeId) -> bool {
+        self.sessions.get(&broker).is_some_and(FetchSession::is_open)
+    }
+
+    /// Adds to a request what has changed since the last one to this broker.
+    pub(super) fn complete(&mut self, broker: NodeId, request: FetchRequest) -> FetchRequest {
+        self.sessions.entry(broker).or_insert_with(FetchSession::with_names).complete(request)
+    }
+
+    /// Takes in what an answer says about the session. False if the session does not go on.
+    pub(super) fn answered(&mut self, broker: NodeId, response: &FetchResponse) -> bool {
+        self.sessions
+            .get_mut(&broker)
+            .is_some_and(|session| session.answered(response).is_ok() && session.is_open())
+    }
+
+    pub(super) fn name(&self, topic: TopicId) -> Option<TopicName> {
+        self.names.get(&topic).cloned()
+    }
+
+    /// What the broker was asked of a partition, if it is still read there and no seek has come in between.
+    pub(super) fn asked(
+        &self,
+        broker: NodeId,
+        partition: &TopicPartition,
+        generation: u64,
+    ) -> Option<&FetchPartition> {
+        let session = self
+            .sessions
+            .get(&broker)
+            .filter(|_| self.read_at.get(partition) == Some(&(broker, generation)))?;
+        session.told(partition).map(|(_, fetch)| fetch)
+    }
+
+    /// Gives up the session with a broker. Returns the partitions that it was asked for.
+    pub(super) fn end(&mut self, broker: NodeId) -> Vec<TopicPartition> {
+        let Some(session) = self.sessions.get_mut(&broker) else { return Vec::new() };
+        let ended = self.read_at.extract_if(.., |_, (at, _)| *at == broker).map(|(partition, _)| partition);
+        let ended = ended.filter(|partition| session.told(partition).is_some()).collect();
+        session.begin_anew();
+        ended
+    }
+}
