@@ -56,6 +56,11 @@ fn verdict<'a>(variant: &'a Variant, guarantee: &str) -> &'a GuaranteeVerdict {
     found.unwrap_or_else(|| panic!("no verdict on {guarantee}"))
 }
 
+fn setting_of_outage(artifact: &RunArtifact) -> String {
+    let outage = artifact.variants[0].figures.longest_outage.clone();
+    outage.and_then(|outage| outage.setting).unwrap_or_default()
+}
+
 fn allowed_by(variant: &Variant, guarantee: &str) -> String {
     let verdict = verdict(variant, guarantee);
     assert_eq!(verdict.outcome, Outcome::Allowed, "{guarantee}: {}", verdict.explanation);
@@ -420,15 +425,7 @@ fn disks_that_are_replaced_too_fast_are_no_matter_of_the_replication_factor() {
 
 #[test]
 fn brokers_that_are_back_within_their_session_wait_for_it_and_not_for_each_other() {
-    let setting = |changes| {
-        let artifact = judged("two-down-for-a-moment.toml", changes, &[1, 2]);
-        artifact.variants[0]
-            .figures
-            .longest_outage
-            .clone()
-            .and_then(|outage| outage.setting)
-            .unwrap_or_default()
-    };
+    let setting = |changes| setting_of_outage(&judged("two-down-for-a-moment.toml", changes, &[1, 2]));
     assert_eq!(setting(&[]), "broker.session.timeout.ms=9000");
     assert_eq!(setting(&[("\"6s\"", "\"20s\"")]), "min.insync.replicas=2");
 }
@@ -484,15 +481,7 @@ fn advice_to_read_from_the_start_says_what_is_repeated() {
 #[test]
 fn a_silent_controller_holds_up_a_follower_that_comes_back() {
     let file = "silent-controller.toml";
-    let setting = |changes| {
-        let artifact = judged(file, changes, &[1]);
-        artifact.variants[0]
-            .figures
-            .longest_outage
-            .clone()
-            .and_then(|outage| outage.setting)
-            .unwrap_or_default()
-    };
+    let setting = |changes| setting_of_outage(&judged(file, changes, &[1]));
     assert_eq!(setting(&[]), "controller.socket.timeout.ms=30000");
     assert_eq!(
         setting(&[("[cluster]", "[cluster]\nprotocol = \"longest-log-leads\"")]),
@@ -617,4 +606,20 @@ fn a_rebalance_during_which_members_read_on_is_no_wait() {
     let headline = headline(&artifact);
     assert!(!headline.sentence.contains("readers waiting"), "{}", headline.sentence);
     assert_says(&headline.cause, "A rebalance of group billing took");
+}
+
+/// Members that began together would all be done within the session timeout of 45 s. Apache Kafka's take up to a heartbeat longer.
+#[test]
+fn members_of_a_kip_848_group_do_not_send_their_heartbeats_together() {
+    let changes = [
+        (
+            "[fault]",
+            "[fault]\nkill = { at = \"1s..6s\", action = \"crash\", target = \"any(consumer billing)\" }",
+        ),
+        ("\"earliest\"", "\"earliest\", \"group.protocol\" = \"consumer\""),
+        ("\"50s\"", "\"60s\""),
+    ];
+    let artifact = judged("group-and-a-fault.toml", &changes, &[1, 2, 3, 4, 5, 6, 7, 8]);
+    let takeover = &artifact.variants[0].figures.groups[0].takeover;
+    assert!((45_500_000_000..50_500_000_000).contains(&takeover.max_ns), "{takeover:?}");
 }

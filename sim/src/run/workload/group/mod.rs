@@ -20,7 +20,7 @@ use std::rc::Rc;
 use futures_util::FutureExt as _;
 use tokio::sync::Notify;
 use tribunal_engine::client::{ConsumedRecord, Consumer, Offsets, Position, Producer};
-use tribunal_engine::config::ConsumerConfig;
+use tribunal_engine::config::{ConsumerConfig, GroupProtocol};
 use tribunal_engine::driver::{Clock as _, Platform as _, Spawner as _};
 use tribunal_engine::id::{Endpoint, TopicPartition};
 use tribunal_engine::rng::Rng;
@@ -79,18 +79,36 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
         };
         let stream = cluster.rng().fork(&format!("consumer/{host}"));
         let boots = Cell::new(0_u64);
+        let spread =
+            if number < group.members as usize { start_spread(plan, &member.config) } else { Duration::ZERO };
         let process = move |platform: SimPlatform| {
             boots.set(boots.get() + 1);
             let stream = stream.fork(&format!("boot/{}", boots.get()));
             let guard = member.output.as_ref().map(|output| output.begin(boots.get() > 1));
-            let life = live(member.clone(), platform, stream);
+            let is_late = boots.get() == 1 && !spread.is_zero();
+            let late = is_late.then(|| stream.fork("start").duration(Duration::ZERO, spread));
+            let life = live(member.clone(), platform.clone(), stream);
             let work: Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {
                 let _guard = guard;
+                if let Some(late) = late {
+                    platform.clock().sleep(late).await;
+                }
                 life.await;
             });
             work
         };
         cluster.run_client(&host, Rc::new(process));
+    }
+}
+
+/// Within how long the first members of a group start, before the load.
+///
+/// With KIP-848 a member learns of a change at its next heartbeat, and keeps the rhythm that it began with. Members that began in the
+/// same millisecond would hand partitions over sooner than those of any real group. A classic rebalance sets all rhythms anew.
+fn start_spread(plan: &Plan, config: &ConsumerConfig) -> Duration {
+    match config.membership.as_ref().map(|membership| membership.group_protocol) {
+        Some(GroupProtocol::Consumer) => plan.cluster.config.group.consumer_heartbeat_interval,
+        Some(GroupProtocol::Classic) | None => Duration::ZERO,
     }
 }
 
