@@ -10,6 +10,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.GroupState;
 import org.apache.kafka.common.utils.internals.AppInfoParser;
 
@@ -141,11 +143,17 @@ public final class Failures {
         }
     }
 
+    /** As in the scenarios. A node that has just started is slow, and the moment must not follow from a write or a heartbeat. */
+    private static void awaitAnyMoment() throws InterruptedException {
+        TimeUnit.MICROSECONDS.sleep(ThreadLocalRandom.current().nextLong(4_000_000, 7_000_000));
+    }
+
     private static void killLeaders(Cluster cluster, int rounds, Found found, boolean isController) throws Exception {
         for (int round = 0; round < rounds; round++) {
             int controller = cluster.activeController();
             int victim = isController ? controller : Cluster.after(controller);
             try (var writer = new Writer(cluster.bootstrap, cluster.topic(victim, 1), 1, 150, "all")) {
+                awaitAnyMoment();
                 found.add("", writer.longestWait(() -> cluster.kill(victim)));
             }
             cluster.start(victim);
@@ -156,6 +164,7 @@ public final class Failures {
         for (int round = 0; round < rounds; round++) {
             int victim = Cluster.after(cluster.activeController());
             try (var writer = new Writer(cluster.bootstrap, cluster.topic(victim, 1), 1, perSecond, acks)) {
+                awaitAnyMoment();
                 writer.longestWait(() -> cluster.kill(victim));
                 found.add("", writer.lost());
             }
@@ -227,6 +236,7 @@ public final class Failures {
                 }
                 return true;
             });
+            awaitAnyMoment();
             // Whoever had them before the victim came has read them, too.
             orphans.values().forEach(survivors.read.keySet()::removeAll);
             long killed = System.nanoTime();
@@ -257,7 +267,7 @@ public final class Failures {
                     found.add(name, takeover.get("max_ns").asLong() / 1e9);
                 } else {
                     for (JsonNode fault : figures.get("recovery_times")) {
-                        if (fault.get("fault").asText().equals("preparation")) continue;
+                        if (fault.get("fault").asText().startsWith("preparation")) continue;
                         if (fault.get("never").asInt() > 0) throw new IllegalStateException("seed " + seed + ": no write after " + fault.get("fault"));
                         found.add(name, fault.get("max_ns").asLong() / 1e9);
                     }
