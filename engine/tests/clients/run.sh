@@ -4,8 +4,8 @@
 #     engine/tests/clients/run.sh [TRIBUNAL [SCRIPT...]]
 #
 # TRIBUNAL is the binary (default: target/release/tribunal, built if it is not there); SCRIPT is one or more of java, go, kcat,
-# confluent, kafka_python, groups, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined (default:
-# all but those with a number of their own and kill9-combined). Clients are installed from their packages into
+# confluent, kafka_python, groups, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined,
+# many_partitions (default: all but those with a number of their own and the last two). Clients are installed from their packages into
 # target/clients, once; Java, Maven and Go have to be here. Everything runs on loopback, on ports the system chose, and is bounded in time.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -159,6 +159,10 @@ for script in "${scripts[@]}"; do
         slow_disk)
             folder=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")
             step "slow disk" env PYTHONPATH="$folder" timeout 400 python3 "$here/slow_disk.py" "$tribunal"
+            ;;
+        many_partitions)
+            folder=$(python_client "confluent-kafka-$confluent_version" "confluent-kafka==$confluent_version")
+            step "many partitions" env PYTHONPATH="$folder" timeout 900 python3 "$here/many_partitions.py" "$tribunal"
             ;;
         connected | connected-fifty)
             restarts=4
