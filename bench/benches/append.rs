@@ -3,10 +3,12 @@
 //! `memory`: the batch is parsed, its CRC checked, and appended by a leader; its bytes are copied into memory. The floor
 //! takes the CRC of the same bytes and copies them. `durable`: the same to a file, with an fsync for each batch, as with
 //! `flush.messages=1`. The floor writes and syncs the same bytes with calls of the operating system.
+//! `fetch`: a megabyte of such batches is found in the log and read from the page cache. The floor reads as many bytes of the file.
 
 use std::fs::{self, File};
 use std::hint::black_box;
 use std::io::Write as _;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -16,6 +18,7 @@ use tribunal_engine::driver::real::FileDisk;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::log::{LogIo, LogSettings, PartitionLog};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{Compression, RecordBatch};
 use tribunal_engine::storage::{Disk as _, DiskDone, DiskOp};
 
@@ -133,5 +136,36 @@ fn durable(criterion: &mut Criterion) {
     let _ = fs::remove_dir_all(folder());
 }
 
-criterion_group!(benches, memory, durable);
+fn fetch(criterion: &mut Criterion) {
+    const BATCHES: u32 = 500;
+    const BATCHES_OF_FETCH: usize = 10;
+    let (bytes, folder, mut log) = (records(), folder(), empty());
+    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+    let disk = FileDisk::new(&folder, |trouble| panic!("{trouble}"));
+    let perform = |op| runtime.block_on(disk.execute(op)).expect("the disk is well");
+    (0..BATCHES).for_each(|_| accept(&mut log, &bytes, false, perform));
+    let length = BATCHES_OF_FETCH * bytes.len();
+    let mut firsts = (0..BATCHES).step_by(BATCHES_OF_FETCH).cycle();
+    let mut first = || firsts.next().expect("they come round");
+    let mut group = criterion.benchmark_group("fetch");
+    group.throughput(Throughput::Bytes(length as u64));
+    group.bench_function("floor", |bencher| {
+        let file = File::open(folder.join("orders-0/00000000000000000000.log")).expect("the segment");
+        let mut read = vec![0; length];
+        bencher
+            .iter(|| file.read_exact_at(&mut read, u64::from(first()) * bytes.len() as u64).expect("read"));
+    });
+    group.bench_function("tribunal", |bencher| {
+        bencher.iter(|| {
+            let from = Offset(i64::from(first()) * 100);
+            let plan = log.read(from, length, log.end_offset()).expect("in the log").expect("written");
+            let DiskDone::Read(read) = perform(plan.op) else { panic!("a read gives bytes") };
+            assert_eq!(plan.trim.apply(read).expect("whole batches").len(), length);
+        });
+    });
+    group.finish();
+    let _ = fs::remove_dir_all(folder);
+}
+
+criterion_group!(benches, memory, durable, fetch);
 criterion_main!(benches);

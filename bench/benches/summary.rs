@@ -28,7 +28,7 @@ enum Unit {
     SimulatedSeconds,
 }
 
-const ROWS: [Row; 4] = [
+const ROWS: [Row; 5] = [
     Row {
         what: "append to memory (floor: copy and CRC-32C)",
         unit: Unit::Megabytes,
@@ -42,6 +42,13 @@ const ROWS: [Row; 4] = [
         floor: Some("append_durable/floor"),
         peer: None,
         ours: "append_durable/tribunal",
+    },
+    Row {
+        what: "fetch from the page cache (floor: read)",
+        unit: Unit::Megabytes,
+        floor: Some("fetch/floor"),
+        peer: None,
+        ours: "fetch/tribunal",
     },
     Row {
         what: "cluster at 40 records/s (peer: stock turmoil)",

@@ -29,7 +29,8 @@ pub struct Copy {
 
 /// How many records are there at the end, and every further copy of one.
 fn copies(history: &History) -> (u64, Vec<Copy>) {
-    let mut placed: Vec<(RecordId, &TopicPartition, Offset)> = Vec::new();
+    let all = history.final_reads.values().map(Vec::len).sum();
+    let mut placed: Vec<(RecordId, &TopicPartition, Offset)> = Vec::with_capacity(all);
     for (partition, records) in &history.final_reads {
         let known = records.iter().filter_map(|(offset, record)| Some(((*record)?, partition, *offset)));
         placed.extend(known.filter(|(record, ..)| history.is_load(*record)));

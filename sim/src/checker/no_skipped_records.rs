@@ -10,6 +10,7 @@
 //! partition: after an aborted transaction it goes on where its group is. Reading starts where the reader first reads: what
 //! lies below was never asked for. Going back is not skipping. Records above the last read are merely late.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -32,17 +33,21 @@ impl Checker for NoSkippedRecords {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let held = [held(run.history, false), held(run.history, true)];
+        let views = [OnceCell::new(), OnceCell::new()];
         let mut checked = 0;
         let mut found = Found::default();
         for walk in run.history.readers.iter().map(of_reader).chain(run.history.members.iter().map(of_member))
         {
+            let is_committed = reads_committed(run, walk.name);
             let mut last: BTreeMap<(u32, u32), &Step> = BTreeMap::new();
             for step in &walk.steps {
                 let Some(before) = last.insert((step.stretch, step.partition), step) else { continue };
                 checked += 1;
                 let Some(partition) = walk.partitions.get(step.partition as usize) else { continue };
-                let held = &held[usize::from(reads_committed(run, walk.name))];
+                if step.offset == before.offset.next() {
+                    continue;
+                }
+                let held = views[usize::from(is_committed)].get_or_init(|| held(run.history, is_committed));
                 let records = held.get(partition).map_or(&[][..], Vec::as_slice);
                 // What took the place of something that was lost was not there then.
                 let was_there =

@@ -11,7 +11,7 @@
 //! Why not stricter: an acknowledged offset that nobody could read is no disagreement (it may be a gap or a loss),
 //! and acknowledgements without an offset (acks=0) say nothing. Offsets seen once are not counted as checked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -67,9 +67,15 @@ struct Disagreement {
 
 /// How many offsets were seen more than once, and every disagreement about one.
 fn disagreements(history: &History) -> (u64, Vec<Disagreement>) {
-    let mut checked = 0;
+    let (mut checked, doubtful) = sift(history);
+    let mut kept: BTreeMap<&TopicPartition, Vec<Sighting<'_>>> = BTreeMap::new();
+    for (partition, sighting) in sightings(history).chain(final_sightings(history)) {
+        if doubtful.contains(&(partition, sighting.offset)) {
+            kept.entry(partition).or_default().push(sighting);
+        }
+    }
     let mut disagreements = Vec::new();
-    for (partition, mut sightings) in sightings(history) {
+    for (partition, mut sightings) in kept {
         sightings.sort_by_key(|sighting| sighting.offset);
         for group in sightings.chunk_by(|a, b| a.offset == b.offset) {
             if group.len() > 1 {
@@ -81,33 +87,58 @@ fn disagreements(history: &History) -> (u64, Vec<Disagreement>) {
     (checked, disagreements)
 }
 
-fn sightings(history: &History) -> BTreeMap<&TopicPartition, Vec<Sighting<'_>>> {
-    let mut all: BTreeMap<&TopicPartition, Vec<Sighting<'_>>> = BTreeMap::new();
-    for send in history.sends.iter().flatten() {
-        if let Some((partition, Some(offset))) = send.acknowledged() {
-            let (record, at, witness) = (Some(send.record), send.completed, Witness::Acknowledgement);
-            all.entry(partition).or_default().push(Sighting { offset, record, at, witness });
-        }
-    }
-    for reader in &history.readers {
-        for read in &reader.reads {
-            let Some(partition) = reader.partitions.get(read.partition as usize) else { continue };
-            let (offset, record, at) = (read.offset, read.record, Some(read.at));
-            let witness = Witness::Reader(&reader.name);
-            all.entry(partition).or_default().push(Sighting { offset, record, at, witness });
-        }
-    }
+/// How many offsets of the final read all other witnesses confirm, and the offsets that need a closer look. Keeping every sighting
+/// would take more memory than the run itself.
+fn sift(history: &History) -> (u64, BTreeSet<(&TopicPartition, Offset)>) {
+    let (mut finals, mut doubtful) = (BTreeMap::new(), BTreeSet::new());
     for (partition, records) in &history.final_reads {
-        let witness = Witness::FinalReader;
-        let seen = records.iter().map(|(offset, record)| Sighting {
-            offset: *offset,
-            record: *record,
-            at: None,
-            witness,
-        });
-        all.entry(partition).or_default().extend(seen);
+        if records.is_sorted_by(|one, next| one.0 < next.0) {
+            finals.insert(partition, (records, vec![false; records.len()]));
+        } else {
+            doubtful.extend(records.iter().map(|(offset, _)| (partition, *offset)));
+        }
     }
-    all
+    for (partition, Sighting { offset, record, .. }) in sightings(history) {
+        let confirmed = finals.get_mut(partition).and_then(|(records, confirmed)| {
+            confirmed.get_mut(records.binary_search(&(offset, record)).ok()?)
+        });
+        match confirmed {
+            Some(confirmed) => *confirmed = true,
+            None => drop(doubtful.insert((partition, offset))),
+        }
+    }
+    let agreed = finals.iter().map(|(partition, (records, confirmed))| {
+        let all = records.iter().zip(confirmed);
+        all.filter(|((offset, _), confirmed)| **confirmed && !doubtful.contains(&(*partition, *offset)))
+            .count() as u64
+    });
+    (agreed.sum(), doubtful)
+}
+
+/// What acknowledgements and readers say.
+fn sightings(history: &History) -> impl Iterator<Item = (&TopicPartition, Sighting<'_>)> {
+    let acks = history.sends.iter().flatten().filter_map(|send| {
+        let (partition, offset) = send.acknowledged()?;
+        let (record, at, witness) = (Some(send.record), send.completed, Witness::Acknowledgement);
+        Some((partition, Sighting { offset: offset?, record, at, witness }))
+    });
+    let reads = history.readers.iter().flat_map(|reader| {
+        reader.reads.iter().filter_map(|read| {
+            let (offset, record, at, witness) =
+                (read.offset, read.record, Some(read.at), Witness::Reader(&reader.name));
+            Some((reader.partitions.get(read.partition as usize)?, Sighting { offset, record, at, witness }))
+        })
+    });
+    acks.chain(reads)
+}
+
+fn final_sightings(history: &History) -> impl Iterator<Item = (&TopicPartition, Sighting<'_>)> {
+    history.final_reads.iter().flat_map(|(partition, records)| {
+        let witness = Witness::FinalReader;
+        records
+            .iter()
+            .map(move |&(offset, record)| (partition, Sighting { offset, record, at: None, witness }))
+    })
 }
 
 fn compare(partition: &TopicPartition, group: &[Sighting<'_>], disagreements: &mut Vec<Disagreement>) {

@@ -16,7 +16,6 @@ use super::{Loaded, Streams, files, junit, new, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
 use crate::report;
-use crate::run::RunOptions;
 use crate::scenario::{Diagnostic, Scenario};
 
 /// What somebody wants to have of a campaign.
@@ -148,7 +147,7 @@ fn advice(
     terminal: bool,
 ) -> Vec<Advice> {
     let shown = Advising::new(terminal);
-    let runner = |plan: &_, seed| crate::run::run(plan, seed, RunOptions::default());
+    let runner = crate::run::run_for_campaign;
     let advice = campaign::advise(scenario, campaign, jobs, &runner, &|runs| shown.show(runs), stop);
     shown.finish();
     advice

@@ -13,7 +13,6 @@ use super::scheduler::Asked;
 use super::{Loaded, Streams, files, select, shard};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, Campaign, CampaignOptions};
-use crate::run::RunOptions;
 use crate::scenario::Scenario;
 use crate::scenario::seeds::SeedSet;
 
@@ -156,7 +155,7 @@ pub(super) fn run_campaign(
 ) -> Campaign {
     let total = options.seeds.len() * options.variants.len();
     let shown = Shown::new(&scenario.file_name, total, terminal);
-    let runner = |plan: &_, seed| crate::run::run(plan, seed, RunOptions::default());
+    let runner = crate::run::run_for_campaign;
     let campaign = campaign::run(scenario, options, &runner, &|progress| shown.show(progress), stop);
     shown.finish();
     campaign

@@ -16,7 +16,6 @@ use super::{Loaded, Streams, files};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, CampaignOptions, End, Ended, Shard};
 use crate::report::quoted;
-use crate::run::RunOptions;
 use crate::scenario::seeds::SeedSet;
 use crate::scenario::{self, Scenario};
 
@@ -68,7 +67,7 @@ pub(super) fn execute(
     };
     let shown =
         Shown::new(&format!("{} {shard}", scenario.file_name), runs.len(), streams.err_style.terminal);
-    let runner = |plan: &_, seed| crate::run::run(plan, seed, RunOptions::default());
+    let runner = crate::run::run_for_campaign;
     campaign::run_some(scenario, options, &runs, &runner, &|done| shown.show(done), stop, &mut take);
     shown.finish();
     written?;

@@ -52,5 +52,14 @@ fn go_on() {
 /// On a bug of ours: an invariant of a machine is broken.
 #[must_use]
 pub fn run(plan: &Plan, seed: u64, options: RunOptions) -> RunOutcome {
-    phases::Run::new(plan, seed, options).play()
+    phases::Run::new(plan, seed, options, u64::MAX).play()
+}
+
+/// So many bytes of logs that are the same on all their replicas are kept for the pictures of a report.
+const EQUAL_LOGS_BYTES_MAX: u64 = 64 << 20;
+
+/// The same run with less memory, for a campaign. Of a large run, logs that are byte for byte the same on all their replicas are
+/// empty in [`RunOutcome::replica_logs`]: the checker looks there only for differences.
+pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
+    phases::Run::new(plan, seed, RunOptions::default(), EQUAL_LOGS_BYTES_MAX).play()
 }

@@ -26,14 +26,15 @@ pub(super) struct Run<'a> {
     cluster: Cluster,
     load: Load,
     phases: Vec<(Phase, Instant)>,
+    equal_logs_bytes_max: u64,
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions) -> Run<'a> {
+    pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, equal_logs_bytes_max: u64) -> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
         let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
         let load = Load::new(cluster.handle());
-        Run { plan, seed, cluster, load, phases: Vec::new() }
+        Run { plan, seed, cluster, load, phases: Vec::new(), equal_logs_bytes_max }
     }
 
     pub(super) fn play(mut self) -> RunOutcome {
@@ -123,7 +124,7 @@ impl<'a> Run<'a> {
         if !unfinished.is_empty() {
             return Recovery::Pending(unfinished);
         }
-        let converged = self.cluster.run_while(deadline, |cluster| !pending(cluster).is_empty());
+        let converged = self.cluster.run_while(deadline, |cluster| !has_converged(cluster));
         if !converged {
             return Recovery::Pending(pending(&self.cluster));
         }
@@ -136,7 +137,7 @@ impl<'a> Run<'a> {
         let counts = self.load.clone();
         let drained = self
             .cluster
-            .run_while(deadline, |cluster| counts.counts().pending() > 0 || !pending(cluster).is_empty());
+            .run_while(deadline, |cluster| counts.counts().pending() > 0 || !has_converged(cluster));
         if !drained {
             let mut reasons = pending(&self.cluster);
             let open = self.load.counts().pending();
@@ -170,6 +171,8 @@ impl<'a> Run<'a> {
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
         let end = self.cluster.now();
+        // The checkers can use its memory.
+        drop(self.cluster);
         let finished = FinishedRun {
             plan: self.plan,
             history: &history,
@@ -198,15 +201,20 @@ impl<'a> Run<'a> {
 
     fn replica_logs(&self) -> BTreeMap<(TopicPartition, NodeId), Bytes> {
         let view = self.cluster.recorder().view();
-        let replicas = view.partitions.iter().flat_map(|(name, partition)| {
-            partition.replicas.keys().map(move |broker| (name.clone(), *broker))
-        });
-        replicas
-            .map(|(name, broker)| {
-                let log = self.cluster.log_on_disk(broker, &name);
-                ((name, broker), log)
-            })
-            .collect()
+        let (mut logs, mut room) = (BTreeMap::new(), self.equal_logs_bytes_max);
+        for (name, partition) in &view.partitions {
+            let brokers: Vec<NodeId> = partition.replicas.keys().copied().collect();
+            let shared = self.cluster.length_of_equal_logs(&brokers, name).map(|length| {
+                let Some(left) = room.checked_sub(length) else { return Bytes::new() };
+                room = left;
+                self.cluster.log_on_disk(brokers[0], name)
+            });
+            for broker in brokers {
+                let log = shared.clone().unwrap_or_else(|| self.cluster.log_on_disk(broker, name));
+                logs.insert((name.clone(), broker), log);
+            }
+        }
+        logs
     }
 }
 
@@ -216,7 +224,7 @@ fn is_steady(cluster: &Cluster, plan: &Plan) -> bool {
     let groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
     let mut known = groups.map(|group| (group.members as usize, view.groups.get(&group.id)));
     let complete = known.all(|(members, group)| group.is_some_and(|group| group.members.len() >= members));
-    complete && pending(cluster).is_empty()
+    complete && has_converged(cluster)
 }
 
 /// Whether a group has not committed everything yet. One that has committed nothing may just have come back, and not have
@@ -236,17 +244,24 @@ fn members_return(cluster: &Cluster, load: &Load) -> bool {
 
 /// What keeps the cluster from having converged: every partition led, every replica alive, in sync and level,
 /// no group rebalancing.
-fn pending(cluster: &Cluster) -> Vec<String> {
-    let view = cluster.recorder().view();
+fn unrest(view: &ClusterView) -> impl Iterator<Item = String> {
     let partitions = view.partitions.iter().flat_map(|(name, partition)| pending_of(name, partition));
-    partitions.chain(view.groups.values().filter_map(GroupView::unrest)).collect()
+    partitions.chain(view.groups.values().filter_map(GroupView::unrest))
+}
+
+fn pending(cluster: &Cluster) -> Vec<String> {
+    unrest(&cluster.recorder().view()).collect()
+}
+
+fn has_converged(cluster: &Cluster) -> bool {
+    unrest(&cluster.recorder().view()).next().is_none()
 }
 
 fn pending_of(name: &TopicPartition, partition: &PartitionView) -> Vec<String> {
     let Some((leader, state)) = partition.legitimate_leader() else {
         return vec![format!("{name}: no leader")];
     };
-    let isr = partition.committed.as_ref().map(|committed| committed.isr.clone()).unwrap_or_default();
+    let isr = partition.committed.as_ref().map(|committed| committed.isr.as_slice()).unwrap_or_default();
     let mut reasons = Vec::new();
     for (broker, replica) in &partition.replicas {
         if !isr.contains(broker) {
@@ -267,4 +282,31 @@ fn pending_of(name: &TopicPartition, partition: &PartitionView) -> Vec<String> {
         ));
     }
     reasons
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::parse;
+
+    const ROT_IN_ONE_OF_TWO_PARTITIONS: &str = r#"
+format = 1
+name = "rot"
+run = { duration = "3s" }
+topic.orders = { partitions = 2, replication = 3 }
+producer.shop = { topic = "orders", rate = "100/s", keys = 50, value-size = "8kB" }
+fault.rot = { at = "2s", action = "disk-corrupt", target = "disk(any-follower(orders/1))", partition = "orders/1", files = "log" }
+"#;
+
+    #[test]
+    fn a_run_that_keeps_no_equal_logs_finds_the_same() {
+        let (scenario, _) = parse("rot.toml", ROT_IN_ONE_OF_TWO_PARTITIONS)
+            .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
+        let [whole, lean] =
+            [u64::MAX, 0].map(|kept| Run::new(&scenario.variants[0], 1, RunOptions::default(), kept).play());
+        assert_eq!(whole.findings, lean.findings);
+        assert!(lean.findings.iter().any(|finding| !finding.violations.is_empty()));
+        let kept = |run: &RunOutcome| run.replica_logs.values().filter(|log| !log.is_empty()).count();
+        assert_eq!((kept(&whole), kept(&lean)), (6, 3));
+    }
 }

@@ -326,6 +326,26 @@ impl Simulation {
         self.runtime.hosts.borrow()[host.index()].disk.borrow().status()
     }
 
+    /// The files in one directory of a host's disk with their lengths, sorted.
+    pub(crate) fn files_in(&self, host: HostId, directory: &str) -> Vec<(FileName, u64)> {
+        let files = self.runtime.hosts.borrow()[host.index()].disk.borrow().list(directory);
+        files
+            .into_iter()
+            .map(|(name, length)| (FileName { directory: directory.into(), name: name.into() }, length))
+            .collect()
+    }
+
+    /// Up to `length` bytes from `position` of a file on a host's disk.
+    pub(crate) fn file_part(
+        &self,
+        host: HostId,
+        file: &FileName,
+        position: u64,
+        length: u64,
+    ) -> Option<Bytes> {
+        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().peek_at(file, position, length)
+    }
+
     /// What a reader of a file on a host's disk sees now; `None` if it does not exist.
     #[must_use]
     pub fn file_content(&self, host: HostId, file: &FileName) -> Option<Bytes> {

@@ -4,7 +4,7 @@
 //! Records that were given up with a leader are no lag. Where nothing is committed yet, a group stands at the first record
 //! it was given, or at the log's start with `auto.offset.reset=earliest`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::config::OffsetReset;
@@ -98,12 +98,15 @@ impl Lag {
 
     /// The lag of a consumer without a group: it stands behind the last record it was given.
     pub(crate) fn of_reader(reader: &Reader, view: &ClusterView) -> Lag {
-        let first = |index: usize| {
-            let mut reads = reader.reads.iter().filter(move |read| read.partition as usize == index);
-            reads.next().map_or(Offset::ZERO, |read| read.offset)
-        };
-        let starts = reader.partitions.iter().enumerate().map(|(index, one)| (one, first(index)));
-        let positions = reader.reads.iter().filter_map(|read| {
+        let mut firsts = BTreeMap::new();
+        for read in &reader.reads {
+            firsts.entry(read.partition).or_insert(read.offset);
+        }
+        let first = |index| firsts.get(&index).copied().unwrap_or(Offset::ZERO);
+        let starts = (0..).zip(&reader.partitions).map(|(index, one)| (one, first(index)));
+        // Of the records that one poll brings of a partition, the last says it all.
+        let polls = reader.reads.chunk_by(|one, next| (one.at, one.partition) == (next.at, next.partition));
+        let positions = polls.filter_map(<[_]>::last).filter_map(|read| {
             Some((read.at, reader.partitions.get(read.partition as usize)?, read.offset.next()))
         });
         Lag::behind(view, starts, positions)
@@ -127,12 +130,19 @@ impl Lag {
         changes.sort_by_key(|(at, ..)| *at);
         let mut steps: Vec<LagStep> = Vec::new();
         let mut records = 0;
+        let mut waiting: BTreeSet<(Instant, &TopicPartition)> = BTreeSet::new();
         for (at, partition, change) in changes {
             let Some(track) = tracks.get_mut(partition) else { continue };
-            let before = track.records();
+            let (before, since) = (track.records(), track.oldest());
             track.take(at, &change);
             records = records + track.records() - before;
-            let oldest = tracks.values().filter_map(Track::oldest).min();
+            if track.oldest() != since {
+                if let Some(since) = since {
+                    waiting.remove(&(since, partition));
+                }
+                waiting.extend(track.oldest().map(|since| (since, partition)));
+            }
+            let oldest = waiting.first().map(|(since, _)| *since);
             let step = LagStep { at, records, oldest };
             match steps.last_mut().filter(|last| last.at == at) {
                 Some(last) => *last = step,

@@ -220,6 +220,15 @@ fn names(
             }
         }
     }
+    let log = state.legitimate_leader().map(|(_, leader)| &leader.log);
+    for (offset, record) in
+        run.history.final_reads.get(partition).into_iter().flatten().filter(|(at, _)| shown(*at))
+    {
+        let batch = log.and_then(|log| log.get(log.partition_point(|batch| batch.last < *offset)));
+        if let Some((batch, record)) = batch.filter(|batch| batch.base <= *offset).zip(*record) {
+            names.entry((*offset, batch.epoch)).or_insert((record, false));
+        }
+    }
     for reader in &run.history.readers {
         for read in reader.reads.iter().filter(|read| shown(read.offset)) {
             let here = reader.partitions.get(read.partition as usize) == Some(partition);

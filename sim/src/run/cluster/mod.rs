@@ -5,6 +5,7 @@
 //! verdicts.
 
 mod halts;
+mod logs;
 mod models;
 mod recorder;
 mod witness;
@@ -15,7 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::rc::Rc;
 
-use bytes::{Bytes, BytesMut};
 use tribunal_engine::broker::BrokerSettings;
 use tribunal_engine::controller::ControllerSettings;
 use tribunal_engine::driver::{BootError, ShutdownSignal, start_broker, start_controller};
@@ -263,21 +263,6 @@ impl Cluster {
     #[must_use]
     pub fn trace(&self) -> (u64, u64) {
         (self.simulation.trace_hash(), self.simulation.event_count())
-    }
-
-    /// The log of a replica as its disk holds it: the segments one after the other.
-    #[must_use]
-    pub fn log_on_disk(&self, broker: NodeId, partition: &TopicPartition) -> Bytes {
-        let Some(host) = self.nodes.get(&broker) else { return Bytes::new() };
-        let directory = Cluster::log_directory(partition);
-        let mut files: Vec<_> = self.simulation.files(*host).into_iter().map(|status| status.file).collect();
-        files.retain(|file| *file.directory == *directory && file.name.ends_with(".log"));
-        files.sort();
-        let mut log = BytesMut::new();
-        for file in files {
-            log.extend_from_slice(&self.simulation.file_content(*host, &file).unwrap_or_default());
-        }
-        log.freeze()
     }
 
     fn client(&self, name: &str) -> HostId {

@@ -1,5 +1,6 @@
 //! Consuming clients: each assigns itself every partition of its topics and polls without pause.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent};
@@ -16,6 +17,9 @@ use crate::scenario::plan::ConsumerPlan;
 /// How long one poll waits for records.
 const POLL: Duration = Duration::from_millis(500);
 
+/// Where each partition stands in the reader's list.
+type Indexes = BTreeMap<TopicPartition, u32>;
+
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ConsumerPlan) {
     let partitions = Load::partitions_of(plan, &kind.topics);
     let (load, kind, bootstrap) = (load.clone(), kind.clone(), cluster.bootstrap());
@@ -29,12 +33,12 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
         let reader = load.add_reader(&kind.name, partitions.clone());
         let consumer = Consumer::start(platform, bootstrap.clone(), &kind.name, kind.config.clone(), stream);
         consumer.assign(partitions.clone());
-        let (load, partitions) = (load.clone(), partitions.clone());
+        let (load, indexes) = (load.clone(), partitions.iter().cloned().zip(0..).collect());
         let work: std::pin::Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {
             loop {
                 let records = consumer.poll(POLL).await;
-                note_events(&load, reader, &partitions, consumer.take_events());
-                note_records(&load, reader, &partitions, &records);
+                note_events(&load, reader, &indexes, consumer.take_events());
+                note_records(&load, reader, &indexes, &records);
             }
         });
         work
@@ -42,7 +46,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
     cluster.run_client(&name, Rc::new(process));
 }
 
-fn note_records(load: &Load, reader: usize, partitions: &[TopicPartition], records: &[ConsumedRecord]) {
+fn note_records(load: &Load, reader: usize, indexes: &Indexes, records: &[ConsumedRecord]) {
     if records.is_empty() {
         return;
     }
@@ -53,7 +57,7 @@ fn note_records(load: &Load, reader: usize, partitions: &[TopicPartition], recor
         let id = history.recognise(record);
         history.readers[reader].reads.push(Read {
             at,
-            partition: index_of(partitions, &record.partition),
+            partition: indexes[&record.partition],
             offset: record.offset,
             leader_epoch: record.leader_epoch,
             record: id,
@@ -61,19 +65,13 @@ fn note_records(load: &Load, reader: usize, partitions: &[TopicPartition], recor
     }
 }
 
-fn note_events(load: &Load, reader: usize, partitions: &[TopicPartition], events: Vec<ConsumerEvent>) {
+fn note_events(load: &Load, reader: usize, indexes: &Indexes, events: Vec<ConsumerEvent>) {
     let at = load.handle.now();
     for event in events {
         // A consumer without a position has lost none: only a position that is given up is a reset.
         if let ConsumerEvent::Reset { partition, from: Some(from), to } = event {
-            let reset = Reset { at, partition: index_of(partitions, &partition), from, to };
+            let reset = Reset { at, partition: indexes[&partition], from, to };
             load.history.borrow_mut().readers[reader].resets.push(reset);
         }
     }
-}
-
-fn index_of(partitions: &[TopicPartition], partition: &TopicPartition) -> u32 {
-    let index =
-        partitions.iter().position(|known| known == partition).expect("a record of an assigned partition");
-    u32::try_from(index).unwrap_or(u32::MAX)
 }

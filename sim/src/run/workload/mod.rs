@@ -228,7 +228,9 @@ impl Load {
             plan.topics.iter().map(|topic| (&topic.name, topic.partitions)).collect();
         let of = |topic: &TopicName| {
             let count = counts.get(topic).copied().unwrap_or(0);
-            (0..count).map(|index| TopicPartition::new(topic.as_str(), index)).collect::<Vec<_>>()
+            (0..count)
+                .map(|index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) })
+                .collect::<Vec<_>>()
         };
         topics.iter().flat_map(of).collect()
     }

@@ -3,6 +3,8 @@
 //! A large part is kept as the slice it came in: appending copies nothing and a read within it is a slice again.
 //! Small parts are copied together, so that a small record does not hold the whole buffer it arrived in: buffers that
 //! are free again are read into again, and touching new memory costs more than copying.
+//!
+//! All but the end of a large file is kept compressed. Few readers come back to it, and the values of scenarios are mostly filling.
 
 use bytes::{Bytes, BytesMut};
 
@@ -11,6 +13,10 @@ const COPY_BELOW: usize = 16 * 1024;
 /// Room for copied parts, at least and at most.
 const ROOM_MIN: usize = 512;
 const ROOM_MAX: usize = 64 * 1024;
+/// So many bytes are compressed together.
+const BLOCK: u64 = 32 * 1024;
+/// So many bytes at the end of a file are not compressed.
+const PLAIN: u64 = 512 * 1024;
 
 #[derive(Clone, Debug)]
 struct Chunk {
@@ -27,6 +33,9 @@ impl Chunk {
 /// A growing sequence of bytes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
+    /// The beginning, compressed.
+    blocks: Vec<Box<[u8]>>,
+    /// What follows. The first may begin within a block.
     chunks: Vec<Chunk>,
     /// Copied small parts behind the last chunk.
     tail: BytesMut,
@@ -51,12 +60,41 @@ impl Content {
             }
             self.length += part.len() as u64;
             self.tail.extend_from_slice(&part);
-            return;
+        } else {
+            self.seal();
+            let start = self.length;
+            self.length += part.len() as u64;
+            self.chunks.push(Chunk { start, bytes: part });
         }
-        self.seal();
-        let start = self.length;
-        self.length += part.len() as u64;
-        self.chunks.push(Chunk { start, bytes: part });
+        self.compress();
+    }
+
+    fn end_of_blocks(&self) -> u64 {
+        self.blocks.len() as u64 * BLOCK
+    }
+
+    fn compress(&mut self) {
+        while self.end_of_blocks() + BLOCK + PLAIN <= self.length {
+            let block = self.read(self.end_of_blocks(), BLOCK);
+            self.blocks.push(lz4_flex::compress(&block).as_slice().into());
+            let gone = self.chunks.partition_point(|chunk| chunk.end() <= self.end_of_blocks());
+            self.chunks.drain(..gone);
+        }
+    }
+
+    /// Reads from a position within the blocks.
+    fn decompress(&mut self, position: u64, end: u64) -> Bytes {
+        let (first, plain) = (position / BLOCK, self.end_of_blocks());
+        let blocks = &self.blocks[offset(first)..offset(end.min(plain).div_ceil(BLOCK))];
+        let mut bytes =
+            BytesMut::with_capacity(blocks.len() * offset(BLOCK) + offset(end.saturating_sub(plain)));
+        for block in blocks {
+            let start = bytes.len();
+            bytes.resize(start + offset(BLOCK), 0);
+            lz4_flex::decompress_into(block, &mut bytes[start..]).expect("a block that was compressed here");
+        }
+        bytes.extend_from_slice(&self.read(plain, end.saturating_sub(plain)));
+        bytes.freeze().slice(offset(position - first * BLOCK)..offset(end - first * BLOCK))
     }
 
     /// Up to `length` bytes from `position`; fewer at the end.
@@ -64,6 +102,9 @@ impl Content {
         let end = position.saturating_add(length).min(self.length);
         if position >= end {
             return Bytes::new();
+        }
+        if position < self.end_of_blocks() {
+            return self.decompress(position, end);
         }
         if end > self.chunks.last().map_or(0, Chunk::end) {
             self.seal();
@@ -90,6 +131,11 @@ impl Content {
             return;
         }
         self.seal();
+        if length < self.end_of_blocks() {
+            let start = length / BLOCK * BLOCK;
+            self.chunks = vec![Chunk { start, bytes: self.read(start, BLOCK) }];
+            self.blocks.truncate(offset(length / BLOCK));
+        }
         let kept = self.chunks.partition_point(|chunk| chunk.start < length);
         self.chunks.truncate(kept);
         if let Some(last) = self.chunks.last_mut() {
@@ -221,5 +267,28 @@ mod tests {
         content.append(part.clone());
         let read = content.read(105, 1000);
         assert_eq!(read.as_ptr(), part[100..].as_ptr());
+    }
+
+    #[test]
+    fn a_file_that_is_compressed_in_part_reads_like_any_other() {
+        let mut rng = tribunal_engine::rng::Rng::from_seed(1);
+        let (mut content, mut model, mut most_blocks) = (Content::default(), Vec::new(), 0);
+        for step in 0..2_000_u64 {
+            let near = rng.below(content.length() + 1);
+            let place = if rng.chance(0.5) { near } else { near / BLOCK * BLOCK };
+            if rng.chance(0.02) {
+                content.truncate(place);
+                model.truncate(offset(place));
+            }
+            let part: Vec<u8> =
+                (0..rng.below(BLOCK + 9)).map(|at| (step + at / 7).to_le_bytes()[0]).collect();
+            model.extend_from_slice(&part);
+            content.append(part.into());
+            let length = rng.below(3 * BLOCK);
+            let end = offset(place + length).min(model.len());
+            assert!(content.read(place, length) == model[offset(place)..end], "step {step}");
+            most_blocks = most_blocks.max(content.blocks.len());
+        }
+        assert!(content.read(0, u64::MAX) == model && most_blocks > 20);
     }
 }

@@ -338,7 +338,12 @@ impl DiskState {
 
     /// What a reader of `file` sees; `None` if it does not exist.
     pub(super) fn peek(&mut self, file: &FileName) -> Option<Bytes> {
-        self.files.get_mut(file).map(|file| file.read(0, u64::MAX))
+        self.peek_at(file, 0, u64::MAX)
+    }
+
+    /// The same for up to `length` bytes from `position`.
+    pub(super) fn peek_at(&mut self, file: &FileName, position: u64, length: u64) -> Option<Bytes> {
+        self.files.get_mut(file).map(|file| file.read(position, length))
     }
 }
 

@@ -12,7 +12,7 @@ use super::super::settings::{Given, origin};
 use super::super::tree::shorten;
 use super::Marks;
 
-const PARTITIONS_MAX: i64 = 1_000;
+const PARTITIONS_MAX: i64 = 10_000;
 
 pub(super) fn topic(
     sink: &mut Sink<'_>,

@@ -1,0 +1,123 @@
+//! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
+//! records a second. A run is timed whole: boot, load, final read and checkers. Prints a table and draws the cost of an event.
+
+#![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
+
+use std::error::Error;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{env, fs};
+
+use plotters::prelude::*;
+use tribunal_bench::steady::{self, LOADS};
+use tribunal_bench::table;
+use tribunal_sim::run::{self, RunOptions};
+use tribunal_sim::scenario::Plan;
+use tribunal_sim::scenario::units::Rate;
+
+/// Of so many runs the median counts.
+const ROUNDS: usize = 3;
+
+struct Axis {
+    name: &'static str,
+    sizes: &'static [u16],
+    grow: fn(&mut Plan, u16),
+}
+
+const AXES: [Axis; 3] = [
+    Axis {
+        name: "brokers",
+        sizes: &[3, 6, 12, 25, 50],
+        grow: |plan, size| {
+            plan.cluster.brokers = size;
+            // Each broker leads one.
+            plan.topics[0].partitions = size.into();
+        },
+    },
+    Axis {
+        name: "partitions",
+        sizes: &[1, 10, 100, 1_000, 10_000],
+        grow: |plan, size| plan.topics[0].partitions = size.into(),
+    },
+    Axis {
+        name: "producers",
+        sizes: &[1, 10, 100, 250, 1_000],
+        grow: |plan, size| {
+            plan.producers[0].count = size.into();
+            plan.producers[0].rate = Rate { records: 40, per: Duration::from_secs(size.into()) };
+        },
+    },
+];
+
+struct Point {
+    size: u16,
+    events: u64,
+    /// Simulated seconds in a second.
+    speed: f64,
+    micros_per_event: f64,
+}
+
+fn measure(axis: &Axis, size: u16) -> Point {
+    let mut plan = steady::plan(LOADS[0]);
+    (axis.grow)(&mut plan, size);
+    let start = Instant::now();
+    let outcome = run::run(&plan, 1, RunOptions::default());
+    let seconds = start.elapsed().as_secs_f64();
+    let acknowledged = outcome.history.load_sends().filter(|(_, send)| send.acknowledged().is_some()).count();
+    let is_sound = outcome.findings.iter().all(|finding| finding.violations.is_empty());
+    assert!(acknowledged > 2_000 && is_sound, "{size} {}: {acknowledged} records acknowledged", axis.name);
+    let (events, speed) = (outcome.event_count, plan.run.duration.as_secs_f64() / seconds);
+    Point { size, events, speed, micros_per_event: seconds * 1e6 / events as f64 }
+}
+
+fn median(axis: &Axis, size: u16) -> Point {
+    let mut rounds: Vec<Point> = (0..ROUNDS).map(|_| measure(axis, size)).collect();
+    rounds.sort_by(|one, other| one.speed.total_cmp(&other.speed));
+    rounds.swap_remove(ROUNDS / 2)
+}
+
+/// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
+fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
+    let picture = SVGBackend::new(file, (1080, 320)).into_drawing_area();
+    picture.fill(&WHITE)?;
+    let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
+    for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((1, AXES.len()))) {
+        let sizes = f64::from(axis.sizes[0])..f64::from(axis.sizes[axis.sizes.len() - 1]);
+        let mut chart = ChartBuilder::on(&area)
+            .margin(20)
+            .set_left_and_bottom_label_area_size(40)
+            .build_cartesian_2d(sizes.log_scale(), 0.0..top)?;
+        let whole = |size: &f64| format!("{size:.0}");
+        chart
+            .configure_mesh()
+            .max_light_lines(0)
+            .x_label_formatter(&whole)
+            .x_desc(axis.name)
+            .y_desc("µs for an event")
+            .draw()?;
+        let points = curve.iter().map(|point| (f64::from(point.size), point.micros_per_event));
+        chart.draw_series(LineSeries::new(points, BLUE.filled()).point_size(3))?;
+    }
+    Ok(picture.present()?)
+}
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let has = |name: &str| env::args().any(|argument| argument == name);
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("benchmark");
+    fs::create_dir_all(&folder)?;
+    if has("--test") || has("--list") || !has("--bench") {
+        return draw(&AXES.map(|axis| vec![measure(&axis, axis.sizes[1])]), &folder.join("scale-test.svg"));
+    }
+    let curves = AXES.map(|axis| axis.sizes.iter().map(|size| median(&axis, *size)).collect::<Vec<_>>());
+    let mut rows = vec![["of", "number", "simulated s/s", "events", "µs/event"].map(str::to_owned).to_vec()];
+    for (axis, curve) in AXES.iter().zip(&curves) {
+        for Point { size, events, speed, micros_per_event } in curve {
+            let (speed, cost) = (format!("{speed:.0}"), format!("{micros_per_event:.2}"));
+            rows.push(vec![axis.name.to_owned(), size.to_string(), speed, events.to_string(), cost]);
+        }
+    }
+    let file = folder.join("scale.svg");
+    draw(&curves, &file)?;
+    println!("{}The curves: {}", table::aligned(&rows, 1), file.display());
+    Ok(())
+}
