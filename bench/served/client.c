@@ -2,12 +2,18 @@
 //
 //     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
 //
-// RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record.
+// RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record. -2 is as
+// fast as possible with a prepared request, to one partition with acks=all.
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "prepared.h"
+
+#define PREPARED -2
+// Bytes of values in a prepared request: with their headers they stay below message.max.bytes.
+#define PREPARED_BYTES 800000
 #define PATIENCE_MS 120000
 
 static void need(int is_so, const char *otherwise) {
@@ -74,6 +80,21 @@ static double read_back(const char *servers, const char *name, int partitions, l
     return now() - began;
 }
 
+// Seconds to write so many records with a prepared request.
+static double write_prepared(rd_kafka_t *client, rd_kafka_topic_t *topic, int bytes, long records) {
+    const rd_kafka_metadata_t *known;
+    need(!rd_kafka_metadata(client, 0, topic, &known, PATIENCE_MS), "there is no metadata");
+    int port = 0, each = PREPARED_BYTES / bytes;
+    for (int index = 0; index < known->broker_cnt; index++)
+        if (known->brokers[index].id == known->topics[0].partitions[0].leader) port = known->brokers[index].port;
+    need(records % each == 0, "the records do not fill whole requests");
+    const char *name = rd_kafka_topic_name(topic);
+    char *frame = calloc(each + 32, bytes + 16), *end = put_request(frame, name, each, bytes);
+    double began = now();
+    need(repeat(port, name, frame, end - frame, records / each), "a prepared request was not acknowledged");
+    return now() - began;
+}
+
 static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
 
 int main(int count, char **given) {
@@ -92,7 +113,7 @@ int main(int count, char **given) {
     need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
 
     double began = now();
-    for (long next = 0; next < records; next++) {
+    for (long next = 0; rate != PREPARED && next < records; next++) {
         // Late records are sent at once, so a stall of the broker counts for all that were due in it.
         while (rate > 0 && now() < began + (double)next / rate) rd_kafka_poll(client, 1);
         times[next] = now();
@@ -104,7 +125,8 @@ int main(int count, char **given) {
         if (next % 1000 == 0) rd_kafka_poll(client, 0);
     }
     need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
-    double writing = now() - began, reading = read_back(given[1], given[2], partitions, records + partitions);
+    double writing = rate == PREPARED ? write_prepared(client, topic, bytes, records) : now() - began;
+    double reading = read_back(given[1], given[2], partitions, records + partitions);
 
     qsort(times, records, sizeof *times, ascending);
     printf("{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}\n", records / writing, records / reading,

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 NODES = [1, 2, 3]
-FLOOD, ONE_BY_ONE = 0, -1
+FLOOD, ONE_BY_ONE, PREPARED = 0, -1, -2
 
 
 class Case(NamedTuple):
@@ -30,9 +30,11 @@ class Case(NamedTuple):
     rate: int = FLOOD
 
     def records(self):
-        return min(1_000_000, 200_000_000 // self.size) if self.rate == FLOOD else 6_000
+        return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
+        if self.rate == PREPARED:
+            return ["written/s"]
         return ["written/s", "read/s", "CPU µs/record"] if self.rate == FLOOD else ["p50 ms", "p99 ms", "p99.9 ms"]
 
     def __str__(self):
@@ -43,12 +45,13 @@ class Case(NamedTuple):
             "fsync": self.fsync,
             f"{self.rate} records/s": self.rate > 0,
             "one by one": self.rate == ONE_BY_ONE,
+            "prepared": self.rate == PREPARED,
         }
         return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
 
 
 LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
-USUAL = [Case(1000), Case(100), Case(1000, replicas=1)]
+USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED), Case(100, rate=PREPARED)]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
