@@ -1,6 +1,6 @@
 //! What a campaign will take, before it runs: whoever forgot a zero wants to hear it now and not in an hour.
 //!
-//! The constants were measured on one core, with scenarios of 40 to 400 s, 1 to 300 partitions and 4 to 200 producers: estimates
+//! The constants were measured on one core, with scenarios of 40 to 400 s, 1 to 10 000 partitions and 4 to 200 producers: estimates
 //! are within a factor of three, which is enough to tell a minute from an hour.
 
 use std::fmt;
@@ -11,15 +11,22 @@ use crate::campaign::CampaignOptions;
 use crate::scenario::units::show;
 use crate::scenario::{Plan, Scenario};
 
-/// Processor time for a record, from the producer to the checkers. Small batches take twice as much, large ones half.
-const OF_RECORD: Duration = Duration::from_micros(35);
+/// Processor time for a record and for a batch, from the producer to the checkers.
+const OF_RECORD: Duration = Duration::from_micros(8);
+const OF_BATCH: Duration = Duration::from_micros(40);
+/// A producer sends about so many batches a second at most: more records make them larger.
+const BATCHES_MAX: f64 = 600.0;
 /// Processor time for a second of virtual time of one node, one member of a group, one partition.
 const OF_NODE: Duration = Duration::from_micros(250);
 const OF_MEMBER: Duration = Duration::from_micros(400);
-const OF_PARTITION: Duration = Duration::from_micros(40);
-/// Memory of a run without records, and for each record without its value.
+const OF_PARTITION: Duration = Duration::from_micros(10);
+/// Memory of a run without records; for each record without its value, each batch and each partition.
 const BYTES_OF_RUN: u64 = 50 << 20;
-const BYTES_OF_RECORD: u64 = 1_700;
+const BYTES_OF_RECORD: f64 = 330.0;
+const BYTES_OF_BATCH: f64 = 1_200.0;
+const BYTES_OF_PARTITION: f64 = 45_000.0;
+/// The share of a value that takes memory: simulated disks compress all but the end of a file.
+const KEPT_OF_VALUE: f64 = 0.05;
 
 /// From here on a campaign is announced.
 const LONG: Duration = Duration::from_secs(600);
@@ -85,7 +92,7 @@ impl fmt::Display for Cost {
 fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     let load = plan.run.duration;
     let virtual_time = load.as_secs_f64() + 10.0;
-    let (mut records, mut bytes) = (0.0, 0.0);
+    let (mut records, mut batches, mut bytes) = (0.0, 0.0, 0.0);
     for producer in &plan.producers {
         let sent = producer.rate.per_second() * f64::from(producer.count) * load.as_secs_f64();
         let replicas = plan.topics.iter().find(|topic| topic.name == producer.topic);
@@ -94,8 +101,8 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
             u32::try_from(producer.value_size.min / 2 + producer.value_size.max / 2).unwrap_or(u32::MAX),
         );
         records += sent;
-        // Each replica's disk has what is written and what is durable.
-        bytes += sent * 2.0 * replicas * value;
+        batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
+        bytes += sent * replicas * value * KEPT_OF_VALUE;
     }
     let members: u32 =
         plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
@@ -104,18 +111,16 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     let each_second = OF_NODE.mul_f64(nodes)
         + OF_MEMBER.mul_f64(f64::from(members))
         + OF_PARTITION.mul_f64(f64::from(partitions));
-    let time = OF_RECORD.mul_f64(records) + each_second.mul_f64(virtual_time);
+    let time = OF_RECORD.mul_f64(records) + OF_BATCH.mul_f64(batches) + each_second.mul_f64(virtual_time);
+    bytes +=
+        records * BYTES_OF_RECORD + batches * BYTES_OF_BATCH + f64::from(partitions) * BYTES_OF_PARTITION;
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         reason = "both are positive, and saturate"
     )]
     let (records, bytes) = (records as u64, bytes as u64);
-    (
-        records,
-        time,
-        BYTES_OF_RUN.saturating_add(bytes).saturating_add(records.saturating_mul(BYTES_OF_RECORD)),
-    )
+    (records, time, BYTES_OF_RUN.saturating_add(bytes))
 }
 
 /// One figure is all that an estimate is worth.
@@ -155,6 +160,6 @@ mod tests {
         let short = cost("40s", "100/s");
         assert_eq!((short.records, short.warning()), (40_000, None));
         assert!(cost("100h", "100/s").warning().is_some_and(|warning| warning.contains("h and ")));
-        assert!(cost("40s", "100000/s").warning().is_some_and(|warning| warning.contains("GiB")));
+        assert!(cost("60s", "100000/s").warning().is_some_and(|warning| warning.contains("GiB")));
     }
 }

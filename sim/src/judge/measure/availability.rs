@@ -19,7 +19,7 @@ use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
-use crate::evidence::history::{History, Progress, RecordId, TransactionEnd};
+use crate::evidence::history::{History, Progress, RecordId, Send, TransactionEnd};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
@@ -82,17 +82,14 @@ impl Availability {
     }
 }
 
-/// From when on a record could be read, where it is, and what it is.
-type Readable = (Instant, Option<Offset>, RecordId);
-
 /// Measures every consumer without a group: a record it has not read yet is wanted from its acknowledgement on, in each
 /// partition of its own. So a consumer with nothing to read has no outage, nor one that has a record before its producer
 /// has the answer. Who reads committed records wants those of a transaction once it is committed.
 pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<String, Availability> {
-    let mut readable: BTreeMap<&TopicPartition, Vec<Readable>> = BTreeMap::new();
+    let mut readable: BTreeMap<&TopicPartition, Vec<&Send>> = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
-        if let (Some((partition, offset)), Some(at)) = (send.acknowledged(), send.completed) {
-            readable.entry(partition).or_default().push((at, offset, send.record));
+        if let Some((partition, _)) = send.acknowledged() {
+            readable.entry(partition).or_default().push(send);
         }
     }
     let committed = committed(&run.history);
@@ -100,7 +97,10 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
     for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
         let mut reads: BTreeMap<u32, Vec<(Instant, Offset)>> = BTreeMap::new();
         for read in &reader.reads {
-            reads.entry(read.partition).or_default().push((read.at, read.offset));
+            let polls = reads.entry(read.partition).or_default();
+            // Of the records that come together the last says it all.
+            polls.pop_if(|(at, offset)| *at == read.at && *offset < read.offset);
+            polls.push((read.at, read.offset));
         }
         for (index, partition) in (0..).zip(&reader.partitions) {
             let Some(wanted) = readable.get(partition) else { continue };
@@ -110,10 +110,11 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
             let table = plan.consumers.iter().find(|table| table.name == reader.name);
             let reads_committed = table.is_some_and(|table| table.config.read_committed);
             let reads = acked.clone();
-            let missing = wanted.iter().filter_map(|(at, offset, record)| {
-                let at = match committed.get(record).filter(|_| reads_committed) {
-                    None => *at,
-                    Some(committed) => (*committed)?.max(*at),
+            let missing = wanted.iter().filter_map(|send| {
+                let (at, (_, offset)) = send.completed.zip(send.acknowledged())?;
+                let at = match committed.get(&send.record).filter(|_| reads_committed) {
+                    None => at,
+                    Some(committed) => (*committed)?.max(at),
                 };
                 let read = offset.and_then(|offset| progress.passed(offset));
                 read.is_none_or(|read| read > at).then(|| lasting(at))
@@ -194,7 +195,11 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
             taken.entry(&partition.topic).or_default().push(at);
         }
     }
-    taken.values_mut().for_each(|times| times.sort_unstable());
+    for times in taken.values_mut() {
+        times.sort_unstable();
+        times.dedup();
+        times.shrink_to_fit();
+    }
     let load_producers = run.history.producers.iter().zip(&run.history.sends);
     for (producer, sends) in load_producers.filter(|(producer, _)| producer.table.is_some()) {
         let client = clients.entry(producer.name.as_str()).or_default();
