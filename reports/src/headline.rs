@@ -422,10 +422,11 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     );
     let luck =
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
-    let cause = match luck {
-        Some(setting) => format!("No record was lost here, but with {setting} that is not promised. {cause}"),
-        None => cause,
-    };
+    if let Some(setting) = luck {
+        text.push_str(&format!(
+            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 and clean elections."
+        ));
+    }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();
     let is_overloaded = |variant| readers::behind(variant).is_some_and(|(group, _)| group.overload.is_some());
     if artifact.variants.iter().all(is_overloaded) {

@@ -221,7 +221,7 @@ fn that_nothing_was_lost_without_a_promise_is_called_luck() {
     variant.verdicts[0].luck = Some("acks=1".to_owned());
     let headline = headline(&artifact);
     assert_eq!(headline.word, "HELD");
-    assert!(headline.cause.contains("with acks=1 that is not promised"), "{}", headline.cause);
+    assert!(headline.sentence.contains("with acks=1 that is not promised"), "{}", headline.sentence);
 }
 
 #[test]

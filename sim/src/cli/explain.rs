@@ -4,8 +4,10 @@
 use std::io;
 
 use clap::Args;
-use tribunal_engine::config::{KEYS, Key, Kind};
+use tribunal_engine::config::unbuilt::{in_millis, is_missed};
+use tribunal_engine::config::{KEYS, Key, Kind, kafka};
 use tribunal_engine::error::ErrorCode;
+use tribunal_engine::message::ConfigType;
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_reports::glossary;
 
@@ -100,6 +102,10 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     for key in KEYS.iter().filter(|key| key.name.eq_ignore_ascii_case(word)) {
         found.push(entry(key.name, &format!("Kafka setting of a {}", key.scope), &setting(key)));
     }
+    let is_built = KEYS.iter().any(|key| key.name == word);
+    for other in kafka::SETTINGS.iter().filter(|other| other.name == word && !is_built) {
+        found.push(entry(word, &format!("Kafka setting of a {}", other.scope), &other_setting(other)));
+    }
     for (error, meaning) in errors().filter(|(error, _)| error.name().eq_ignore_ascii_case(word)) {
         let retries = if error.is_retriable() { "retriable" } else { "not retriable" };
         let kind = format!("error {} of the Kafka protocol, {retries}", error.code());
@@ -170,18 +176,35 @@ fn first_sentence(text: &str) -> &str {
     text.split_once(". ").map_or(text, |(first, _)| first).trim_end_matches('.')
 }
 
+/// A setting that the engine does not have.
+fn other_setting(other: &kafka::KafkaSetting) -> String {
+    let here = match in_millis(other.name, "") {
+        Some((millis, _)) => format!("The same as {millis} in a larger unit."),
+        None if is_missed(other.name) => "It is not built.".to_owned(),
+        None => "It has no effect in a scenario. `tribunal serve` lists the settings that it does not use."
+            .to_owned(),
+    };
+    format!(
+        "{here} Kafka's default: {}.",
+        other.default.filter(|default| !default.is_empty()).unwrap_or("none")
+    )
+}
+
 fn setting(key: &Key) -> String {
+    let list = kafka::setting(key.scope, key.name).filter(|known| known.value_type == ConfigType::List);
     let values = match key.kind {
         Kind::Boolean => "true or false".to_owned(),
         Kind::Integer { min, max } if max >= i64::from(i32::MAX) => format!("a whole number from {min}"),
         Kind::Integer { min, max } => format!("a whole number from {min} to {max}"),
         Kind::Ratio => "a number from 0 to 1".to_owned(),
+        Kind::Word(words) if list.is_some() => format!("a list of {}", words.join(", ")),
         Kind::Word(words) => format!("one of {}", words.join(", ")),
         Kind::Text => "any text".to_owned(),
     };
     let only = key.only.map_or_else(String::new, |only| format!(" This engine can only do `{only}` so far."));
     let doc = capital(key.doc.trim_end_matches('.'));
-    let default = if key.default.is_empty() { "none" } else { key.default };
+    let default = list.and_then(|list| list.default).unwrap_or(key.default);
+    let default = if default.is_empty() { "none" } else { default };
     format!("{doc}. Value: {values}. Kafka's default: {default}.{only}")
 }
 

@@ -84,7 +84,7 @@ complete its keys and Kafka's settings, and underline what is unknown.";
 #[derive(Subcommand, Debug)]
 enum Command {
     /// See a lesson in some seconds: what acks is worth when a leader dies
-    Demo,
+    Demo(run::How),
     /// Run scenarios and judge them
     Run(run::Arguments),
     /// Put together what several machines ran: the result of one `tribunal run`
@@ -153,7 +153,7 @@ pub fn main() -> ExitCode {
 
 fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let exit = match command {
-        Command::Demo => demo::execute(streams),
+        Command::Demo(how) => demo::execute(&how, streams),
         Command::Run(arguments) => run::execute(&arguments, streams),
         Command::Merge(arguments) => merge::execute(&arguments, streams),
         Command::Trial(arguments) => new::trial(&arguments, streams),

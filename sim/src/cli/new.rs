@@ -104,8 +104,10 @@ pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io
         Err(problems) => return super::said(Err(problems), streams).map(|_| Exit::Usage),
     };
     // Files that people have are full of addresses, threads and serializers: that they do nothing here is one line.
-    let (idle, others): (Vec<Diagnostic>, Vec<Diagnostic>) =
-        warnings.iter().cloned().partition(|warning| warning.code == codes::NO_EFFECT.id);
+    let is_idle = |warning: &Diagnostic| {
+        warning.code == codes::NO_EFFECT.id && warning.message.ends_with("in the simulator")
+    };
+    let (idle, others): (Vec<Diagnostic>, Vec<Diagnostic>) = warnings.iter().cloned().partition(is_idle);
     super::said(Ok((scenario.clone(), others)), streams)?;
     let names: Vec<&str> = idle.iter().flat_map(settings_named).collect();
     if let [first, rest @ ..] = names.as_slice() {
@@ -152,9 +154,10 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
     if let Some(group) = group(settings)? {
         text = text.replace("billing", &group);
     }
-    let copies = copies(settings)?;
+    let of_offsets = copies(settings, "offsets.topic.replication.factor")?;
+    let copies = copies(settings, "default.replication.factor")?;
     text = text.replace("replication = 3", &format!("replication = {copies}"));
-    text = text.replace("brokers = 3", &format!("brokers = {}", copies.max(3)));
+    text = text.replace("brokers = 3", &format!("brokers = {}", copies.max(of_offsets).max(3)));
     Ok(text.replace(
         "#commit\n",
         if commits_itself(settings)? {
@@ -187,10 +190,10 @@ fn commits_itself(settings: &Settings) -> Result<bool, String> {
     Ok(value.is_some_and(|value| value.trim() == "true"))
 }
 
-/// The replicas of the topic: what brokers give to a topic that does not say, if their file says so, else three.
-fn copies(settings: &Settings) -> Result<u8, String> {
+/// A number of replicas: what the brokers' file says under that name, else three.
+fn copies(settings: &Settings, name: &str) -> Result<u8, String> {
     let Some(file) = &settings.broker else { return Ok(3) };
-    let value = value_in(file, "default.replication.factor")?;
+    let value = value_in(file, name)?;
     Ok(value.and_then(|value| value.trim().parse().ok()).map_or(3, |copies: u8| copies.clamp(1, COPIES_MAX)))
 }
 

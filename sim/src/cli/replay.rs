@@ -33,7 +33,7 @@ Examples:
 
 From a report, without --variant and --seed: the case it leads with. The answer says whether the run was identical.")]
 pub(super) struct Arguments {
-    /// A report (html), an artifact (json) or a scenario (toml)
+    /// A report (html), an artifact (json), a scenario (toml) or a name of the library
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The variant
@@ -133,6 +133,12 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
     if let Some(exhibit) = artifact.variants.first().and_then(|variant| variant.exhibit.as_ref()) {
         for step in &exhibit.story {
             writeln!(streams.out, "{}  {}", format::moment(step.at_ns), step.text)?;
+        }
+        if let Some(chain) = exhibit.losses.chains.first() {
+            writeln!(streams.out, "\nHow the record {} was lost:", chain.record)?;
+            for step in &chain.steps {
+                writeln!(streams.out, "{}  {}", format::moment(step.at_ns), step.text)?;
+            }
         }
         writeln!(streams.out)?;
     }

@@ -108,7 +108,8 @@ codes! {
         "Broker settings belong in [cluster], topic settings in [topic.X], producer settings in [producer.X], \
          consumer settings in [consumer.X].";
     BAD_SETTING = "T025" local "a Kafka setting with a bad value":
-        "The value has the wrong type, is out of Kafka's bounds, or is one that Kafka's own client refuses.";
+        "The value has the wrong type, is out of Kafka's bounds, or is one that Kafka's own client refuses. \
+         Variables and providers (`${env:NAME}`) are not looked up: a run must be the same everywhere.";
     IMPOSSIBLE_REPLICATION = "T026" whole "more replicas than brokers":
         "Each replica of a partition needs a broker of its own, so a topic's replication cannot exceed the number of \
          brokers.";

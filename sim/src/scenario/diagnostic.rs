@@ -14,6 +14,8 @@ pub(crate) use tribunal_engine::config::nearest::{list, nearest, suggest};
 
 /// Most characters of a message, label or help.
 const MESSAGE_MAX: usize = 400;
+/// Most characters of the list of settings without effect. Real files have dozens.
+const LIST_MAX: usize = 8_000;
 
 /// A range of bytes of the source.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -210,15 +212,16 @@ impl<'a> Sink<'a> {
         let start = floor_boundary(source, span.start);
         let end = floor_boundary(source, span.end).max(start);
         let severity = if problem.code.id < "T100" { Severity::Error } else { Severity::Warning };
+        let help_max = if problem.code.id == super::codes::NO_EFFECT.id { LIST_MAX } else { MESSAGE_MAX };
         let diagnostic = Diagnostic {
             code: problem.code.id,
             severity,
-            message: printable(&problem.message),
+            message: printable(&problem.message, MESSAGE_MAX),
             span: Span { start, end },
             line: self.lines.line(start),
             column: self.lines.column(start),
-            label: printable(&problem.label),
-            help: problem.help.as_deref().map(printable),
+            label: printable(&problem.label, MESSAGE_MAX),
+            help: problem.help.as_deref().map(|help| printable(help, help_max)),
         };
         if self.known.insert((diagnostic.span, diagnostic.code, diagnostic.message.clone())) {
             self.problems.push((problem.code, diagnostic));
@@ -255,11 +258,11 @@ impl<'a> Sink<'a> {
 }
 
 /// `text` without control characters, cut if it repeats a very long part of the file.
-fn printable(text: &str) -> String {
+fn printable(text: &str, most: usize) -> String {
     text.chars()
         .map(|c| if c.is_control() { ' ' } else { c })
-        .take(MESSAGE_MAX)
-        .chain(text.chars().nth(MESSAGE_MAX).map(|_| '…'))
+        .take(most)
+        .chain(text.chars().nth(most).map(|_| '…'))
         .collect()
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::config::kafka::setting;
+use tribunal_engine::config::kafka::{SETTINGS, setting};
 use tribunal_engine::config::librdkafka::{self, kafkas_name, kafkas_value};
 use tribunal_engine::config::nearest::is_slip;
 use tribunal_engine::config::refusals::refusals;
@@ -22,9 +22,17 @@ use super::plan::{Origin, Setting};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
 
-/// The key, unless it is about addresses: nobody has one here.
+/// Settings of the engine that decide nothing in a simulation, where nobody has an address or a rack.
+const NOT_SIMULATED: [&str; 5] = [
+    "client.rack",
+    "leader.imbalance.per.broker.percentage",
+    "max.connections.per.ip",
+    "max.connections.per.ip.overrides",
+    "replica.selector.class",
+];
+
 fn simulated(scope: Scope, name: &str) -> Option<&'static Key> {
-    key(scope, name).filter(|key| !key.name.starts_with("max.connections.per.ip"))
+    key(scope, name).filter(|key| !NOT_SIMULATED.contains(&key.name))
 }
 
 /// Settings of a section, those that are right.
@@ -74,6 +82,9 @@ impl Given {
                     if meant != value {
                         entry.node.kind = Kind::Text { value: meant, start: None };
                     }
+                }
+                if of_program && (tell_plugin(sink, &entry, scope) || tell_invented(sink, &entry, scope)) {
+                    continue;
                 }
                 if has_no_effect(&entry, scope) || of_program && is_passed_over(&entry, scope) {
                     tell_wrong(sink, &entry, scope);
@@ -228,8 +239,8 @@ impl Given {
 /// Whether it is a setting of Kafka that means the same here without it.
 fn has_no_effect(entry: &Entry, scope: Scope) -> bool {
     let (name, value) = (entry.key.as_str(), entry.node.scalar().unwrap_or_default());
-    let is_of_addresses = key(scope, name).is_some() && simulated(scope, name).is_none();
-    is_of_addresses
+    let is_not_simulated = key(scope, name).is_some() && simulated(scope, name).is_none();
+    is_not_simulated
         || is_about_people(name)
         || in_millis(name, &value).is_none() && has_no_meaning(scope, name, &value)
 }
@@ -254,6 +265,39 @@ fn tell_misplaced(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
         format!("`{}` is a {} setting: a {scope} ignores it, also in Kafka", entry.key, other.scope);
     let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
     sink.push(entry.key_span, problem.help(format!("if it is meant to count, put it in {}", place(&others))));
+    true
+}
+
+/// Notes a class of the program's own that chooses or assigns partitions, if it is one. No guarantee depends on that choice.
+fn tell_plugin(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
+    let value = entry.node.scalar().unwrap_or_default();
+    let is_own = |class: &str| {
+        class.contains('.') && !class.contains("${") && !class.trim().starts_with("org.apache.kafka.")
+    };
+    let chooses = |key: &Key| ["partitioner.class", "partition.assignment.strategy"].contains(&key.name);
+    let is_plugin = key(scope, &entry.key).is_some_and(chooses) && value.split(',').any(is_own);
+    if is_plugin {
+        let message =
+            format!("`{}` names a class that cannot run here: Kafka's default takes its place", entry.key);
+        sink.push(
+            entry.key_span,
+            TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect"),
+        );
+    }
+    is_plugin
+}
+
+/// Notes a time in a unit that Kafka does not have for it, such as `log.retention.days`, if it is one. People believe that it works.
+fn tell_invented(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
+    let is_known = setting(scope, &entry.key).is_some() || in_millis(&entry.key, "").is_some();
+    let stem =
+        [".days", ".hours", ".minutes", ".seconds"].iter().find_map(|unit| entry.key.strip_suffix(unit));
+    let Some(meant) = stem.filter(|_| !is_known).and_then(|stem| key(scope, &format!("{stem}.ms"))) else {
+        return false;
+    };
+    let message = format!("Kafka has no `{}` and ignores it, too", entry.key);
+    let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
+    sink.push(entry.key_span, problem.help(format!("if it is meant to count, write `{}`", meant.name)));
     true
 }
 
@@ -291,11 +335,15 @@ fn tell_defaults(sink: &mut Sink<'_>, defaults: Option<(String, Span)>) {
 /// Notes the settings that have no effect, all at once.
 fn tell_passed_over(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
     let Some((first, span)) = settings.first() else { return };
+    let is_kafkas = |name: &str| SETTINGS.iter().any(|known| known.name == name);
     let problem = if settings.len() == 1 {
         let message = format!("`{}` has no effect in the simulator", shorten(first));
         TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect")
     } else {
-        let names: Vec<String> = settings.iter().map(|(name, _)| shorten(name)).collect();
+        let names: Vec<String> = settings
+            .iter()
+            .map(|(name, _)| if is_kafkas(name) { name.clone() } else { shorten(name) })
+            .collect();
         let message = format!("{} settings have no effect in the simulator", settings.len());
         TextProblem::new(codes::NO_EFFECT, 0..0, message).label("the first of them").help(names.join(", "))
     };
@@ -399,7 +447,7 @@ fn bad_value(sink: &mut Sink<'_>, node: &Node, key: &Key, value: &str, problem: 
     let problem = TextProblem::new(codes::BAD_SETTING, 0..0, message).label(problem.to_owned());
     let help = match value.contains("${") {
         true => format!(
-            "a run does not depend on variables or providers; give the value in the scenario: config = {{ \"{name}\" = ... }}"
+            "a run does not depend on variables or providers; write the value itself, or give it in a scenario: config = {{ \"{name}\" = ... }}"
         ),
         false => key.doc.to_owned(),
     };

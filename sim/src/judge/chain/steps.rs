@@ -112,8 +112,12 @@ fn acked(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
         let text = format!("acks=0: {producer} counts it as sent and gets no answer.");
         return ChainStep::new(at, StepKind::Acked, producer, "counts as sent", text);
     };
+    let is_late = trace
+        .fault
+        .is_some_and(|fault| fault.node == Some(given.broker) && (given.at..at).contains(&fault.at));
+    let under_way = if is_late { ", already on its way," } else { "" };
     let text = format!(
-        "Broker {}'s acknowledgement of offset {offset} reaches {producer} (acks={}, ISR {:?}); {} had it then.",
+        "Broker {}'s acknowledgement of offset {offset}{under_way} reaches {producer} (acks={}, ISR {:?}); {} had it then.",
         given.broker,
         given.acks,
         given.isr.iter().map(|member| member.0).collect::<Vec<i32>>(),

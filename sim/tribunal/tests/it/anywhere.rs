@@ -109,6 +109,20 @@ fn the_demo_ends_with_where_to_go_from_there() {
 }
 
 #[test]
+fn one_command_shows_a_class_how_a_record_is_lost() {
+    let shown = good(&folder("class"), &["replay", "acks", "--variant", "acks=1"]);
+    let (_, steps) = shown.split_once("How the record").expect("the steps of one record");
+    let places = [" sends ", "appends it", "acknowledgement of", "final read"].map(|step| steps.find(step));
+    assert!(places[0].is_some() && places.is_sorted(), "{steps}");
+}
+
+#[test]
+fn a_setting_that_only_kafka_has_is_explained() {
+    let shown = good(&folder("explain"), &["explain", "num.io.threads"]);
+    assert!(shown.contains("no effect in a scenario"), "{shown}");
+}
+
+#[test]
 fn settings_that_people_have_go_on_trial_and_their_secrets_are_nowhere() {
     let folder = folder("trial");
     for (name, text) in [("server", BROKER), ("producer", PRODUCER), ("consumer", CONSUMER)] {
