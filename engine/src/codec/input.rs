@@ -28,6 +28,7 @@ impl Input {
     }
 
     /// The next bytes.
+    #[inline]
     pub(crate) fn take(&mut self, size: usize) -> Result<&[u8], Malformed> {
         let at = self.step(size)?;
         Ok(&self.frame[at..self.at])
@@ -40,14 +41,24 @@ impl Input {
     }
 
     /// The next `N` bytes.
+    #[inline]
     pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
         Ok(*self.take(N)?.first_chunk().expect("as many bytes were taken"))
     }
 
     /// An unsigned varint of at most 32 bits.
+    #[inline]
     pub(crate) fn varint(&mut self) -> Result<u32, Malformed> {
-        let mut value = 0;
-        for shift in (0..32).step_by(7) {
+        // Nearly all are short lengths, or say that there are no tagged fields.
+        match self.array()? {
+            [byte @ ..0x80] => Ok(byte.into()),
+            [first] => self.long_varint(first),
+        }
+    }
+
+    fn long_varint(&mut self, first: u8) -> Result<u32, Malformed> {
+        let mut value = u32::from(first & 0x7f);
+        for shift in (7..32).step_by(7) {
             let [byte] = self.array()?;
             if shift == 28 && byte > 0x0f {
                 break;
@@ -119,12 +130,18 @@ impl Input {
     }
 
     /// Steps over `size` bytes; returns where they begin.
+    #[inline]
     fn step(&mut self, size: usize) -> Result<usize, Malformed> {
         if size > self.remaining() {
-            return Err(malformed(format!("{size} bytes expected where {} are left", self.remaining())));
+            return Err(self.lacks(size));
         }
         let at = self.at;
         self.at += size;
         Ok(at)
+    }
+
+    #[cold]
+    fn lacks(&self, size: usize) -> Malformed {
+        malformed(format!("{size} bytes expected where {} are left", self.remaining()))
     }
 }

@@ -180,7 +180,8 @@ impl<'a> Io<'a> {
     /// So many bytes, always: what [`Wire`] is made of for numbers.
     fn array<const N: usize>(&mut self, value: [u8; N]) -> Result<[u8; N], Malformed> {
         match &mut self.way {
-            Way::Write { out, .. } => out.put_slice(&value),
+            // Unlike `put_slice` this is inlined, and a number is stored without a call to copy it.
+            Way::Write { out, .. } => out.extend_from_slice(&value),
             Way::Read(input) => return input.array(),
             #[cfg(test)]
             Way::Invent(rng) => {
@@ -447,10 +448,10 @@ pub(crate) fn clipped(text: &str) -> &str {
 
 fn put_varint(out: &mut BytesMut, mut value: u32) {
     while value >= 0x80 {
-        out.put_u8(value as u8 | 0x80);
+        out.extend_from_slice(&[value as u8 | 0x80]);
         value >>= 7;
     }
-    out.put_u8(value as u8);
+    out.extend_from_slice(&[value as u8]);
 }
 
 /// Says which fields messages have on the wire, in their order there.

@@ -335,15 +335,10 @@ impl Simulation {
             .collect()
     }
 
-    /// Up to `length` bytes from `position` of a file on a host's disk.
-    pub(crate) fn file_part(
-        &self,
-        host: HostId,
-        file: &FileName,
-        position: u64,
-        length: u64,
-    ) -> Option<Bytes> {
-        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().peek_at(file, position, length)
+    /// Whether two different hosts have a file with the same bytes. It is not read whole: it may not fit into memory.
+    pub(crate) fn have_same_file(&self, one: HostId, other: HostId, file: &FileName) -> bool {
+        let hosts = self.runtime.hosts.borrow();
+        hosts[one.index()].disk.borrow_mut().has_same(&mut hosts[other.index()].disk.borrow_mut(), file)
     }
 
     /// What a reader of a file on a host's disk sees now; `None` if it does not exist.

@@ -7,9 +7,6 @@ use tribunal_engine::storage::FileName;
 use super::Cluster;
 use crate::runtime::HostId;
 
-/// Logs are compared in pieces of so many bytes: a whole one may not fit into memory.
-const PIECE: u64 = 256 * 1024;
-
 impl Cluster {
     /// The log of a replica as its disk holds it: the segments one after the other.
     #[must_use]
@@ -33,12 +30,8 @@ impl Cluster {
             brokers.iter().map(|broker| self.nodes.get(broker).copied()).collect::<Option<Vec<_>>>()?;
         let (first, others) = hosts.split_first()?;
         let segments = self.segments(*first, partition);
-        let is_equal = |(file, length): &(FileName, u64)| {
-            (0..length.div_ceil(PIECE)).all(|number| {
-                let piece = |host: &HostId| self.simulation.file_part(*host, file, number * PIECE, PIECE);
-                let own = piece(first);
-                others.iter().all(|other| piece(other) == own)
-            })
+        let is_equal = |(file, _): &(FileName, u64)| {
+            others.iter().all(|other| self.simulation.have_same_file(*first, *other, file))
         };
         let are_equal = others.iter().all(|other| self.segments(*other, partition) == segments)
             && segments.iter().all(is_equal);

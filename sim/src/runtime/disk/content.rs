@@ -106,7 +106,12 @@ impl Content {
         if position < self.end_of_blocks() {
             return self.decompress(position, end);
         }
-        if end > self.chunks.last().map_or(0, Chunk::end) {
+        let sealed = self.length - self.tail.len() as u64;
+        if position >= sealed {
+            // Followers read each batch as soon as it is there. To share it would make a chunk of every one.
+            return Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
+        }
+        if end > sealed {
             self.seal();
         }
         let first = self.chunks.partition_point(|chunk| chunk.end() <= position);
@@ -123,6 +128,15 @@ impl Content {
             joined.extend_from_slice(&slice(chunk));
         }
         joined.freeze()
+    }
+
+    /// Whether `other` has the same bytes. Blocks begin at the same positions in both, so they are compared as they are.
+    pub(super) fn equals(&mut self, other: &mut Content) -> bool {
+        let shared = self.blocks.len().min(other.blocks.len());
+        let rest = shared as u64 * BLOCK;
+        self.length == other.length
+            && self.blocks[..shared] == other.blocks[..shared]
+            && self.read(rest, u64::MAX) == other.read(rest, u64::MAX)
     }
 
     /// Cuts everything behind `length`.
@@ -267,6 +281,23 @@ mod tests {
         content.append(part.clone());
         let read = content.read(105, 1000);
         assert_eq!(read.as_ptr(), part[100..].as_ptr());
+    }
+
+    #[test]
+    fn files_are_equal_by_their_bytes_however_they_were_written() {
+        let bytes: Bytes = (0..PLAIN + 5 * BLOCK).map(|at| (at / 9).to_le_bytes()[0]).collect();
+        let (mut whole, mut pieces) = (Content::default(), Content::default());
+        whole.append(bytes.clone());
+        bytes.chunks(1_000).for_each(|piece| pieces.append(Bytes::copy_from_slice(piece)));
+        pieces.append(bytes.clone());
+        assert!(!whole.equals(&mut pieces));
+        pieces.truncate(whole.length());
+        assert!(whole.blocks.len() < pieces.blocks.len() && whole.equals(&mut pieces));
+        for position in [0, 5 * BLOCK - 1, 5 * BLOCK, whole.length() - 1] {
+            let mut other = pieces.clone();
+            other.flip(position, 0);
+            assert!(!whole.equals(&mut other) && !other.equals(&mut whole), "at {position}");
+        }
     }
 
     #[test]

@@ -338,12 +338,13 @@ impl DiskState {
 
     /// What a reader of `file` sees; `None` if it does not exist.
     pub(super) fn peek(&mut self, file: &FileName) -> Option<Bytes> {
-        self.peek_at(file, 0, u64::MAX)
+        self.files.get_mut(file).map(|file| file.read(0, u64::MAX))
     }
 
-    /// The same for up to `length` bytes from `position`.
-    pub(super) fn peek_at(&mut self, file: &FileName, position: u64, length: u64) -> Option<Bytes> {
-        self.files.get_mut(file).map(|file| file.read(position, length))
+    /// Whether both disks have `file`, and readers see the same in it.
+    pub(super) fn has_same(&mut self, other: &mut DiskState, file: &FileName) -> bool {
+        let both = self.files.get_mut(file).zip(other.files.get_mut(file));
+        both.is_some_and(|(own, other)| own.seen.equals(&mut other.seen))
     }
 }
 
@@ -379,7 +380,8 @@ impl Disk for SimDisk {
         .await;
         let (done, sync_end) = {
             let mut state = self.state.borrow_mut();
-            (state.begin(self.runtime.now_nanos(), &op), op.file().map_or(0, |file| state.length(file)))
+            let sync_end = if let DiskOp::Sync { file } = &op { state.length(file) } else { 0 };
+            (state.begin(self.runtime.now_nanos(), &op), sync_end)
         };
         self.reach(done).await;
         let kind = match &op {
