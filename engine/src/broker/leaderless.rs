@@ -22,6 +22,8 @@ pub(super) struct Leaderless {
     partitions: BTreeSet<TopicPartition>,
     /// How far logs went that are shorter now.
     had: BTreeMap<TopicPartition, Reach>,
+    /// What was known to be committed, of logs that ended below it at the start and have not been in sync since.
+    pub(super) committed: BTreeMap<TopicPartition, Offset>,
     /// Which logs are known to have everything.
     pub(super) whole: WholeLogs,
     /// Which logs went with a disk.
@@ -104,10 +106,24 @@ impl Broker {
             self.leaderless.had.remove(partition);
             let in_sync = image.is_some_and(|image| image.isr.contains(&self.settings.node));
             let topic = self.replicas.get(partition).filter(|_| in_sync).map(Replica::topic_id);
+            if in_sync || image.is_none() {
+                self.leaderless.committed.remove(partition);
+            }
             if let Some(topic) = topic {
                 self.forget_lost_log(now, (topic, partition.partition));
             }
         }
+    }
+
+    /// What a log says that has lost files after a crash: see [`LogEnd::had`].
+    fn shortfall(&self, replica: &Replica) -> Option<Reach> {
+        let end = replica.log().end_offset();
+        if replica.log().lacks_start() {
+            return Some(Reach { last_epoch: LeaderEpoch::NONE, end });
+        }
+        let committed = self.leaderless.committed.get(replica.partition())?;
+        // Empty logs have rules of their own.
+        (Offset::ZERO < end && end < *committed).then_some(Reach::UNKNOWN)
     }
 
     /// What the next heartbeat says. A log whose disk failed is no log.
@@ -129,6 +145,7 @@ impl Broker {
                     let had = self.leaderless.had.get(replica.partition()).copied();
                     had.filter(|had| log.map(PartitionLog::reach) != Some(*had))
                         .or_else(|| self.was_lost(replica))
+                        .or_else(|| self.shortfall(replica))
                 }),
             }
         };

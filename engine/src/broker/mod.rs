@@ -488,6 +488,7 @@ impl Broker {
             let to = replica.log().end_offset();
             if to < noted {
                 effects.note(Event::LogShrank { partition: partition.clone(), from: noted, to });
+                self.leaderless.committed.insert(partition.clone(), noted);
             }
             replica.note_committed(noted);
         }

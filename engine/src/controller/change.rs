@@ -344,7 +344,7 @@ impl<'a> ChangeBuilder<'a> {
 
     /// How far a log went that is shorter now, if that is known.
     fn had(&self, broker: NodeId) -> Option<Reach> {
-        self.log_of(broker).filter(|log| !log.went_with_disk()).and_then(|log| log.had)
+        self.log_of(broker)?.whole_reach()
     }
 
     /// Without a log that is known to be whole it is the longest of those that were in sync: it has all that was committed if one
@@ -353,6 +353,9 @@ impl<'a> ChangeBuilder<'a> {
     /// If there is only one, its log may have been cut. So everybody who is alive is heard, and a replica that goes further leads:
     /// it has what that one has, and what it has beyond was at worst never committed. But if that one is an old copy of a disk,
     /// an operator must decide: nobody knows how far the new one went.
+    ///
+    /// The same holds if even the longest is known to have lost committed records, and then those that are away are waited for, too.
+    /// If the newest records are only in a log that lacks its start, an operator must decide: any leader would have it emptied.
     ///
     /// Who lost files after it had stopped in order counts as lost.
     ///
@@ -373,7 +376,15 @@ impl<'a> ChangeBuilder<'a> {
         }
         let (leader, log) = self.longest(&self.suspects)?;
         let (is_alone, is_old) = (self.suspects.len() == 1, self.old_disks.contains(&leader));
-        if is_old || is_alone && log.end > Offset::ZERO {
+        let is_short = log.end > Offset::ZERO && self.log_of(leader).is_some_and(LogEnd::has_lost_records);
+        if is_short {
+            let longest = self.longest(&self.replicas).map(|(_, log)| log.end);
+            let has_newer = |it: &NodeId| self.log_of(*it).and_then(LogEnd::end_without_start) > longest;
+            if told(&self.replicas) < self.replicas.len() || self.replicas.iter().any(has_newer) {
+                return None;
+            }
+        }
+        if is_old || is_short || is_alone && log.end > Offset::ZERO {
             if told(&self.replicas) < self.replicas.iter().filter(lives).count() {
                 return None;
             }
@@ -384,7 +395,7 @@ impl<'a> ChangeBuilder<'a> {
         if log.end > Offset::ZERO {
             return Some(leader);
         }
-        let is_known = |it: &NodeId| self.log_of(*it).is_some_and(|log| !log.went_with_disk());
+        let is_known = |it: &NodeId| self.log_of(*it).is_some_and(|log| !log.has_lost_records());
         let nothing_anywhere = self.longest(&self.replicas).is_some_and(|(_, log)| log.end == Offset::ZERO)
             && self.replicas.iter().any(is_known);
         let alive = self.replicas.iter().filter(lives).count();

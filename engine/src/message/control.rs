@@ -292,7 +292,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// Further than any log: that of a log which went with a disk, so that nobody knows how far it went.
+    /// Further than any log: that of a log of which nobody knows how far it went.
     pub(crate) const UNKNOWN: Reach = Reach { last_epoch: LeaderEpoch(i32::MAX), end: Offset(i64::MAX) };
 }
 
@@ -310,7 +310,8 @@ pub struct LogEnd {
     /// Where the log ends.
     pub end: Offset,
     /// How far it went when it was closed in order with every committed record in it, if it is shorter now. If that is how far
-    /// it goes, it is known to have every committed record. If it is further than any log can go, the log went with a disk.
+    /// it goes, it is known to have every committed record. If it is further than any log can go, the log has lost committed
+    /// records, and nobody knows how many. Without an epoch it is the end of a log that counts as empty because it lacks its start.
     pub had: Option<Reach>,
 }
 
@@ -327,9 +328,20 @@ impl LogEnd {
         self.had == Some(self.reach())
     }
 
-    /// Whether it is empty because the disk is new.
-    pub(crate) fn went_with_disk(&self) -> bool {
+    /// Whether it is empty because the disk is new, or ends below what its broker knew to be committed.
+    pub(crate) fn has_lost_records(&self) -> bool {
         self.had == Some(Reach::UNKNOWN)
+    }
+
+    /// How far it went with every committed record in it, if that is known.
+    pub(crate) fn whole_reach(&self) -> Option<Reach> {
+        self.had.filter(|_| !self.has_lost_records() && self.end_without_start().is_none())
+    }
+
+    /// Where it ends if it lacks its start.
+    pub(crate) fn end_without_start(&self) -> Option<Offset> {
+        let is_such = |had: &Reach| had.last_epoch == LeaderEpoch::NONE && had.end > self.end;
+        self.had.filter(is_such).map(|had| had.end)
     }
 }
 

@@ -72,6 +72,40 @@ fn disks_that_are_lost_one_after_the_other_do_not_make_a_partition_empty() {
 }
 
 #[test]
+fn logs_that_were_cut_after_a_crash_do_not_lead_over_the_copy_of_a_broker_that_stopped_before() {
+    let mut cluster = MiniCluster::new(3, 1, &[("min.insync.replicas", "2")], ProtocolVariant::SERVED);
+    for id in [CONTROLLER, 1, 2, 3] {
+        cluster.start(id);
+    }
+    cluster.advance(Duration::from_secs(1));
+    let topics = vec![NewTopic::new("orders", 1, 3)];
+    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
+    cluster.ask(1, 7, create.into()).expect("an answer");
+    let leader = cluster.leader().expect("a leader");
+    cluster.produce(leader, -1, &["a"]);
+    cluster.advance(Duration::from_secs(1));
+    let first_batch = cluster.log_bytes(leader).len();
+    cluster.produce(leader, -1, &["b"]);
+    cluster.advance(Duration::from_secs(6));
+    let whole = cluster.log_bytes(1);
+    cluster.stop(1);
+    cluster.advance(Duration::from_secs(6));
+    assert_eq!(cluster.isr(), [2, 3]);
+    for id in [2, 3] {
+        cluster.power_loss(id, first_batch);
+    }
+    cluster.transcript.clear();
+    for id in [2, 3] {
+        cluster.start(id);
+    }
+    cluster.advance(Duration::from_secs(25));
+    assert!(cluster.transcript.contains("leader-awaited orders/0 of=[1]"), "{}", cluster.transcript);
+    started(&mut cluster);
+    assert_eq!((cluster.leader(), cluster.isr()), (Some(1), vec![1, 2, 3]));
+    assert!([1, 2, 3].iter().all(|id| cluster.log_bytes(*id) == whole));
+}
+
+#[test]
 fn a_partition_in_which_nothing_was_written_needs_no_decision_after_a_crash() {
     let mut cluster = with_topics(ProtocolVariant::SERVED, &["orders"]);
     cluster.crash(1);

@@ -186,7 +186,8 @@ impl MiniCluster {
             let mut broker = Broker::new(settings, logs).with_previous_epoch(previous_epoch);
             if self.variant.last_resort == LastResort::LongestLog {
                 let lost = block_on(LostLogs::read(&host.disk, is_empty)).expect("a readable disk");
-                broker = broker.with_lost_logs(lost);
+                let committed = block_on(HighWatermarks::read(&host.disk)).expect("a readable disk");
+                broker = broker.with_lost_logs(lost).with_high_watermarks(committed);
             }
             if self.variant.quorum_memory.notes_committed() {
                 let noted = block_on(read_committed_metadata(&host.disk)).expect("a readable disk");

@@ -209,6 +209,18 @@ fn the_tail_of_a_former_leader_is_given_up_if_two_were_in_sync() {
 }
 
 #[test]
+fn logs_that_have_lost_committed_records_wait_for_every_replica_and_the_longest_leads() {
+    let short = |broker| (broker, (4, 20), Some((i32::MAX, i64::MAX)));
+    assert_eq!(longest_of(&[2, 3], &[short(2), short(3)]), None, "broker 1 may come back");
+    assert_eq!(longest_of(&[2, 3], &[(1, (4, 90), None), short(2), short(3)]), Some(NodeId(1)));
+    assert_eq!(longest_of(&[2, 3], &[(1, (4, 10), None), short(2), short(3)]), Some(NodeId(2)));
+    assert_eq!(longest_of(&[2, 3], &[short(2), (3, (4, 90), None)]), Some(NodeId(3)), "one is whole");
+    let without_start = |end| [(1, (-1, 0), Some((-1, end))), short(2), short(3)];
+    assert_eq!(longest_of(&[1, 2, 3], &without_start(40)), None, "an operator decides");
+    assert_eq!(longest_of(&[1, 2, 3], &without_start(20)), Some(NodeId(2)));
+}
+
+#[test]
 fn an_empty_log_that_was_alone_in_sync_leads_only_if_every_replica_has_nothing() {
     let (nothing, some): (Log, Log) = ((-1, 0), (4, 90));
     let logs = |second: Log| [(1, nothing, None), (2, second, None), (3, nothing, None)];
