@@ -6,7 +6,7 @@
 //! epoch checkpoint is missing: the log files are the truth.
 //!
 //! The log ends before the first batch that is torn, damaged, not where the one before ended, or of an epoch that
-//! cannot be; the rest of that segment and all later segments are removed. What is left is synced, because the
+//! cannot be; the rest of that segment is removed, and all later segments are renamed. What is left is synced, because the
 //! cursors then call it durable. Gaps between batches are legal where the cleaner was.
 //!
 //! The epoch cache is rebuilt from the batches and compared with the checkpoint file. The CRC does not cover a
@@ -31,6 +31,8 @@ use crate::record::OFFSET_MAX;
 use crate::storage::{Disk, DiskError, DiskOp, FileName, Progress};
 
 const GAP_BETWEEN_SEGMENTS: &str = "gap between segments";
+/// What is added to the names of segments behind one that is missing or damaged.
+const BEHIND_GAP: &str = ".behind-gap";
 
 /// How the last process that had the log ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -234,7 +236,7 @@ impl PartitionLog {
         for (index, (base, length)) in files.iter().enumerate() {
             let later = files.get(index + 1..).unwrap_or_default();
             if *base != end {
-                let bytes = self.delete_segments(disk, files.get(index..).unwrap_or_default()).await?;
+                let bytes = self.set_segments_aside(disk, files.get(index..).unwrap_or_default()).await?;
                 return Ok(Some(RecoveryCut { at: end, bytes, reason: GAP_BETWEEN_SEGMENTS }));
             }
             let next = later.first().map(|(base, _)| *base);
@@ -258,7 +260,7 @@ impl PartitionLog {
             end = segment.end;
             self.segments.push(segment);
             if let Some(reason) = damage {
-                let bytes = length.saturating_sub(kept) + self.delete_segments(disk, later).await?;
+                let bytes = length.saturating_sub(kept) + self.set_segments_aside(disk, later).await?;
                 disk.execute(DiskOp::Truncate { file, length: kept }).await?;
                 return Ok(Some(RecoveryCut { at: end, bytes, reason }));
             }
@@ -287,6 +289,18 @@ impl PartitionLog {
             }
         }
         Ok(loaded)
+    }
+
+    /// Takes segments out of the log, newest first, and keeps their records under another name: nothing is wrong with them, and there
+    /// may be no other copy. Returns how many bytes they have.
+    async fn set_segments_aside<D: Disk>(&self, disk: &D, files: &[(Offset, u64)]) -> Result<u64, DiskError> {
+        for (base, _) in files.iter().rev() {
+            let file = Segment::new(&self.directory, *base).file;
+            let to = format!("{}{BEHIND_GAP}", file.name).into();
+            disk.execute(DiskOp::Rename { file, to }).await?;
+        }
+        // What is left of them.
+        self.delete_segments(disk, files).await
     }
 
     /// Deletes segments, newest first; returns how many bytes they had.

@@ -101,8 +101,8 @@ impl SegmentScan<'_> {
     }
 }
 
-/// Makes `segment` of its indexes. `next` is where the next segment begins; of the last one the batches behind the
-/// last index entry are read too, into `tail`. None if the files do not fit together.
+/// Makes `segment` of its indexes and the batches behind the last index entry; those of the last segment go into `tail`. `next` is
+/// where the next segment begins. None if the files do not fit together.
 pub(super) async fn load_segment<D: Disk>(
     disk: &D,
     mut segment: Segment,
@@ -131,10 +131,13 @@ pub(super) async fn load_segment<D: Disk>(
     if let Ok(Some(first)) = BatchHead::read(&first) {
         segment.first_timestamp = first.max_timestamp;
     }
-    if next.is_some() {
-        return Ok((length > 0).then_some(segment));
-    }
     let rest = read_bytes(disk, &segment.file, position, length.saturating_sub(position)).await?;
+    if let Some(next) = next {
+        // A sound batch ends the file before the next one begins: a file between them is missing. Other damage is told when it is read.
+        let last = batches(rest).last().and_then(Result::ok);
+        let ends_early = last.is_some_and(|last| last.next_offset() < next);
+        return Ok((length > 0 && !ends_early).then_some(segment));
+    }
     segment.end = segment.base;
     let mut behind = position;
     for head in batch_heads(&rest) {

@@ -143,6 +143,19 @@ fn a_missing_segment_cuts_the_log_before_it() {
 }
 
 #[test]
+fn a_missing_segment_is_noticed_where_no_batch_is_scanned_and_the_records_behind_it_are_kept() {
+    let mut bench = Bench::with_three_segments();
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    let last = bench.disk.content(DIRECTORY, SEGMENTS[2]);
+    bench.disk.remove(DIRECTORY, SEGMENTS[1]);
+    let recovered = PartitionLog::recover(&bench.disk, partition(), bench.settings, Shutdown::Clean);
+    let (log, cut) = block_on(recovered).expect("nothing fails");
+    assert_eq!((log.end_offset(), cut.map(|cut| cut.reason)), (Offset(4), Some("gap between segments")));
+    assert!(last.is_some() && bench.disk.content(DIRECTORY, &format!("{}.behind-gap", SEGMENTS[2])) == last);
+}
+
+#[test]
 fn a_missing_or_damaged_checkpoint_is_written_anew_from_the_batches() {
     let bench = Bench::with_three_segments();
     let whole = bench.checkpoint();
