@@ -129,6 +129,7 @@ impl Broker {
         {
             self.lifecycle.broker_epoch = Some(*broker_epoch);
             self.lifecycle.next = now.mono;
+            self.note_registration(*broker_epoch);
             self.maybe_publish(now, effects);
         }
     }

@@ -32,6 +32,8 @@ pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 pub(super) struct MetadataFetch {
     pub(super) next_offset: Offset,
     in_flight: bool,
+    /// The controllers have other metadata than what was applied.
+    has_ended: bool,
     pub(super) pause_until: Instant,
     /// The snapshot that is fetched instead of the log.
     pub(super) snapshot: Option<SnapshotFetch>,
@@ -46,6 +48,7 @@ impl Default for MetadataFetch {
         MetadataFetch {
             next_offset: Offset::ZERO,
             in_flight: false,
+            has_ended: false,
             pause_until: Instant::START,
             snapshot: None,
             published: false,
@@ -61,7 +64,7 @@ impl MetadataFetch {
     }
 
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        let fetch = (!self.in_flight).then_some((self.pause_until, Wakeup::Retry));
+        let fetch = (!self.in_flight && !self.has_ended).then_some((self.pause_until, Wakeup::Retry));
         fetch.into_iter().chain(self.noted.next_wakeup()).min()
     }
 }
@@ -70,7 +73,8 @@ impl Broker {
     /// Keeps one fetch in flight.
     pub(super) fn fetch_metadata(&mut self, now: Now, effects: &mut Effects) {
         self.note_metadata(now, effects);
-        if self.metadata_fetch.in_flight || now.mono < self.metadata_fetch.pause_until {
+        let MetadataFetch { in_flight, has_ended, pause_until, .. } = self.metadata_fetch;
+        if in_flight || has_ended || now.mono < pause_until {
             return;
         }
         self.metadata_fetch.in_flight = true;
@@ -119,6 +123,11 @@ impl Broker {
         };
         if let Some(id) = partition.as_ref().and_then(|partition| partition.snapshot) {
             return self.begin_snapshot(now, id);
+        }
+        let is_beyond = partition.as_ref().is_some_and(|it| it.error == ErrorCode::OffsetOutOfRange);
+        if is_beyond && self.refuses_shorter_log(effects) {
+            self.metadata_fetch.has_ended = true;
+            return;
         }
         match partition.as_ref().map(read_records) {
             Some(Some((batches, records))) => {

@@ -10,7 +10,9 @@
 use std::sync::Arc;
 
 use super::{Broker, DiskWait};
+use crate::epoch::BrokerEpoch;
 use crate::event::{BatchId, Event};
+use crate::id::NodeId;
 use crate::log::read_file;
 use crate::machine::{Effect, Effects, Wakeup};
 use crate::message::SnapshotId;
@@ -32,6 +34,8 @@ pub(super) struct Noted {
     notes: bool,
     /// The controllers lack what was noted.
     refuses: bool,
+    /// The controller that had to register this boot once more, and where its log was then, until metadata was read since.
+    registered_again: Option<(NodeId, Offset)>,
     unfit: Option<UnfitMetadata>,
 }
 
@@ -65,6 +69,7 @@ impl Default for Noted {
             note: CommittedNote::new(None),
             notes: false,
             refuses: false,
+            registered_again: None,
             unfit: None,
         }
     }
@@ -73,6 +78,7 @@ impl Default for Noted {
 impl Noted {
     /// Batches were read from the controllers.
     pub(super) fn read(&mut self, batches: &[BatchId]) {
+        self.registered_again = None;
         for batch in batches {
             self.sought.read(batch);
             self.sought_by_whole_logs.read(batch);
@@ -141,6 +147,24 @@ impl Broker {
             effects.note(Event::MetadataRefused { controller, from, to });
         }
         false
+    }
+
+    /// The controller has registered this broker.
+    pub(super) fn note_registration(&mut self, epoch: BrokerEpoch) {
+        if self.metadata_fetch.noted.notes {
+            self.metadata_fetch.noted.registered_again = Some((self.controller().0, Offset(epoch.0)));
+        }
+    }
+
+    /// The controller's log ends before what this broker has applied. That of a deposed leader may. But one that did not know the
+    /// broker and could register it leads with other metadata: then this is true, and nothing more must be read.
+    pub(super) fn refuses_shorter_log(&mut self, effects: &mut Effects) -> bool {
+        let (controller, _) = self.controller();
+        let noted = &mut self.metadata_fetch.noted;
+        let Some((_, to)) = noted.registered_again.filter(|(by, _)| *by == controller) else { return false };
+        noted.refuses = true;
+        effects.note(Event::MetadataRefused { controller, from: self.metadata_fetch.next_offset, to });
+        true
     }
 
     /// The controllers sent a record that does not follow on what was read before: they have other metadata now. The broker closes

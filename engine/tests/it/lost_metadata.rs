@@ -53,6 +53,19 @@ fn a_broker_that_knows_more_than_the_controllers_changes_no_log_and_says_so() {
 }
 
 #[test]
+fn a_running_broker_says_once_that_its_controller_is_back_without_metadata() {
+    let mut cluster = with_topics(ProtocolVariant::SERVED, &["orders", "other"]);
+    cluster.produce(1, -1, &["a", "b"]);
+    cluster.advance(seconds(2));
+    cluster.wipe(CONTROLLER);
+    cluster.transcript.clear();
+    cluster.start(CONTROLLER);
+    cluster.advance(seconds(10));
+    let told = &cluster.transcript;
+    assert!(told.matches("metadata-refused").count() == 1 && !told.contains("set-aside"), "{told}");
+}
+
+#[test]
 fn a_controller_whose_log_does_not_add_up_ends_and_says_where() {
     const METADATA: (&str, &str) = ("__cluster_metadata-0", "00000000000000000000.log");
     let mut cluster = with_topics(ProtocolVariant::SERVED, &["orders"]);
