@@ -39,7 +39,11 @@ pub fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let together: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     let misspelt = |word: &str| word.len() > 5 && damerau_levenshtein(word, "password") <= 2;
-    SECRETS.iter().any(|secret| together.contains(secret)) || words(&name).any(misspelt)
+    // Alone these are words of comments, and within a name they say what else it is about.
+    let ending = words(&name).skip(1).last();
+    SECRETS.iter().any(|secret| together.contains(secret))
+        || words(&name).any(|word| word == "pwd" || misspelt(word))
+        || ending.is_some_and(|word| ["pass", "token"].contains(&word))
 }
 
 /// Whether a comment speaks of a secret: then it may have one.
@@ -52,14 +56,14 @@ fn words(name: &str) -> impl Iterator<Item = &str> {
     name.split(|c: char| !c.is_ascii_alphanumeric())
 }
 
-/// What people may see of a setting's value: nothing of a secret, and no user of an address.
+/// What people may see of a setting's value: nothing of a secret, and neither user nor query of an address.
 #[must_use]
 pub fn shown<'v>(name: &str, value: &'v str) -> Cow<'v, str> {
-    if is_secret(name) { Cow::Borrowed(HIDDEN) } else { without_users(value) }
+    if is_secret(name) { Cow::Borrowed(HIDDEN) } else { without_logins(value) }
 }
 
-/// Hides the `user:password` of `scheme://user:password@host`.
-fn without_users(value: &str) -> Cow<'_, str> {
+/// Hides `user:password` and `key=...` in `scheme://user:password@host/path?key=...`.
+fn without_logins(value: &str) -> Cow<'_, str> {
     let mut found = String::new();
     let mut rest = value;
     while let Some(start) = rest.find("://").map(|at| at + 3) {
@@ -73,6 +77,12 @@ fn without_users(value: &str) -> Cow<'_, str> {
             }
             None => after,
         };
+        let end = rest.find([',', ' ', '"', '\'']).unwrap_or(rest.len());
+        if let Some(query) = rest[..end].find('?') {
+            found.push_str(&rest[..=query]);
+            found.push_str(HIDDEN);
+            rest = &rest[end..];
+        }
     }
     if found.is_empty() {
         return Cow::Borrowed(value);
@@ -95,19 +105,26 @@ mod tests {
             "db.passwd",
             "azure.accountKey",
             "bearer.auth.token",
+            "ssl.keystore.pwd",
+            "DB_PASS",
+            "vault.token",
         ] {
             assert!(is_secret(name), "{name}");
         }
-        for name in ["acks", "key.serializer", "delegation.token.expiry.time.ms", "passed.on"] {
+        for name in ["acks", "key.serializer", "delegation.token.expiry.time.ms", "passed.on", "pass"] {
             assert!(!is_secret(name), "{name}");
         }
     }
 
     #[test]
-    fn an_address_shows_no_user() {
+    fn an_address_shows_no_user_and_no_query() {
         for (value, expected) in [
             ("http://ann:pw@registry:8081", "http://(hidden)@registry:8081"),
             ("http://a:b@one,http://two/x@y", "http://(hidden)@one,http://two/x@y"),
+            (
+                "https://a:b@one/?key=k&sig=s,http://two?k",
+                "https://(hidden)@one/?(hidden),http://two?(hidden)",
+            ),
             ("PLAINTEXT://:9092", "PLAINTEXT://:9092"),
         ] {
             assert_eq!(shown("schema.registry.url", value), expected);
