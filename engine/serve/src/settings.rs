@@ -169,7 +169,8 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
     let given = properties.get(name).or_else(|| properties.iter().find(same).map(|(_, given)| given));
     let origin =
         given.map_or_else(|| Origin::Flag("the settings together".to_owned()), |given| given.origin.clone());
-    let message = if is_missed(name) { format!("`{name}` cannot be used here") } else { error.to_string() };
+    let is_known = is_missed(name) || PROCESS_KEYS.contains(&name.as_str());
+    let message = if is_known { format!("`{name}` cannot be used here") } else { error.to_string() };
     let problem = Problem::new(&origin, message);
     match error {
         ConfigError::Unknown { .. } if PROCESS_KEYS.contains(&name.as_str()) => problem.help(

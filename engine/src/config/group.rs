@@ -228,7 +228,7 @@ pub(super) const KEYS: &[Key] = &[
     key(
         Broker,
         "group.coordinator.rebalance.protocols",
-        Kind::Word(&["classic", "consumer", "streams"]),
+        Kind::Word(&["classic", "consumer", "share", "streams"]),
         "classic,consumer",
         "The protocols that groups may speak: `consumer` is KIP-848, where the coordinator assigns. `streams` has no effect.",
     ),

@@ -103,6 +103,8 @@ impl Key {
             Kind::Boolean => return Err("expected `true` or `false`".to_owned()),
             Kind::Integer { min, max } => match text.parse::<i64>() {
                 Ok(number) if (min..=max).contains(&number) => Value::Integer(number),
+                // Kafka's brokers read every negative one as "for ever". A topic's `retention.ms` must be -1 for that.
+                Ok(..0) if self.name == "log.retention.ms" => Value::Integer(-1),
                 Ok(_) => return Err(format!("expected a number from {min} to {max}")),
                 Err(_) => return Err(format!("expected a whole number from {min} to {max}")),
             },

@@ -90,6 +90,9 @@ fn of_broker(broker: &mut Given<'_>) {
             broker.refuse(name, format!("{name}=0 keeps nothing; -1 keeps everything, 1 is the least"));
         }
     }
+    if broker.text("log.cleaner.threads") == Some("0") {
+        broker.refuse("log.cleaner.threads", "log.cleaner.threads must be at least 1".to_owned());
+    }
     let threads = broker.number("log.cleaner.threads").max(1);
     if broker.number("log.cleaner.dedupe.buffer.size") / threads <= DEDUPE_BYTES_MIN {
         let why = format!(
@@ -127,6 +130,16 @@ fn of_producer(producer: &mut Given<'_>) {
 }
 
 fn of_consumer(consumer: &mut Given<'_>) {
+    if consumer.given.get("group.id").is_some_and(|id| id.trim().is_empty()) {
+        consumer.refuse("group.id", "group.id must not be empty; leave it out for no group".to_owned());
+    }
+    let is_legal = |id: &str| {
+        (1..=249).contains(&id.len()) && id.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c))
+    };
+    if consumer.given.get("group.instance.id").is_some_and(|id| !is_legal(id.trim())) {
+        let why = "group.instance.id has 1 to 249 letters, digits, `.`, `_` and `-`; leave it out for none";
+        consumer.refuse("group.instance.id", why.to_owned());
+    }
     let strategy =
         consumer.given.get("partition.assignment.strategy").map(String::as_str).unwrap_or_default();
     let short = strategy
@@ -173,7 +186,11 @@ mod tests {
                 "partition.assignment.strategy=org.apache.kafka.clients.consumer.RangeAssignor",
                 &[],
             ),
+            (Scope::Consumer, "group.id=", &["group.id"]),
+            (Scope::Consumer, "group.id=g;group.instance.id=", &["group.instance.id"]),
+            (Scope::Consumer, "group.id=g;group.instance.id=a b", &["group.instance.id"]),
             (Scope::Broker, "", &[]),
+            (Scope::Broker, "log.cleaner.threads=0", &["log.cleaner.threads"]),
             (Scope::Broker, "replica.lag.time.max.ms=400", &["replica.lag.time.max.ms"]),
             (
                 Scope::Broker,

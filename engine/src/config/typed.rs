@@ -193,7 +193,20 @@ impl BrokerConfig {
                 merged.insert(name.clone(), value.clone());
             }
         }
-        let changed = BrokerConfig::from_properties(&merged).unwrap_or_else(|_| self.clone());
+        let changed = loop {
+            let errors = match BrokerConfig::from_properties(&merged) {
+                Ok(changed) => break changed,
+                Err(errors) => errors,
+            };
+            let before = merged.clone();
+            for ConfigError::Unknown { name, .. } | ConfigError::Invalid { name, .. } in errors {
+                merged.remove(&name);
+                merged.extend(self.given.get(&name).map(|value| (name.clone(), value.clone())));
+            }
+            if merged == before {
+                break self.clone();
+            }
+        };
         BrokerConfig {
             of_process: self.of_process.clone(),
             other_listeners: self.other_listeners.clone(),
@@ -575,6 +588,15 @@ mod tests {
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .into();
         assert_eq!(ProducerConfig::from_properties(&given).expect_err("three problems").len(), 3);
+    }
+
+    #[test]
+    fn a_stored_setting_that_cannot_be_read_leaves_the_others_in_force() {
+        let stored: Properties = [("max.connections.per.ip.overrides", "bad"), ("message.max.bytes", "500")]
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .into();
+        let config = BrokerConfig::from_properties(&Properties::new()).expect("defaults");
+        assert_eq!(config.with_dynamic(&[&stored]).topic_defaults.max_message_bytes, 500);
     }
 
     fn idempotence(settings: &[(&str, &str)]) -> Result<bool, Vec<ConfigError>> {

@@ -11,8 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::own_settings::{check_client_metrics, check_group, check_topic};
 use super::{Controller, Decision, Refusal};
 use crate::config::kafka::{Change, setting};
+use crate::config::refusals::refusals;
+use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use crate::config::unbuilt::{has_no_meaning, is_missed};
-use crate::config::{Scope, check, key};
+use crate::config::{BrokerConfig, ConfigError, Properties, Scope, check, key};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicName};
 use crate::machine::Effects;
@@ -162,12 +164,40 @@ impl Controller {
             ConfigResource::Topic(_) => check_topic(&after, &|name| self.broker_setting(name))?,
             ConfigResource::Group(_) => check_group(&after, &|name| self.broker_setting(name))?,
             ConfigResource::ClientMetrics(_) => check_client_metrics(&after)?,
-            ConfigResource::Broker(_) | ConfigResource::ClusterDefault => {}
+            ConfigResource::Broker(_) | ConfigResource::ClusterDefault => {
+                self.check_broker(resource, &after, &names)?;
+            }
         }
         if names.iter().any(|name| *name == MIN_INSYNC_REPLICAS) && !records.is_empty() {
             records.extend(self.eligible_no_more(resource));
         }
         Ok(records)
+    }
+
+    /// Whether a broker could start with its `own` settings over those of the cluster and the file. What was wrong before does not
+    /// stand in the way of other changes.
+    fn check_broker(
+        &self,
+        resource: &ConfigResource,
+        own: &Properties,
+        changed: &BTreeSet<&String>,
+    ) -> Result<(), Refusal> {
+        let of_cluster = self.image.settings(&ConfigResource::ClusterDefault);
+        let of_cluster = of_cluster.filter(|_| *resource != ConfigResource::ClusterDefault);
+        let layers = [Some(&self.settings.config.given), of_cluster, Some(own)];
+        let mut all: Properties = layers.into_iter().flatten().flat_map(Properties::clone).collect();
+        let refused = refusals(Scope::Broker, &all).into_iter().map(|it| (it.name.to_owned(), it.why));
+        all.retain(|name, _| key(Scope::Broker, name).is_some());
+        let errors = BrokerConfig::from_properties(&all).err().unwrap_or_default();
+        let unread = errors.into_iter().map(|error| {
+            let why = error.to_string();
+            let (ConfigError::Unknown { name, .. } | ConfigError::Invalid { name, .. }) = error;
+            (name, why)
+        });
+        match refused.chain(unread).find(|(name, _)| changed.contains(name) && own.contains_key(name)) {
+            Some((_, why)) => Err((ErrorCode::InvalidRequest, why)),
+            None => Ok(()),
+        }
     }
 
     /// A setting of brokers as this controller's own file has it.
@@ -322,6 +352,9 @@ pub(super) fn check_setting(scope: Scope, name: &str, value: &str) -> Result<(),
     let invalid = |problem: String| (error, problem);
     if setting(scope, name).is_some_and(|known| known.has_gap(value)) {
         return Err(invalid(format!("`{name}` = `{value}`: there is a comma too many")));
+    }
+    if [LEADER_THROTTLED, FOLLOWER_THROTTLED].contains(&name) && value.contains('*') && value.contains(',') {
+        return Err(invalid(format!("`{name}` = `{value}`: `*` is every replica, and stands alone")));
     }
     match (key(scope, name), setting(scope, name)) {
         (Some(_), _) => check(scope, name, value).map(drop).map_err(|problem| invalid(problem.to_string())),

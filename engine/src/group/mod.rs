@@ -33,6 +33,7 @@ mod tests;
 
 pub use admin::DEAD;
 pub use classic::{ClassicGroup, GroupState};
+pub(crate) use consumer::pattern::compile as compile_pattern;
 pub use consumer::{
     Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Place, SubscribedTopic, Topics,
 };

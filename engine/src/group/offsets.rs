@@ -98,11 +98,12 @@ impl Shard {
         }
     }
 
+    /// Kafka counts characters as Java does, whatever the name of the setting says.
     fn is_too_large(&self, commit: &OffsetToCommit) -> bool {
         commit
             .metadata
             .as_ref()
-            .is_some_and(|metadata| metadata.len() > self.config.offset_metadata_max_bytes)
+            .is_some_and(|metadata| metadata.encode_utf16().count() > self.config.offset_metadata_max_bytes)
     }
 
     /// How far has a group come?

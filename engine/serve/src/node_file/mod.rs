@@ -4,6 +4,7 @@
 //! reported with its line before anything is opened.
 
 mod open;
+mod refusals;
 
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs as _;
@@ -61,6 +62,9 @@ impl NodePlan {
         data: Option<PathBuf>,
     ) -> Result<NodePlan, Vec<Problem>> {
         providers::resolve(&mut properties, settings::PROCESS_KEYS)?;
+        for (setting, why) in refusals::refusals(&properties) {
+            warn!("Apache Kafka does not start with this `{setting}`: {why}");
+        }
         let mut reader = Reader { problems: Vec::new() };
         reader.node_id(node, properties.take("node.id"));
         let roles = properties.take("process.roles");
@@ -72,20 +76,13 @@ impl NodePlan {
             (None, Some(given)) => (Vec::new(), reader.endpoints(given)),
             (voters, _) => (reader.voters(voters), Vec::new()),
         };
-        let names = properties.take("controller.listener.names");
+        let names = properties.take("controller.listener.names").filter(|given| !given.value.is_empty());
         let names = names.map_or_else(|| CONTROLLER_LISTENER.to_owned(), |given| given.value.to_uppercase());
         let protocols = properties.take("listener.security.protocol.map");
         let given = properties.take("listeners");
         let listeners = reader.listeners(given.clone());
         reader.plaintext_only(protocols.as_ref(), given.as_ref(), &listeners);
         let mut advertised = reader.listeners(properties.take("advertised.listeners"));
-        for (name, _) in
-            advertised.iter().filter(|(name, _)| listeners.iter().all(|(known, _)| known != name))
-        {
-            warn!(
-                "Apache Kafka does not start with this `advertised.listeners`: {name} is not in `listeners`"
-            );
-        }
         let is_of_controller =
             |(name, _): &(String, Endpoint)| names.split(',').any(|known| known.trim() == name);
         advertised.retain(|listener| !is_of_controller(listener));

@@ -1,7 +1,5 @@
 //! What producers, leaders and admin clients ask a coordinator of transactions.
 
-use regex_lite::Regex;
-
 use crate::broker::Broker;
 use crate::broker::hosting::Shard as _;
 use crate::error::ErrorCode;
@@ -324,7 +322,7 @@ impl Broker {
             Err(error) => return refused(error),
         };
         let pattern = request.pattern.as_deref().filter(|pattern| !pattern.is_empty());
-        let pattern = match pattern.map(|pattern| Regex::new(&format!("^(?:{pattern})$"))).transpose() {
+        let pattern = match pattern.map(crate::group::compile_pattern).transpose() {
             Ok(pattern) => pattern,
             Err(_) => return refused(ErrorCode::InvalidRegularExpression),
         };

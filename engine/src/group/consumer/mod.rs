@@ -17,7 +17,7 @@ mod change;
 mod heartbeat;
 mod identity;
 mod leave;
-mod pattern;
+pub(super) mod pattern;
 mod reconcile;
 mod stored;
 mod timers;

@@ -12,8 +12,27 @@ use crate::id::TopicName;
 use crate::message::ConsumerGroupHeartbeatRequest as Heartbeat;
 
 /// The pattern, for whole names.
-pub(super) fn compile(pattern: &str) -> Result<Regex, regex_lite::Error> {
-    Regex::new(&format!("^(?:{pattern})$"))
+pub(crate) fn compile(pattern: &str) -> Result<Regex, regex_lite::Error> {
+    Regex::new(&format!("^(?:{})$", without_quotes(pattern)))
+}
+
+/// The same pattern without `\Q...\E`, which Java's `Pattern.quote` writes and the crate does not know.
+fn without_quotes(mut pattern: &str) -> String {
+    let mut plain = String::new();
+    while let Some((before, escaped)) = pattern.split_once('\\') {
+        plain.push_str(before);
+        pattern = if let Some(quote) = escaped.strip_prefix('Q') {
+            let (quoted, rest) = quote.split_once("\\E").unwrap_or((quote, ""));
+            plain.push_str(&regex_lite::escape(quoted));
+            rest
+        } else {
+            let mut rest = escaped.chars();
+            plain.push('\\');
+            plain.extend(rest.next());
+            rest.as_str()
+        };
+    }
+    plain + pattern
 }
 
 impl ConsumerMember {
@@ -42,5 +61,17 @@ impl ConsumerMember {
             wanted.extend(topics.names().into_iter().filter(|name| compiled.is_match(name.as_str())));
         }
         (pattern, wanted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_java_has_quoted_stands_for_itself() {
+        let matches = |pattern, name| compile(pattern).expect("a pattern").is_match(name);
+        assert!(matches(r"\Qa.b\E-\d+", "a.b-12") && !matches(r"\Qa.b\E-\d+", "axb-12"));
+        assert!(matches(r"\Qa.b", "a.b") && matches(r"a\\Q.", r"a\Qx"));
     }
 }

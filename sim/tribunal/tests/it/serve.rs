@@ -446,7 +446,7 @@ fn every_bad_setting_is_named_at_once_with_its_place() {
         &format!("{name}:2: unknown broker setting `num.partition`\n  help: did you mean `num.partitions`?"),
         &format!("{name}:3: `min.insync.replicas` = `none`: expected a whole number"),
         &format!("{name}:4: `authorizer.class.name` cannot be used here\n  help: this is not built"),
-        "--config node.id=1: unknown broker setting `node.id`\n  help: this is a setting of one process",
+        "--config node.id=1: `node.id` cannot be used here\n  help: this is a setting of one process",
         "--config fetch.max.bytes=1: `fetch.max.bytes` = `1`: expected a number from 1024",
     ] {
         assert!(said.contains(expected), "{expected}\nis not in\n{said}");
