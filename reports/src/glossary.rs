@@ -156,11 +156,18 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "fenced",
-        also: &["fencing"],
+        also: &["fence", "fences", "fencing"],
         meaning: "Shut out because it may be out of date. A broker: the controller has stopped hearing from it, takes \
                   it out of every ISR, and it leads nothing until it registers again. A producer or a member of a \
                   group: another one has its transactional.id or its place by now, and it is refused.",
         kafka: "`broker.session.timeout.ms`, PRODUCER_FENCED, FENCED_MEMBER_EPOCH",
+    },
+    Word {
+        word: "final read",
+        also: &[],
+        meaning: "At the end of a run a new consumer reads every partition from its start. An acknowledged \
+                  record that it does not find is lost.",
+        kafka: "",
     },
     Word {
         word: "flush (fsync)",
@@ -463,7 +470,8 @@ pub const WORDS: &[Word] = &[
         word: "record",
         also: &["records", "message", "messages", "event", "key"],
         meaning: "One message in Kafka: a value, usually with a key, and a timestamp. By default, records \
-                  with the same key go to the same partition.",
+                  with the same key go to the same partition. In a report, p0#370 is record 370 of \
+                  producer 0.",
         kafka: "record, message or event",
     },
     Word {
@@ -606,7 +614,7 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "unclean election",
-        also: &["unclean leader election"],
+        also: &["unclean leader election", "clean election", "clean elections"],
         meaning: "A replica outside the ISR becomes leader because no other is left. The partition lives on and may \
                   lose records.",
         kafka: "`unclean.leader.election.enable`",

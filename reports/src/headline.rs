@@ -424,7 +424,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
     if let Some(setting) = luck {
         text.push_str(&format!(
-            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 and clean elections."
+            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 and unclean.leader.election.enable=false."
         ));
     }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();

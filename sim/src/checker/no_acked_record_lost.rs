@@ -139,29 +139,41 @@ impl Checker for NoAckedRecordLost {
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
-        let careless = plan.writers().map(|writer| writer.config.acks).find(|acks| *acks != Acks::All);
-        let written = plan.topics.iter().filter(|topic| plan.writers().any(|one| *one.topic == topic.name));
-        careless
-            .map(|acks| format!("acks={acks}"))
-            .or_else(|| {
-                // A single copy is none more, however many are asked for.
-                written.clone().any(|topic| topic.replication == 1).then(|| "replication.factor=1".to_owned())
-            })
-            .or_else(|| {
-                let mut written = written;
-                let one = written.any(|topic| topic.config.min_insync_replicas == 1);
-                one.then(|| "min.insync.replicas=1".to_owned())
-            })
-            .or_else(|| {
-                let unclean = plan.topics.iter().any(|topic| topic.config.unclean_leader_election_enable);
-                unclean.then(|| "unclean.leader.election.enable=true".to_owned())
-            })
+        risks(plan).into_iter().next().map(|risk| risk.setting)
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         let acked = run.history.load_sends().any(|(_, send)| send.acknowledged().is_some());
         if acked { run.unread() } else { "no record was acknowledged".to_owned() }
     }
+}
+
+/// A setting with which acknowledged records can be lost.
+pub(crate) struct Risk {
+    pub(crate) setting: String,
+    /// What to set instead.
+    pub(crate) safe: &'static str,
+}
+
+/// All that a plan has, the gravest first.
+pub(crate) fn risks(plan: &Plan) -> Vec<Risk> {
+    let careless = plan.writers().map(|writer| writer.config.acks).find(|acks| *acks != Acks::All);
+    let written = || plan.topics.iter().filter(|topic| plan.writers().any(|one| *one.topic == topic.name));
+    let is_unclean = plan.topics.iter().any(|topic| topic.config.unclean_leader_election_enable);
+    let of_topics = [
+        // A single copy is none more, however many are asked for.
+        (written().any(|topic| topic.replication == 1), "replication.factor=1", "replication factor 3"),
+        (
+            written().any(|topic| topic.config.min_insync_replicas == 1),
+            "min.insync.replicas=1",
+            "min.insync.replicas=2",
+        ),
+        (is_unclean, "unclean.leader.election.enable=true", "unclean.leader.election.enable=false"),
+    ];
+    let of_topics = of_topics.into_iter().filter(|(is_there, ..)| *is_there);
+    let of_topics = of_topics.map(|(_, setting, safe)| Risk { setting: setting.to_owned(), safe });
+    let of_writers = careless.map(|acks| Risk { setting: format!("acks={acks}"), safe: "acks=all" });
+    of_writers.into_iter().chain(of_topics).collect()
 }
 
 fn violation(history: &History, lost: &Lost<'_>) -> Violation {

@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
-use tribunal_engine::config::properties;
+use tribunal_engine::config::{Scope, kafka, properties};
 
 use super::{Loaded, Streams, files, run};
 use crate::campaign::verdict::Exit;
@@ -118,7 +118,7 @@ pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io
         let have = if rest.is_empty() { "has" } else { "have" };
         writeln!(
             streams.err,
-            "{TRIAL}: {first}{others} {have} no effect in the simulator; the page lists them"
+            "warning: {first}{others} {have} no effect in the simulator; `tribunal new` with these files lists them"
         )?;
     }
     run::loaded(&arguments.how, &(scenario, warnings), streams)
@@ -138,6 +138,7 @@ fn loaded(text: &str) -> Result<Loaded, Diagnostics> {
 
 /// The scenario `name`, whose file lies in `folder`.
 fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String, String> {
+    check_not_swapped(settings)?;
     let mut text = include_str!("new.toml").replace("NAME", &name.replace(['"', '\\'], "_"));
     let given =
         [("cluster", &settings.broker), ("producer", &settings.producer), ("consumer", &settings.consumer)];
@@ -166,6 +167,36 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
             ""
         },
     ))
+}
+
+/// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.
+fn check_not_swapped(settings: &Settings) -> Result<(), String> {
+    let flags = [
+        (Scope::Broker, &settings.broker),
+        (Scope::Producer, &settings.producer),
+        (Scope::Consumer, &settings.consumer),
+    ];
+    let scopes = flags.map(|(scope, _)| scope);
+    let mut misplaced = Vec::new();
+    for (given_as, file) in flags {
+        let Some(file) = file else { continue };
+        let given = given_in(file)?;
+        let known = |scope| given.iter().filter(|(name, _)| kafka::setting(scope, name).is_some()).count();
+        let likely = scopes.into_iter().max_by_key(|scope| known(*scope));
+        misplaced.extend(
+            likely.filter(|likely| known(*likely) > known(given_as)).map(|likely| (file, given_as, likely)),
+        );
+    }
+    let swapped = misplaced.iter().find(|(_, given_as, likely)| {
+        misplaced.iter().any(|other| (other.1, other.2) == (*likely, *given_as))
+    });
+    match swapped {
+        Some((file, given_as, likely)) => Err(format!(
+            "the files of --{given_as} and --{likely} have changed places: {} has a {likely}'s settings. Swap them",
+            file.display()
+        )),
+        None => Ok(()),
+    }
 }
 
 /// What the consumers' file calls their group, if a table can have that name.

@@ -27,7 +27,7 @@ pub(super) struct Page<'a> {
     pub(super) exit: Exit,
     /// What the exit code says, if it is not what it usually says.
     pub(super) meaning: Option<&'a str>,
-    /// How many warnings the loader gave.
+    /// How many warnings the scenario and its files got.
     pub(super) warnings: usize,
 }
 
@@ -181,10 +181,7 @@ impl Page<'_> {
             drawn.push_str(&format!("  and {} more, see the report\n", all.len() - LISTED_MAX));
         }
         if self.warnings > 0 {
-            drawn.push_str(&format!(
-                "! {} of the loader, above\n",
-                format::plural(self.warnings as u64, "warning")
-            ));
+            drawn.push_str("! Read the warnings above, too\n");
         }
         drawn
     }

@@ -19,10 +19,10 @@ use tribunal_reports::format;
 
 use super::{Campaign, Runner, VariantResult, pool};
 use crate::judge::measure::{Measured, ProduceLatency, measure};
-use crate::judge::promise::{TOO_SOON, Verdict};
+use crate::judge::promise::{TOO_SOON, Verdict, risks};
 use crate::judge::summary::RunSummary;
 use crate::scenario::plan::{Change, Commit, ConsumerPlan};
-use crate::scenario::{Plan, Scenario};
+use crate::scenario::{Guarantee, Plan, Scenario};
 use candidate::{Candidate, candidates, larger_groups, named};
 use problem::{Case, Kind, MOVES_ITS_LIMIT, PROBLEMS, Problem};
 
@@ -30,8 +30,8 @@ use problem::{Case, Kind, MOVES_ITS_LIMIT, PROBLEMS, Problem};
 const SEEDS_MAX: usize = 5;
 /// Events that all tries of one problem may take together: where runs are long, fewer seeds are tried.
 const EVENTS_MAX: u64 = 60_000_000;
-/// Problems that are looked into.
-const PROBLEMS_MAX: usize = 2;
+/// Pieces of advice that are given.
+const ADVICE_MAX: usize = 2;
 
 /// Runs that write more are not tried if the run that was judged wrote little.
 const BYTES_MAX: u64 = 2 << 30;
@@ -113,7 +113,7 @@ pub fn advise(
         return Vec::new();
     }
     let found = PROBLEMS.iter().filter_map(|problem| Some((problem, worth_it(scenario, campaign, problem)?)));
-    let tried = found.take(PROBLEMS_MAX).filter_map(|(problem, result)| {
+    let tried = found.filter_map(|(problem, result)| {
         let plan = &scenario.variants[result.variant];
         let hit: Vec<&RunSummary> =
             result.summaries().filter(|summary| (problem.is_there)(&Case { summary })).collect();
@@ -143,8 +143,12 @@ pub fn advise(
     for one in tried {
         // One change may solve two problems: it is said once.
         let same = |known: &Advice| known.variant == one.variant && known.changes == one.changes;
-        if one.changes.is_empty() || !advice.iter().any(same) {
-            advice.push(one);
+        match advice.iter_mut().find(|known| !one.changes.is_empty() && same(known)) {
+            Some(known) => known.sentence.push_str(&format!(" With it {}, too.", one.solved)),
+            None => advice.push(one),
+        }
+        if advice.len() == ADVICE_MAX {
+            break;
         }
     }
     advice
@@ -413,6 +417,9 @@ impl Trial<'_> {
         for other in others {
             notes.push_str(&format!(" {} alone did it, too.", self.candidates[*other].label));
         }
+        if self.problem.about.contains(&Guarantee::NoAckedRecordLost) {
+            notes.extend(self.plan.with(&settings).as_ref().and_then(risks_left));
+        }
         if topics_get("min.insync.replicas", |value| value == "1") {
             notes.push_str(
                 " It gives up durability: an acknowledged record may be on one broker only, and is lost with it.",
@@ -511,6 +518,19 @@ impl Trial<'_> {
     }
 }
 
+/// What is still missing for a promise: the change that was tried helps against the faults that ran, and no others.
+fn risks_left(changed: &Plan) -> Option<String> {
+    let (settings, safe): (Vec<String>, Vec<&str>) =
+        risks(changed).into_iter().map(|risk| (risk.setting, risk.safe)).unzip();
+    (!safe.is_empty()).then(|| {
+        format!(
+            " With {} other faults can still lose records: also set {}.",
+            settings.join(" and "),
+            safe.join(" and ")
+        )
+    })
+}
+
 /// Whether a change only takes back what somebody has set.
 fn is_default(change: &Change) -> bool {
     let (scope, name, value) = match change {
@@ -533,7 +553,6 @@ mod tests {
 
     use super::*;
     use crate::sample::{finding, outcome, scenario, with_finding};
-    use crate::scenario::Guarantee;
     use crate::scenario::seeds::SeedSet;
 
     /// Runs of the sample that lose a record unless `cure` holds, on two threads or one.
@@ -575,6 +594,24 @@ mod tests {
             advice[0].sentence
         );
         assert!(advice[0].sentence.contains("changes tried)"), "{}", advice[0].sentence);
+    }
+
+    #[test]
+    fn advice_against_lost_records_names_every_setting_that_still_allows_them() {
+        let with = |least, unclean| {
+            let changes = [
+                Change::Producer("acks", "all"),
+                Change::Topic("min.insync.replicas", least),
+                Change::Topic("unclean.leader.election.enable", unclean),
+            ];
+            risks_left(&scenario("").variants[0].with(&changes).expect("legal settings"))
+        };
+        let left = with("1", "true").expect("two are left");
+        assert!(
+            left.ends_with("set min.insync.replicas=2 and unclean.leader.election.enable=false."),
+            "{left}"
+        );
+        assert_eq!(with("2", "false"), None);
     }
 
     #[test]

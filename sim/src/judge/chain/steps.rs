@@ -92,7 +92,12 @@ fn appended(trace: &Trace<'_>) -> Vec<ChainStep> {
     let step = |append: &&Append| {
         let leads = append.broker == given.broker;
         let offset = trace.offset.unwrap_or(batch.base);
+        let is_replaced = trace.election.is_some_and(|election| election.at < append.at);
         let text = match leads {
+            true if is_replaced => format!(
+                "Broker {} has not heard of that. It still leads epoch {} and appends it at offset {offset}.",
+                append.broker, batch.epoch
+            ),
             true => format!(
                 "Broker {} leads epoch {} and appends it at offset {offset}.",
                 append.broker, batch.epoch
@@ -116,8 +121,13 @@ fn acked(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
         .fault
         .is_some_and(|fault| fault.node == Some(given.broker) && (given.at..at).contains(&fault.at));
     let under_way = if is_late { ", already on its way," } else { "" };
+    let behind: Vec<NodeId> = given.isr.iter().copied().filter(|one| !trace.held_by.contains(one)).collect();
+    let behind = match behind.as_slice() {
+        [] => String::new(),
+        some => format!(", {} had not copied it yet", brokers(some)),
+    };
     let text = format!(
-        "Broker {}'s acknowledgement of offset {offset}{under_way} reaches {producer} (acks={}, ISR {:?}); {} had it then.",
+        "Broker {}'s acknowledgement of offset {offset}{under_way} reaches {producer} (acks={}, ISR {:?}); {} had it then{behind}.",
         given.broker,
         given.acks,
         given.isr.iter().map(|member| member.0).collect::<Vec<i32>>(),
@@ -161,7 +171,7 @@ fn elected(election: &Election, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep
     let Election { leader, epoch, end, .. } = election;
     let why = match election.reason {
         ElectionReason::Created => "the topic is created",
-        ElectionReason::LeaderLost => "the leader is gone, and it is in the ISR",
+        ElectionReason::LeaderLost => "it has given up on the old leader, and this replica was in sync",
         ElectionReason::EligibleReplicaReturned => "it is back, and no other replica may lead",
         ElectionReason::LastKnownLeader => "nobody is in sync or eligible, and it was the last to lead",
         ElectionReason::Preferred => "it is the preferred replica, and in sync",

@@ -101,7 +101,10 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &crate::run::FaultRecord) -> V
     let planned = fault.planned(plan);
     let action = planned.map_or_else(String::new, |(_, strike)| described(&strike.action));
     let because = match planned.map(|(planned, _)| &planned.trigger) {
-        Some(Trigger::When(condition)) => format!(", because {condition}"),
+        Some(Trigger::When(condition)) => {
+            let load = run.began(Phase::Load).unwrap_or(at);
+            format!(" after {} of load, because {condition}", seconds(load, at))
+        }
         Some(Trigger::At(_) | Trigger::After { .. } | Trigger::Every { .. }) | None => String::new(),
     };
     // Of a fault that fires again and again, the first time explains.
@@ -234,7 +237,7 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
             (
                 90,
                 format!(
-                    "Broker {node} cuts {partition} from offset {from} to {to}: {records} {are} gone from it."
+                    "Broker {node} cuts {partition} from offset {from} to {to}: {records} {are} gone from it. Only acknowledged ones count as lost."
                 ),
             )
         }

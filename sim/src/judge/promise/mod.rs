@@ -66,6 +66,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::checker::TOO_SOON;
+pub(crate) use crate::checker::no_acked_record_lost::risks;
 use crate::checker::{self, Excuse, Finding};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{Guarantee, Plan};

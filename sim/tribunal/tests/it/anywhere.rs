@@ -112,8 +112,19 @@ fn the_demo_ends_with_where_to_go_from_there() {
 fn one_command_shows_a_class_how_a_record_is_lost() {
     let shown = good(&folder("class"), &["replay", "acks", "--variant", "acks=1"]);
     let (_, steps) = shown.split_once("How the record").expect("the steps of one record");
-    let places = [" sends ", "appends it", "acknowledgement of", "final read"].map(|step| steps.find(step));
+    let places =
+        [" sends ", "appends it", "had not copied it yet", "final read"].map(|step| steps.find(step));
     assert!(places[0].is_some() && places.is_sorted(), "{steps}");
+}
+
+#[test]
+fn files_that_have_changed_places_get_no_verdict() {
+    let folder = folder("swapped");
+    fs::write(folder.join("p.properties"), "bootstrap.servers=a:1\nacks=1\n").expect("written");
+    fs::write(folder.join("c.properties"), "bootstrap.servers=a:1\ngroup.id=g\n").expect("written");
+    let said = refused(&folder, &["trial", "--producer", "c.properties", "--consumer", "p.properties"]);
+    assert!(said.contains("c.properties has a consumer's settings"), "{said}");
+    good(&folder, &["new", "shared", "--producer", "c.properties", "--consumer", "c.properties"]);
 }
 
 #[test]
@@ -205,7 +216,7 @@ fn two_runs_are_compared_down_to_the_first_event() {
         good(&folder, &["run", &format!("{acks}.toml"), "--out", acks, "--no-advice"]);
     }
     let shown = good(&folder, &["compare", "1/report.html", "all/run.json"]);
-    let setting = shown.lines().find(|line| line.contains("acks")).expect("the setting");
+    let setting = shown.lines().find(|line| line.contains("shop: acks")).expect("the setting");
     assert_eq!(setting.split_whitespace().collect::<Vec<_>>()[3..], ["1", "->", "all"], "{shown}");
     assert!(
         shown.contains("produce p50 outside faults") && shown.contains("\n  A ") && shown.contains("\n  B "),
