@@ -59,7 +59,7 @@ impl<D: Disk> DiskFile<D> {
     /// Makes what was written durable (fsync).
     ///
     /// # Errors
-    /// [`DiskError::Io`] if the device fails: then what was written may be gone.
+    /// [`DiskError::Io`] if the device fails: then what was written may be gone. [`DiskError::NotFound`] if there is no file.
     pub async fn sync(&self) -> Result<(), DiskError> {
         self.execute(DiskOp::Sync { file: self.name.clone() }).await
     }

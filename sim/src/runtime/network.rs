@@ -39,6 +39,11 @@ const IP_AND_TCP_HEADER_BYTES: u32 = 40;
 /// Connections waiting for their `accept`. No listener is to refuse for this reason.
 const BACKLOG: usize = 1 << 16;
 
+thread_local! {
+    /// Whether a simulation has its stacks on this thread. turmoil-net refuses a second one, too, but does not say what to do.
+    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
+}
+
 /// What travels.
 enum Load {
     /// What the stacks say to each other.
@@ -135,6 +140,10 @@ impl Network {
     /// Puts the stacks in place on this thread. After this no host can be added.
     pub(super) fn start(&self) {
         if let Some(net) = self.net.borrow_mut().take() {
+            assert!(
+                !IS_RUNNING.replace(true),
+                "a thread runs one `Simulation` at a time: drop the other one first"
+            );
             *self.guard.borrow_mut() = Some(net.enter());
         }
     }
@@ -143,7 +152,9 @@ impl Network {
     pub(super) fn stop(&self) {
         self.over.set(true);
         let guard = self.guard.borrow_mut().take();
-        drop(guard);
+        if guard.is_some() {
+            IS_RUNNING.set(false);
+        }
     }
 
     /// Makes `host` the one whose sockets are meant; false if the simulation is over or has not begun.

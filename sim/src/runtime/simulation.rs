@@ -142,7 +142,13 @@ impl Simulation {
             let hosts = self.runtime.hosts.borrow();
             let mut disk = hosts[host.index()].disk.borrow_mut();
             disk.time_is(self.runtime.now_nanos());
+            let before = disk.status();
             disk.power_loss(model);
+            for FileStatus { file, length, synced } in before.into_iter().filter(|it| it.synced < it.length) {
+                let left = disk.length(&file);
+                self.runtime
+                    .fault(host, format_args!("{file} had {length}B, {synced}B synced; {left}B are left"));
+            }
         }
     }
 

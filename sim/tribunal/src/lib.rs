@@ -50,7 +50,7 @@ pub mod simulation {
     pub use tribunal_engine::driver::{Clock, Network, Platform, Spawner};
     pub use tribunal_engine::id::Endpoint;
     pub use tribunal_engine::rng::Rng;
-    pub use tribunal_engine::storage::{Disk, DiskError, DiskFile};
+    pub use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskFile, DiskOp, FileName};
     pub use tribunal_engine::time::{Instant, Now};
     pub use tribunal_sim::runtime::*;
 }

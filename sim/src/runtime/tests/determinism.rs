@@ -101,3 +101,11 @@ fn a_run_comes_back_when_a_task_asks_for_attention() {
     assert_eq!(simulation.now(), millis(5));
     assert_eq!(simulation.run_until(millis(50)), crate::runtime::Paused::Deadline);
 }
+
+#[test]
+#[should_panic(expected = "drop the other one first")]
+fn a_second_simulation_on_a_thread_is_told_what_to_do() {
+    let (mut first, mut second) = (Simulation::lan(1), Simulation::lan(1));
+    first.step();
+    second.step();
+}
