@@ -15,9 +15,10 @@
 //! buffer in tenths of a millisecond while consumer devices and network volumes need milliseconds; a broker handles
 //! some tens of thousands of small requests a second on a core, which gives tens of microseconds each.
 //!
-//! `laptop` charges more for a request, so that a leader that dies loses acknowledged records (`acks=1`) as often as one of
-//! Apache Kafka 4.4.0 with three brokers on two cores: at 1 000 records/s Kafka lost some in 7 of 12 kills, the simulation
-//! in 12 of 20 seeds; at 200 records/s neither did.
+//! A leader that dies loses acknowledged records (`acks=1`) about as often as one of Apache Kafka 4.4.0 with three brokers on two
+//! cores. At 1 000 records/s Kafka lost some in 4 of 25 kills on an idle machine, and `lan` in 10 of 50 seeds. On a busy machine
+//! Kafka did in 7 of 12; `laptop` charges more for a request to come near that, and loses some in 18 of 50. At 100 records/s Kafka
+//! did in 2 of 25, and neither profile in any of 50.
 
 use super::distribution::Distribution;
 
