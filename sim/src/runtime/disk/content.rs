@@ -289,7 +289,7 @@ mod tests {
         let (mut whole, mut pieces) = (Content::default(), Content::default());
         whole.append(bytes.clone());
         bytes.chunks(1_000).for_each(|piece| pieces.append(Bytes::copy_from_slice(piece)));
-        pieces.append(bytes.clone());
+        pieces.append(bytes);
         assert!(!whole.equals(&mut pieces));
         pieces.truncate(whole.length());
         assert!(whole.blocks.len() < pieces.blocks.len() && whole.equals(&mut pieces));

@@ -130,7 +130,8 @@ fn files_that_have_changed_places_get_no_verdict() {
 #[test]
 fn an_included_file_may_have_a_byte_order_mark() {
     let folder = folder("marked");
-    fs::write(folder.join("part.toml"), "\u{feff}# From Windows\r\n[cluster]\r\nbrokers = 5\r\n").expect("written");
+    fs::write(folder.join("part.toml"), "\u{feff}# From Windows\r\n[cluster]\r\nbrokers = 5\r\n")
+        .expect("written");
     let text = "\u{feff}format = 1\nname = \"t\"\ninclude = [\"part.toml\"]\n[run]\nduration = \"1s\"\n[topic.t]\n\
                 [producer.p]\ntopic = \"t\"\nrate = \"1/s\"\n";
     fs::write(folder.join("main.toml"), text).expect("written");
