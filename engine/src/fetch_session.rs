@@ -6,11 +6,10 @@
 //! before it was said is never said. As soon as `told` is in doubt (an error, a reply that never came) the session is
 //! given up, and the next request says everything anew. When to fetch, and from where in a log, is decided by its owner.
 
-use std::collections::BTreeMap;
-
 use crate::error::ErrorCode;
 use crate::id::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::message::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
+use crate::sorted::SortedMap;
 
 /// What is asked of a partition, and of which topic under its name.
 pub(crate) type Asked = (TopicId, FetchPartition);
@@ -24,9 +23,9 @@ pub(crate) struct FetchSession {
     epoch: i32,
     /// Requests have the names of topics beside their ids, for brokers before Kafka 3.1.
     has_names: bool,
-    told: BTreeMap<TopicPartition, Asked>,
+    told: SortedMap<TopicPartition, Asked>,
     /// What the next request asks for, or takes out (none). Never what `told` says already.
-    changes: BTreeMap<TopicPartition, Option<Asked>>,
+    changes: SortedMap<TopicPartition, Option<Asked>>,
 }
 
 impl FetchSession {
@@ -93,12 +92,12 @@ impl FetchSession {
         if self.must_be_whole() {
             self.epoch = FetchRequest::INITIAL_EPOCH;
             for (partition, asked) in std::mem::take(&mut self.told) {
-                self.changes.entry(partition).or_insert(Some(asked));
+                self.changes.get_or_insert_with(&partition, || Some(asked));
             }
         }
-        let mut topics: BTreeMap<Topic, Vec<FetchPartition>> = BTreeMap::new();
-        let mut forgotten: BTreeMap<Topic, Vec<PartitionIndex>> = BTreeMap::new();
-        for (partition, asked) in std::mem::take(&mut self.changes) {
+        let mut topics: SortedMap<Topic, Vec<FetchPartition>> = SortedMap::new();
+        let mut forgotten: SortedMap<Topic, Vec<PartitionIndex>> = SortedMap::new();
+        while let Some((partition, asked)) = self.changes.pop_first() {
             let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
             let before = match &asked {
                 Some(asked) => self.told.insert(partition, asked.clone()),
@@ -107,10 +106,10 @@ impl FetchSession {
             let topic = asked.as_ref().map(|(topic, _)| *topic);
             // A topic of this name that is there no more is taken out, whatever took its place.
             if let Some((before, _)) = before.filter(|(before, _)| Some(*before) != topic) {
-                forgotten.entry((before, name.clone())).or_default().push(index);
+                forgotten.get_or_default(&(before, name.clone())).push(index);
             }
             if let Some((topic, fetch)) = asked {
-                topics.entry((topic, name)).or_default().push(fetch);
+                topics.get_or_default(&(topic, name)).push(fetch);
             }
         }
         let topics = topics.into_iter().map(|((id, name), partitions)| FetchTopic { name, id, partitions });

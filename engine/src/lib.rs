@@ -27,6 +27,7 @@ pub mod quorum;
 pub mod record;
 pub mod replica;
 pub mod rng;
+mod sorted;
 pub mod storage;
 pub mod time;
 pub mod transaction;

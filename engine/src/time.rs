@@ -16,26 +16,40 @@ impl Instant {
 
     /// The instant `nanos` nanoseconds after the start.
     #[must_use]
+    #[inline]
     pub fn from_nanos(nanos: u64) -> Self {
         Instant(nanos)
     }
 
     /// Nanoseconds since the start.
     #[must_use]
+    #[inline]
     pub fn as_nanos(self) -> u64 {
         self.0
     }
 
     /// The instant `duration` later. Saturates at the end of time (584 years).
     #[must_use]
+    #[inline]
     pub fn after(self, duration: Duration) -> Self {
         Instant(self.0.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 
     /// Time from `earlier` to this instant; zero if `earlier` is later.
     #[must_use]
+    #[inline]
     pub fn since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
+    }
+}
+
+/// The earlier of two deadlines, where `None` is never. Unlike the least of an iterator it is a few instructions, and a broker asks
+/// it of all its parts after every step.
+#[inline]
+pub(crate) fn earliest<T: Ord>(one: Option<T>, other: Option<T>) -> Option<T> {
+    match (one, other) {
+        (Some(one), Some(other)) => Some(one.min(other)),
+        (one, other) => one.or(other),
     }
 }
 

@@ -13,7 +13,7 @@ use crate::id::{NodeId, PartitionIndex, TopicId, TopicPartition};
 use crate::machine::{CallError, Effects, Lane, Wakeup};
 use crate::message::{AlterPartitionRequest, PartitionAlteration, Response};
 use crate::replica::Leader;
-use crate::time::{Duration, Instant, Now};
+use crate::time::{Duration, Instant, Now, earliest};
 use crate::variant::ControllerChange;
 
 /// Wait before a proposal that nobody answered is sent again (Kafka's AlterPartitionManager: 50 ms).
@@ -49,7 +49,7 @@ impl IsrChecks {
     }
 
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        [self.next_check, self.retry_at].into_iter().flatten().min().map(|at| (at, Wakeup::IsrCheck))
+        earliest(self.next_check, self.retry_at).map(|at| (at, Wakeup::IsrCheck))
     }
 }
 

@@ -11,7 +11,7 @@ use crate::id::TopicPartition;
 use crate::log::LogIo;
 use crate::machine::{Effects, Wakeup};
 use crate::replica::Replica;
-use crate::time::{Duration, Instant, Now};
+use crate::time::{Duration, Instant, Now, earliest};
 
 /// When what is due.
 #[derive(Debug, Default)]
@@ -36,10 +36,8 @@ impl Maintenance {
     }
 
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        let due = [self.retention, self.compacted, self.checkpoint, self.high_watermarks, self.flush]
-            .into_iter()
-            .flatten();
-        due.min().map(|at| (at, Wakeup::Maintenance))
+        let logs = earliest(earliest(self.retention, self.compacted), self.flush);
+        earliest(logs, earliest(self.checkpoint, self.high_watermarks)).map(|at| (at, Wakeup::Maintenance))
     }
 }
 
@@ -67,8 +65,7 @@ impl Broker {
             config.replica_high_watermark_checkpoint_interval,
             config.log_flush_scheduler_interval,
         );
-        let first = now.mono.after(self.settings.config.log_initial_task_delay);
-        self.maintenance.retention.get_or_insert(first);
+        self.maintenance.retention.get_or_insert_with(|| now.mono.after(config.log_initial_task_delay));
         if is_due(&mut self.maintenance.retention, now.mono, retention) {
             self.enforce_retention(now, false, effects);
         }

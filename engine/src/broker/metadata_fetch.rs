@@ -17,7 +17,7 @@ use crate::metadata::{ConfigResource, MetadataRecord, SnapshotFetch};
 use crate::offset::Offset;
 use crate::quorum::decode_batch;
 use crate::record::batches;
-use crate::time::{Duration, Instant, Now};
+use crate::time::{Duration, Instant, Now, earliest};
 
 /// How long the controller may hold a fetch (Kafka's raft client: 500 ms).
 const MAX_WAIT: Duration = Duration::from_millis(500);
@@ -65,7 +65,7 @@ impl MetadataFetch {
 
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
         let fetch = (!self.in_flight && !self.has_ended).then_some((self.pause_until, Wakeup::Retry));
-        fetch.into_iter().chain(self.noted.next_wakeup()).min()
+        earliest(fetch, self.noted.next_wakeup())
     }
 }
 

@@ -68,8 +68,9 @@ use crate::message::{Request, Response, TopicIds, first_by_id};
 use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
 use crate::offset::Offset;
 use crate::replica::{Replica, ReplicaSettings, Role};
+use crate::sorted::SortedMap;
 use crate::storage::{DiskOp, DiskOutcome, DiskToken, FileName};
-use crate::time::{Duration, Instant, Now};
+use crate::time::{Duration, Instant, Now, earliest};
 use crate::transaction;
 use crate::variant::{LastResort, ProtocolVariant};
 use crate::wire::{Listener, Reached, api_versions};
@@ -177,8 +178,8 @@ pub struct Broker {
     lookups: offsets::Lookups,
     forwarding: forward::Forwarding,
     auto_creation: auto_create::AutoCreation,
-    calls: BTreeMap<CallToken, Call>,
-    disk: BTreeMap<DiskToken, DiskWait>,
+    calls: SortedMap<CallToken, Call>,
+    disk: SortedMap<DiskToken, DiskWait>,
     next_token: u64,
 }
 
@@ -220,8 +221,8 @@ impl Broker {
             lookups: offsets::Lookups::default(),
             forwarding: forward::Forwarding::default(),
             auto_creation: auto_create::AutoCreation::default(),
-            calls: BTreeMap::new(),
-            disk: BTreeMap::new(),
+            calls: SortedMap::new(),
+            disk: SortedMap::new(),
             next_token: 0,
         }
     }
@@ -706,25 +707,22 @@ impl Machine for Broker {
         if self.shutdown.is_closed() {
             return None;
         }
-        [
-            self.lifecycle.next_wakeup(),
-            self.metadata_fetch.next_wakeup(),
-            self.isr.next_wakeup(),
-            self.maintenance.next_wakeup(),
-            self.cleaner.next_wakeup(),
-            self.replication.next_wakeup(),
-            self.produces.next_deadline(),
-            self.deletions.next_deadline(),
-            self.producer_ids.next_wakeup(),
-            self.forwarding.next_wakeup(),
-            self.fetches.next_deadline(),
-            self.groups.next_wakeup(),
-            self.transactions.next_wakeup(),
-            self.shutdown.next_wakeup(),
-        ]
-        .into_iter()
-        .flatten()
-        .min()
+        let mut first = self.lifecycle.next_wakeup();
+        let mut add = |next: Option<(Instant, Wakeup)>| first = earliest(first, next);
+        add(self.metadata_fetch.next_wakeup());
+        add(self.isr.next_wakeup());
+        add(self.maintenance.next_wakeup());
+        add(self.cleaner.next_wakeup());
+        add(self.replication.next_wakeup());
+        add(self.produces.next_deadline());
+        add(self.deletions.next_deadline());
+        add(self.producer_ids.next_wakeup());
+        add(self.forwarding.next_wakeup());
+        add(self.fetches.next_deadline());
+        add(self.groups.next_wakeup());
+        add(self.transactions.next_wakeup());
+        add(self.shutdown.next_wakeup());
+        first
     }
 
     fn may_stop(&self) -> bool {

@@ -4,10 +4,9 @@
 //! nothing else. What an entry waits for is judged by the API that parked it; this structure only finds who is
 //! concerned by a change. Entries of one partition are found in the order in which they were parked.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::id::{ConnectionId, TopicPartition};
 use crate::machine::Wakeup;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Instant;
 
 /// Names a parked entry. Never used twice by one structure.
@@ -37,26 +36,25 @@ struct Place {
 #[derive(Debug)]
 pub(super) struct Parked<T> {
     next: ParkId,
-    entries: BTreeMap<ParkId, Entry<T>>,
-    places: BTreeMap<PlaceId, Place>,
+    entries: SortedMap<ParkId, Entry<T>>,
+    places: SortedMap<PlaceId, Place>,
     /// The place a connection left last. A reader comes back for the same partitions, and the more they are, the
     /// more it saves not to enter each anew.
-    vacant: BTreeMap<ConnectionId, PlaceId>,
-    /// One element for each partition of each place. A set of pairs, not of sets: no partition leaves an empty
-    /// set behind.
-    by_partition: BTreeSet<(TopicPartition, PlaceId)>,
-    deadlines: BTreeSet<(Instant, ParkId)>,
+    vacant: SortedMap<ConnectionId, PlaceId>,
+    /// None of the sets is empty.
+    by_partition: SortedMap<TopicPartition, SortedSet<PlaceId>>,
+    deadlines: SortedSet<(Instant, ParkId)>,
 }
 
 impl<T> Default for Parked<T> {
     fn default() -> Self {
         Parked {
             next: ParkId(0),
-            entries: BTreeMap::new(),
-            places: BTreeMap::new(),
-            vacant: BTreeMap::new(),
-            by_partition: BTreeSet::new(),
-            deadlines: BTreeSet::new(),
+            entries: SortedMap::new(),
+            places: SortedMap::new(),
+            vacant: SortedMap::new(),
+            by_partition: SortedMap::new(),
+            deadlines: SortedSet::new(),
         }
     }
 }
@@ -72,8 +70,10 @@ impl<T> Parked<T> {
     ) -> ParkId {
         let id = self.next;
         self.next = ParkId(id.0 + 1);
-        partitions.sort_unstable();
-        partitions.dedup();
+        if !partitions.is_sorted_by(|one, next| one < next) {
+            partitions.sort_unstable();
+            partitions.dedup();
+        }
         let place = self.place(connection, partitions, id);
         self.deadlines.insert((deadline, id));
         self.entries.insert(id, Entry { content, place, deadline: Some(deadline) });
@@ -96,7 +96,9 @@ impl<T> Parked<T> {
         }
         // As good a name as any: an entry takes at most one new place.
         let id = occupant.0;
-        self.by_partition.extend(partitions.iter().map(|partition| (partition.clone(), id)));
+        for partition in &partitions {
+            self.by_partition.get_or_default(partition).insert(id);
+        }
         self.places.insert(id, Place { connection, partitions, occupant: Some(occupant) });
         id
     }
@@ -104,7 +106,11 @@ impl<T> Parked<T> {
     fn remove_place(&mut self, id: PlaceId) {
         let Some(place) = self.places.remove(&id) else { return };
         for partition in place.partitions {
-            self.by_partition.remove(&(partition, id));
+            let Some(places) = self.by_partition.get_mut(&partition) else { continue };
+            places.remove(&id);
+            if places.is_empty() {
+                self.by_partition.remove(&partition);
+            }
         }
     }
 
@@ -114,7 +120,7 @@ impl<T> Parked<T> {
         let Some(place) = self.places.get_mut(&name) else { return };
         if let Err(at) = place.partitions.binary_search(partition) {
             place.partitions.insert(at, partition.clone());
-            self.by_partition.insert((partition.clone(), name));
+            self.by_partition.get_or_default(partition).insert(name);
         }
     }
 
@@ -130,9 +136,12 @@ impl<T> Parked<T> {
 
     /// The entries that wait for `partition`, oldest first.
     pub(super) fn waiting_on(&self, partition: &TopicPartition) -> Vec<ParkId> {
-        let (first, last) = ((partition.clone(), PlaceId::MIN), (partition.clone(), PlaceId::MAX));
-        let places = self.by_partition.range(first..=last).filter_map(|(_, id)| self.places.get(id));
-        let mut waiting: Vec<ParkId> = places.filter_map(|place| place.occupant).collect();
+        let mut waiting = Vec::new();
+        if !self.is_empty()
+            && let Some(places) = self.by_partition.get(partition)
+        {
+            waiting.extend(places.iter().filter_map(|id| self.places.get(id)?.occupant));
+        }
         waiting.sort_unstable();
         waiting
     }

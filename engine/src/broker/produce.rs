@@ -143,8 +143,9 @@ impl Broker {
         part: ProducePartition,
         effects: &mut Effects,
     ) -> Result<Appended, Refusal> {
-        let partition = part.partition;
-        let replica = self.replica(&partition)?;
+        let replica = self.replica(&part.partition)?;
+        // The replica's own name is told from itself by its address, and the one from the request letter by letter.
+        let partition = replica.partition().clone();
         replica.leader()?;
         if partition.topic.is_internal() {
             // Coordinators alone write there.
@@ -332,8 +333,9 @@ fn judge(
     appended: &Appended,
     effects: &mut Effects,
 ) -> Option<ProducedPartition> {
+    let outcome = appended.outcome(replica, acks)?;
     let partition = appended.partition.clone();
-    if let Err(error) = appended.outcome(replica, acks)? {
+    if let Err(error) = outcome {
         return Some(refused(partition, error));
     }
     let replica = replica?;

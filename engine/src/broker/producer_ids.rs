@@ -193,7 +193,7 @@ impl Broker {
     pub(super) fn expire_producers(&mut self, now: Now) {
         let config = &self.settings.config;
         let interval = config.producer_id_expiration_check_interval;
-        let due = *self.producer_ids.next_expiration.get_or_insert(now.mono.after(interval));
+        let due = *self.producer_ids.next_expiration.get_or_insert_with(|| now.mono.after(interval));
         if now.mono < due {
             return;
         }

@@ -6,12 +6,13 @@
 //! follower was last seen when its session was used last, and the session looks at the partition again.
 //! In the same way a partition rests for a consumer that has read all of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Deref;
 
 use crate::id::TopicPartition;
 use crate::message::IsrMember;
 use crate::replica::Replica;
+use crate::sorted::SortedMap;
 use crate::time::Instant;
 
 /// Where a partition rests: in which session, and at which place there.
@@ -34,11 +35,11 @@ pub(super) fn is_all_committed(replica: &Replica) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct Replicas {
     all: BTreeMap<TopicPartition, Replica>,
-    resting: BTreeMap<TopicPartition, Vec<Rest>>,
+    resting: SortedMap<TopicPartition, Vec<Rest>>,
     /// Which follower's session it is in which something rests, and when it was used last.
-    fetched: BTreeMap<i32, (IsrMember, Instant)>,
+    fetched: SortedMap<i32, (IsrMember, Instant)>,
     /// What rested, and must be looked at again.
-    woken: Vec<(TopicPartition, Rest)>,
+    woken: VecDeque<(TopicPartition, Rest)>,
 }
 
 impl Deref for Replicas {
@@ -91,7 +92,7 @@ impl Replicas {
 
     /// From now on the partition rests there. False if it rests in too many sessions already.
     pub(super) fn rest(&mut self, partition: &TopicPartition, rest: Rest) -> bool {
-        let rests = self.resting.entry(partition.clone()).or_default();
+        let rests = self.resting.get_or_default(partition);
         rests.retain(|other| other.session != rest.session);
         let has_room = rests.len() < RESTS_MAX;
         if has_room {
@@ -110,9 +111,9 @@ impl Replicas {
         self.fetched.get(&session).is_some_and(|(owner, _)| *owner != follower)
     }
 
-    /// What has changed since this was asked last, or may have.
-    pub(super) fn take_woken(&mut self) -> Vec<(TopicPartition, Rest)> {
-        std::mem::take(&mut self.woken)
+    /// The next of what has changed, or may have.
+    pub(super) fn take_woken(&mut self) -> Option<(TopicPartition, Rest)> {
+        self.woken.pop_front()
     }
 
     /// The partition rests nowhere any more.
@@ -138,7 +139,7 @@ impl Replicas {
         if !rest.is_consumer {
             self.note_fetched(partition, rest.session);
         }
-        self.woken.push((partition.clone(), rest));
+        self.woken.push_back((partition.clone(), rest));
     }
 
     /// Tells a replica of the fetches that were not counted one by one.
@@ -151,7 +152,7 @@ impl Replicas {
 
     /// Panics on a bug of ours.
     pub(super) fn invariants(&self) {
-        for (partition, rests) in &self.resting {
+        for (partition, rests) in self.resting.iter() {
             for rest in rests {
                 let follower = self.fetched.get(&rest.session).map(|(follower, _)| follower.broker);
                 let may_rest = |replica: &Replica| match rest.is_consumer {

@@ -6,8 +6,6 @@
 //! is given all its partitions in one call. A fetch carries what moved since the last one (`fetch_session`, KIP-227), so that
 //! its cost does not grow with the partitions that stand still.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::{Broker, Call, Marks};
 use crate::error::ErrorCode;
 use crate::fetch_session::FetchSession;
@@ -16,6 +14,7 @@ use crate::log::LogIo;
 use crate::machine::{CallError, CallToken, Effect, Effects, Lane, Wakeup};
 use crate::message::{FetchRequest, FetchedPartition, Response};
 use crate::replica::{FetchPosition, Follower, Replica};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Instant, Now};
 
 /// The conversations with leaders.
@@ -23,11 +22,11 @@ use crate::time::{Instant, Now};
 pub(super) struct Replication {
     /// Whom this broker follows, and in which partitions. Changes with roles only, so that a broker with many
     /// partitions does not look at all of them when one moves.
-    followed: BTreeMap<NodeId, BTreeSet<TopicPartition>>,
-    leaders: BTreeMap<TopicPartition, NodeId>,
-    fetchers: BTreeMap<NodeId, Fetcher>,
+    followed: SortedMap<NodeId, SortedSet<TopicPartition>>,
+    leaders: SortedMap<TopicPartition, NodeId>,
+    fetchers: SortedMap<NodeId, Fetcher>,
     /// Leaders of whom this step may have something new to ask. Empty between steps.
-    due: BTreeSet<NodeId>,
+    due: SortedSet<NodeId>,
 }
 
 /// The conversation with one leader.
@@ -36,9 +35,9 @@ struct Fetcher {
     session: FetchSession,
     asked: Option<CallToken>,
     /// Partitions whose next fetch may differ from what the leader was told.
-    moved: BTreeSet<TopicPartition>,
+    moved: SortedSet<TopicPartition>,
     /// Those of them that still write what the last fetch brought.
-    writing: BTreeSet<TopicPartition>,
+    writing: SortedSet<TopicPartition>,
     /// Nothing is asked of this leader before.
     pause_until: Instant,
     /// When the first of its partitions may be asked for again, if all of them are paused.
@@ -50,8 +49,8 @@ impl Default for Fetcher {
         Fetcher {
             session: FetchSession::default(),
             asked: None,
-            moved: BTreeSet::new(),
-            writing: BTreeSet::new(),
+            moved: SortedSet::new(),
+            writing: SortedSet::new(),
             pause_until: Instant::START,
             resume_at: None,
         }
@@ -74,8 +73,8 @@ impl Replication {
         match leader {
             Some(leader) => {
                 self.leaders.insert(partition.clone(), leader);
-                self.followed.entry(leader).or_default().insert(partition.clone());
-                self.fetchers.entry(leader).or_default().moved.insert(partition.clone());
+                self.followed.get_or_default(&leader).insert(partition.clone());
+                self.fetchers.get_or_default(&leader).moved.insert(partition.clone());
             }
             None => {
                 self.leaders.remove(partition);
@@ -125,13 +124,13 @@ impl Broker {
 
     /// Fetches on from every leader, if nothing keeps the next fetch.
     pub(super) fn fetch_on_from_all(&mut self) {
-        self.replication.due.extend(self.replication.followed.keys());
+        self.replication.due.extend(self.replication.followed.keys().copied());
     }
 
     /// Starts the fetches that can start now. The last thing of a step.
     pub(super) fn replicate(&mut self, now: Now, effects: &mut Effects) {
         self.end_pauses(now);
-        for leader in std::mem::take(&mut self.replication.due) {
+        while let Some(leader) = self.replication.due.pop_first() {
             self.replicate_from(now, leader, effects);
         }
     }
@@ -204,7 +203,7 @@ impl Broker {
     /// Nothing can be asked of this leader now: it is looked at again when the first pause of a partition ends, or
     /// before that if a partition has written or another one follows it.
     fn wait_for_pauses(&mut self, now: Now, leader: NodeId) {
-        let followed = self.replication.followed.get(&leader).into_iter().flatten();
+        let followed = self.replication.followed.get(&leader).into_iter().flat_map(SortedSet::iter);
         let followers = followed.filter_map(|partition| self.replicas.get(partition)?.follower());
         let paused = followers.map(Follower::pause_until).filter(|at| *at > now.mono);
         // Whoever is throttled is looked at again after the same time as after an error.
@@ -292,10 +291,10 @@ impl Broker {
     pub(super) fn replication_invariants(&self) {
         assert!(self.replication.due.is_empty(), "every fetch that could start has started");
         let max_bytes = self.settings.config.replica_fetch_max_bytes;
-        for (leader, fetcher) in &self.replication.fetchers {
+        for (leader, fetcher) in self.replication.fetchers.iter() {
             assert!(fetcher.writing.is_subset(&fetcher.moved), "who writes has moved");
-            let followed = self.replication.followed.get(leader).into_iter().flatten();
-            let still = followed.filter(|partition| !fetcher.moved.contains(*partition));
+            let followed = self.replication.followed.get(leader).into_iter().flat_map(SortedSet::iter);
+            let still = followed.filter(|partition| !fetcher.moved.contains(partition));
             for partition in still.filter(|_| fetcher.session.is_open()) {
                 let Some(replica) = self.replicas.get(partition) else { continue };
                 let fetch = replica.fetch_position().map(|at| replica.fetch_request(at, max_bytes));

@@ -59,7 +59,7 @@ impl<P: Platform> Coordinator<P> {
     async fn find(&self) -> Result<(NodeId, Endpoint), ClientError> {
         let request = FindCoordinatorRequest { key_type: self.key_type, keys: vec![self.key.clone()] };
         let connection = self.cluster.connect_any().await?;
-        let call = connection.call(&request.into(), self.cluster.config().request_timeout);
+        let call = connection.call(request.into(), self.cluster.config().request_timeout);
         drop(connection);
         let response: FindCoordinatorResponse = reply(call).await?;
         let answer = response.coordinators.into_iter().next();
@@ -103,7 +103,7 @@ impl<P: Platform> Coordinator<P> {
     where
         R: TryFrom<Response, Error = ApiKey>,
     {
-        let call = connection.call(request, timeout);
+        let call = connection.call(request.clone(), timeout);
         // A client that is closed closes its connections: nobody may hold on to one while it waits.
         drop(connection);
         reply(call).await.inspect_err(|_| self.forget())

@@ -90,14 +90,6 @@ impl<C: Clock> Alarm<C> {
     }
 }
 
-/// The earlier of two deadlines, where `None` is never.
-pub(super) fn earlier(one: Option<Instant>, other: Option<Instant>) -> Option<Instant> {
-    match (one, other) {
-        (Some(one), Some(other)) => Some(one.min(other)),
-        (one, other) => one.or(other),
-    }
-}
-
 /// What `work` gives, or `None` if it takes longer than `limit`.
 pub(super) async fn within<C: Clock, T>(
     clock: &C,

@@ -27,6 +27,11 @@ impl Input {
         self.end - self.at
     }
 
+    /// Whether these bytes are ahead.
+    pub(crate) fn goes_on_with(&self, bytes: &[u8]) -> bool {
+        self.frame[self.at..self.end].starts_with(bytes)
+    }
+
     /// The next bytes.
     #[inline]
     pub(crate) fn take(&mut self, size: usize) -> Result<&[u8], Malformed> {
@@ -43,7 +48,11 @@ impl Input {
     /// The next `N` bytes.
     #[inline]
     pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
-        Ok(*self.take(N)?.first_chunk().expect("as many bytes were taken"))
+        let Some(bytes) = self.frame.get(self.at..self.end).and_then(<[u8]>::first_chunk) else {
+            return Err(self.lacks(N));
+        };
+        self.at += N;
+        Ok(*bytes)
     }
 
     /// An unsigned varint of at most 32 bits.
@@ -56,6 +65,7 @@ impl Input {
         }
     }
 
+    #[inline(never)]
     fn long_varint(&mut self, first: u8) -> Result<u32, Malformed> {
         let mut value = u32::from(first & 0x7f);
         for shift in (7..32).step_by(7) {

@@ -36,13 +36,15 @@ pub(crate) const STRING_BYTES_MAX: usize = i16::MAX as usize;
 /// 8 KiB a copy is cheaper, at 64 KiB it is even, at 1 MiB it is dearer).
 const COPIED_BYTES_MAX: usize = 32 * 1024;
 
-/// The bytes are not a message of their API and version; says for a person what is wrong.
+/// The bytes are not a message of their API and version; says for a person what is wrong. Small enough for registers: every field
+/// returns one or none.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Malformed(pub(crate) String);
+pub(crate) struct Malformed(pub(crate) Box<str>);
 
 /// A [`Malformed`].
+#[cold]
 pub(crate) fn malformed(what: impl Into<String>) -> Malformed {
-    Malformed(what.into())
+    Malformed(what.into().into())
 }
 
 /// Whether a value was written or filled in. Only reading can fail.
@@ -150,7 +152,12 @@ impl<'a> Io<'a> {
 
     /// Reads a message from the start of `frame`.
     pub(crate) fn read(frame: Bytes, version: i16, flexible: bool) -> Io<'a> {
-        Io::new(Way::Read(Input::new(frame)), version, flexible)
+        Io::read_on(Input::new(frame), version, flexible)
+    }
+
+    /// Reads a message behind what was read already.
+    pub(crate) fn read_on(input: Input, version: i16, flexible: bool) -> Io<'a> {
+        Io::new(Way::Read(input), version, flexible)
     }
 
     /// Makes a message up.
@@ -341,14 +348,14 @@ impl<'a> Io<'a> {
         if !self.fills() {
             return items.iter_mut().try_for_each(|item| element(item, self));
         }
-        if let Way::Read(input) = &self.way {
-            // Never more memory than the frame has bytes.
-            items.reserve(count.min(input.remaining() / size_of::<T>().max(1)));
+        if let Way::Read(input) = &self.way
+            && items.is_empty()
+        {
+            // Never more memory than the frame has bytes, and one element.
+            *items = Vec::with_capacity(count.min(input.remaining() / size_of::<T>().max(1) + 1));
         }
         for _ in 0..count {
-            let mut item = T::default();
-            element(&mut item, self)?;
-            items.push(item);
+            element(items.push_mut(T::default()), self)?;
         }
         Ok(())
     }
@@ -389,14 +396,12 @@ impl<'a> Io<'a> {
         }
         match &mut self.way {
             Way::Write { out, .. } => {
-                let said = |field: &(u32, bool, &mut dyn Tagged)| field.1 && field.2.says_something();
-                put_varint(out, fields.iter().filter(|field| said(field)).count() as u32);
-                for (tag, _, field) in fields.iter_mut().filter(|field| said(field)) {
-                    let mut value = BytesMut::new();
-                    field.exchange_tagged(&mut Io::write(&mut value, self.version, true))?;
-                    put_varint(out, *tag);
-                    put_varint(out, value.len() as u32);
-                    out.put_slice(&value);
+                let count = out.len();
+                out.extend_from_slice(&[0]);
+                for (tag, _, field) in fields.iter_mut().filter(|field| field.1 && field.2.says_something()) {
+                    // No struct has as many as a second byte is needed for.
+                    out[count] += 1;
+                    put_tagged(out, self.version, *tag, *field)?;
                 }
                 Ok(())
             }
@@ -412,6 +417,7 @@ impl<'a> Io<'a> {
     }
 
     /// Reads one tagged field; steps over one that we do not know.
+    #[inline(never)]
     fn read_tag(&mut self, fields: &mut [(u32, bool, &mut dyn Tagged)]) -> Outcome {
         let Way::Read(input) = &mut self.way else { return Ok(()) };
         let (tag, size) = (input.varint()?, input.varint()? as usize);
@@ -444,6 +450,25 @@ impl Wire for Raw {
 /// The longest beginning of `text` that a string on the wire can hold. Only texts for people get so long.
 pub(crate) fn clipped(text: &str) -> &str {
     &text[..text.floor_char_boundary(STRING_BYTES_MAX)]
+}
+
+/// A tagged field. Its size stands before it, and most often takes one byte.
+#[inline(never)]
+fn put_tagged(out: &mut BytesMut, version: i16, tag: u32, field: &mut dyn Tagged) -> Outcome {
+    put_varint(out, tag);
+    let at = out.len();
+    out.extend_from_slice(&[0]);
+    field.exchange_tagged(&mut Io::write(out, version, true))?;
+    match out.len() - at - 1 {
+        size @ ..0x80 => out[at] = size as u8,
+        size => {
+            let value = out[at + 1..].to_vec();
+            out.truncate(at);
+            put_varint(out, size as u32);
+            out.put_slice(&value);
+        }
+    }
+    Ok(())
 }
 
 fn put_varint(out: &mut BytesMut, mut value: u32) {

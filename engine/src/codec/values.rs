@@ -59,7 +59,9 @@ impl Wire for ErrorCode {
     fn exchange(&mut self, io: &mut Io<'_>) -> Outcome {
         let mut code = self.code();
         code.exchange(io)?;
-        *self = ErrorCode::from_code(code);
+        if io.fills() {
+            *self = ErrorCode::from_code(code);
+        }
         Ok(())
     }
 }
@@ -177,10 +179,10 @@ impl<T: Wire + Default> Wire for Option<Vec<T>> {
 
 /// An array that others may leave out, which says no more than an empty one.
 pub(crate) fn null_is_none<T: Wire + Default>(io: &mut Io<'_>, items: &mut Vec<T>) -> Outcome {
-    let mut there = Some(std::mem::take(items));
-    there.exchange(io)?;
-    *items = there.unwrap_or_default();
-    Ok(())
+    match io.count_or_null(Some(items.len()))? {
+        Some(0) | None => Ok(()),
+        Some(count) => io.elements(items, count, T::exchange),
+    }
 }
 
 /// A struct of two fields.
@@ -415,9 +417,7 @@ fn topics<T: InTopic>(
             entries.add(items, &topic, length);
         }
         for _ in 0..length {
-            let mut item = T::of(topic.clone());
-            element(&mut item, io)?;
-            items.push(item);
+            element(items.push_mut(T::of(topic.clone())), io)?;
         }
         io.end()?;
     }

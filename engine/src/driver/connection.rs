@@ -20,7 +20,7 @@ use crate::id::ConnectionId;
 use crate::machine::{Input, RequestContext};
 use crate::message::Response;
 use crate::time::Duration;
-use crate::wire::{self, DecodeError, Entries, Listener, RequestHeader};
+use crate::wire::{self, DecodeError, Entries, Heading, Listener};
 
 /// What the loop tells a connection about the request it is serving.
 #[derive(Debug)]
@@ -94,8 +94,11 @@ impl<N: Network, C: Clock> Connection<N, C> {
     async fn serve_requests(&mut self) -> Option<Closed> {
         let mut received = BytesMut::new();
         let mut reply = BytesMut::new();
-        let mut client_id = None;
-        let mut name = None;
+        let mut client_id: Option<Arc<str>> = None;
+        let closed = |client_id: Option<Arc<str>>, reason| Closed {
+            client_id: client_id.as_deref().map(str::to_owned),
+            reason,
+        };
         loop {
             let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
                 Ok(Some(frame)) => frame,
@@ -106,26 +109,26 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     }
                     return None;
                 }
-                Err(error) => return Some(Closed { client_id, reason: error.to_string() }),
+                Err(error) => return Some(closed(client_id, error.to_string())),
             };
             let bytes = frame.len();
-            match wire::decode_request_to_answer(frame.clone()) {
+            match wire::decode_request_to_answer(frame.clone(), &mut client_id) {
                 Ok((header, request, entries)) => {
                     let context = RequestContext {
                         connection: self.id,
                         correlation: header.correlation,
                         api_version: header.version,
-                        client_id: same_or_new(&mut name, header.client_id.as_deref()),
+                        client_id: client_id.clone(),
                         client_address: self.address,
                         topic_ids: None,
                     };
                     // Views of its records alone keep the frame from here on.
                     drop(frame);
                     self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes });
-                    match self.answer(&header, entries, &mut reply).await {
-                        Ok(()) => client_id = header.client_id,
+                    match self.answer(header, entries, &mut reply).await {
+                        Ok(()) => {}
                         Err(None) => return None,
-                        Err(Some(reason)) => return Some(Closed { client_id: header.client_id, reason }),
+                        Err(Some(reason)) => return Some(closed(client_id, reason)),
                     }
                 }
                 Err(error) => {
@@ -145,7 +148,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
 
     async fn answer(
         &mut self,
-        header: &RequestHeader,
+        header: Heading,
         entries: Option<Entries>,
         reply: &mut BytesMut,
     ) -> Result<(), Option<String>> {
@@ -166,7 +169,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
 
     async fn send(
         &mut self,
-        header: &RequestHeader,
+        header: Heading,
         reply: &mut BytesMut,
         answer: Answer,
         form: (Duration, Option<Entries>),
@@ -200,14 +203,6 @@ impl<N: Network, C: Clock> Connection<N, C> {
             Answer::Close(reason) => Err(Some(reason.to_owned())),
         }
     }
-}
-
-/// A client calls itself the same in every request: its name is kept once.
-fn same_or_new(known: &mut Option<Arc<str>>, said: Option<&str>) -> Option<Arc<str>> {
-    if known.as_deref() != said {
-        *known = said.map(Arc::from);
-    }
-    known.clone()
 }
 
 /// Why a request closes its connection, for a person who looks for the client that sent it.

@@ -14,7 +14,9 @@ pub(super) struct Mailbox<T>(Rc<RefCell<State<T>>>);
 #[derive(Debug)]
 struct State<T> {
     queue: VecDeque<T>,
+    /// Kept from one wait to the next: it is nearly always the same.
     receiver: Option<Waker>,
+    waits: bool,
 }
 
 impl<T> Clone for Mailbox<T> {
@@ -25,15 +27,17 @@ impl<T> Clone for Mailbox<T> {
 
 impl<T> Mailbox<T> {
     pub(super) fn new() -> Mailbox<T> {
-        Mailbox(Rc::new(RefCell::new(State { queue: VecDeque::new(), receiver: None })))
+        Mailbox(Rc::new(RefCell::new(State { queue: VecDeque::new(), receiver: None, waits: false })))
     }
 
     /// Adds an item and wakes the receiver.
     pub(super) fn send(&self, item: T) {
         let mut state = self.0.borrow_mut();
         state.queue.push_back(item);
-        if let Some(receiver) = state.receiver.take() {
-            receiver.wake();
+        if std::mem::take(&mut state.waits)
+            && let Some(receiver) = &state.receiver
+        {
+            receiver.wake_by_ref();
         }
     }
 
@@ -45,7 +49,10 @@ impl<T> Mailbox<T> {
             match state.queue.pop_front() {
                 Some(item) => Poll::Ready(item),
                 None => {
-                    state.receiver = Some(context.waker().clone());
+                    if state.receiver.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
+                        state.receiver = Some(context.waker().clone());
+                    }
+                    state.waits = true;
                     Poll::Pending
                 }
             }

@@ -1,6 +1,6 @@
 //! The loop: one input, one step, all effects, next input.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
@@ -18,6 +18,7 @@ use super::shutdown::ShutdownSignal;
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
+use crate::sorted::SortedMap;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::Listener;
 
@@ -61,8 +62,8 @@ pub struct Node<P: Platform, M: Machine> {
     observer: Rc<dyn Observer<M>>,
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
-    peers: BTreeMap<(NodeId, Lane), Peer>,
-    directories: BTreeMap<Arc<str>, Directory<P>>,
+    peers: SortedMap<(NodeId, Lane), Peer>,
+    directories: SortedMap<Arc<str>, Directory<P>>,
     effects: Effects,
 }
 
@@ -87,8 +88,8 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             observer,
             inbox: Mailbox::new(),
             connections: Rc::default(),
-            peers: BTreeMap::new(),
-            directories: BTreeMap::new(),
+            peers: SortedMap::new(),
+            directories: SortedMap::new(),
             effects: Effects::default(),
         }
     }
@@ -172,7 +173,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     peer.disconnect();
                 }
             }
-            Effect::Disk { token, op } => self.directory(&op.directory().clone()).perform(token, op),
+            Effect::Disk { token, op } => self.directory(op.directory()).perform(token, op),
             Effect::Note(event) => self.observer.note(now, &event),
         }
     }
@@ -192,7 +193,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
 
     fn peer(&mut self, to: NodeId, lane: Lane) -> &Peer {
         let (platform, inbox, name) = (&self.platform, &self.inbox, &self.name);
-        self.peers.entry((to, lane)).or_insert_with(|| {
+        self.peers.get_or_insert_with(&(to, lane), || {
             let peer = Peer::new();
             let conversation = converse(platform.clone(), peer.clone(), inbox.clone(), name.clone());
             platform.spawner().spawn("peer", conversation);
@@ -202,9 +203,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
 
     fn directory(&mut self, directory: &Arc<str>) -> &mut Directory<P> {
         let (platform, inbox) = (&self.platform, &self.inbox);
-        self.directories
-            .entry(directory.clone())
-            .or_insert_with(|| Directory::new(platform.clone(), inbox.clone()))
+        self.directories.get_or_insert_with(directory, || Directory::new(platform.clone(), inbox.clone()))
     }
 
     fn accept(&self, number: u64, listener: <P::Network as Network>::Listener) {

@@ -19,7 +19,7 @@ use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
 use crate::message::{Request, Response};
 use crate::time::{Duration, Instant};
-use crate::wire::{self, RequestHeader};
+use crate::wire::{self, Heading};
 
 /// The default of Kafka's `socket.connection.setup.timeout.ms`.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
@@ -74,7 +74,9 @@ impl Disconnect {
             if std::mem::take(&mut state.0) {
                 return Poll::Ready(());
             }
-            state.1 = Some(context.waker().clone());
+            if state.1.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
+                state.1 = Some(context.waker().clone());
+            }
             Poll::Pending
         })
         .await;
@@ -122,12 +124,12 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
 async fn attempt<P: Platform>(
     platform: &P,
     open: &mut Option<Open<<P::Network as Network>::Stream>>,
-    call: Outgoing,
+    mut call: Outgoing,
     client_id: &str,
     sent: &mut BytesMut,
 ) -> Result<(Response, usize), CallError> {
     let timeout = pin!(platform.clock().sleep_until(call.deadline).fuse());
-    let exchange = pin!(exchange(platform, open, &call, client_id, sent).fuse());
+    let exchange = pin!(exchange(platform, open, &mut call, client_id, sent).fuse());
     let (mut timeout, mut exchange) = (timeout, exchange);
     select_biased! {
         outcome = exchange => outcome,
@@ -138,7 +140,7 @@ async fn attempt<P: Platform>(
 async fn exchange<P: Platform>(
     platform: &P,
     open: &mut Option<Open<<P::Network as Network>::Stream>>,
-    call: &Outgoing,
+    call: &mut Outgoing,
     client_id: &str,
     sent: &mut BytesMut,
 ) -> Result<(Response, usize), CallError> {
@@ -157,9 +159,8 @@ async fn exchange<P: Platform>(
     let version = wire::client_version(key, None).ok_or(CallError::Malformed)?;
     let correlation = CorrelationId(connection.next_correlation);
     connection.next_correlation = connection.next_correlation.wrapping_add(1);
-    let header = RequestHeader { key, version, correlation, client_id: Some(client_id.to_owned()) };
     sent.clear();
-    wire::encode_request(&header, &call.request, sent);
+    wire::encode_own_request(Heading { key, version, correlation }, Some(client_id), &mut call.request, sent);
     connection.stream.write_all(sent).await.map_err(|_| CallError::Disconnected)?;
     let frame = read_frame(connection).await?;
     let bytes = frame.len();

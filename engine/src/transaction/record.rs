@@ -67,7 +67,7 @@ impl Record {
     /// # Errors
     /// A sentence that says what is wrong with it.
     pub fn decode(mut key: Bytes, value: Option<Bytes>) -> Result<Option<Record>, String> {
-        let why = |Malformed(why): Malformed| why;
+        let why = |Malformed(why): Malformed| String::from(why);
         let cut = |_| "it ends too early".to_owned();
         if key.try_get_i16().map_err(cut)? != KEY {
             return Ok(None);

@@ -56,6 +56,6 @@ impl DecodeError {
 
 impl From<Malformed> for DecodeError {
     fn from(malformed: Malformed) -> DecodeError {
-        DecodeError::Malformed { what: malformed.0 }
+        DecodeError::Malformed { what: malformed.0.into() }
     }
 }

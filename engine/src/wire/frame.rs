@@ -3,7 +3,7 @@
 //! Owns only the split. It never reserves room for a length it was told; the reader's buffer grows as bytes
 //! arrive.
 
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use thiserror::Error;
 
 /// Largest frame a broker takes: Kafka's default of `socket.request.max.bytes`, in bytes.
@@ -94,7 +94,7 @@ pub(super) fn put_frame(out: &mut BytesMut, body: impl FnOnce(&mut BytesMut)) {
 /// Appends a frame of which `body` leaves out as many bytes as it returns. The length counts them.
 pub(super) fn put_open_frame(out: &mut BytesMut, body: impl FnOnce(&mut BytesMut) -> usize) {
     let start = out.len();
-    out.put_i32(0);
+    out.extend_from_slice(&[0; PREFIX_BYTES]);
     let left_out = body(out);
     let length = out.len() - start - PREFIX_BYTES + left_out;
     let length = i32::try_from(length).expect("a message is bounded by the request and fetch size limits");

@@ -2,7 +2,9 @@
 //!
 //! The correlation id of a request in an API or version that we do not know is kept: one such request is answered.
 
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use std::sync::Arc;
+
+use bytes::{BufMut, BytesMut};
 
 use super::error::DecodeError;
 use super::version::{is_flexible, supported_versions};
@@ -21,6 +23,14 @@ pub struct RequestHeader {
     pub correlation: CorrelationId,
     /// `client.id`, if the client has one.
     pub client_id: Option<String>,
+}
+
+/// A header without the client's name, which is the same in every request of a connection: it is lent, not copied.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Heading {
+    pub(crate) key: ApiKey,
+    pub(crate) version: i16,
+    pub(crate) correlation: CorrelationId,
 }
 
 /// Longest client id that is told of a frame that could not be read, in bytes.
@@ -50,9 +60,11 @@ pub fn client_id(frame: &[u8]) -> Option<String> {
     (!whole.is_empty()).then(|| whole.to_owned())
 }
 
-/// Takes the header off a request frame.
-pub(super) fn read_request_header(frame: &mut Bytes) -> Result<RequestHeader, DecodeError> {
-    let mut input = Input::new(frame.clone());
+/// Reads the header of a request. `client_id` is changed if the client calls itself something else than before.
+pub(super) fn read_request_header(
+    input: &mut Input,
+    client_id: &mut Option<Arc<str>>,
+) -> Result<Heading, DecodeError> {
     let code = i16::from_be_bytes(input.array()?);
     let version = i16::from_be_bytes(input.array()?);
     let correlation = CorrelationId(i32::from_be_bytes(input.array()?));
@@ -61,26 +73,24 @@ pub(super) fn read_request_header(frame: &mut Bytes) -> Result<RequestHeader, De
         return Err(DecodeError::UnsupportedVersion { key: code, version, correlation });
     }
     // The client id keeps its two-byte length in flexible versions too (KIP-482).
-    let client_id = match input.length(false, true)? {
-        Some(length) => {
-            let text = str::from_utf8(input.take(length)?);
-            Some(text.map_err(|_| malformed("the client id is not UTF-8"))?.to_owned())
-        }
-        None => None,
-    };
+    let said = input.length(false, true)?.map(|length| input.take(length)).transpose()?;
+    if said != client_id.as_deref().map(str::as_bytes) {
+        let text =
+            said.map(str::from_utf8).transpose().map_err(|_| malformed("the client id is not UTF-8"))?;
+        *client_id = text.map(Arc::from);
+    }
     if is_flexible(key, version) {
         input.skip_tags()?;
     }
-    frame.advance(frame.len() - input.remaining());
-    Ok(RequestHeader { key, version, correlation, client_id })
+    Ok(Heading { key, version, correlation })
 }
 
 /// Writes the header of a request.
-pub(super) fn write_request_header(header: &RequestHeader, out: &mut BytesMut) {
-    out.put_i16(header.key.code());
-    out.put_i16(header.version);
-    out.put_i32(header.correlation.0);
-    match header.client_id.as_deref().map(clipped) {
+pub(super) fn write_request_header(header: Heading, client_id: Option<&str>, out: &mut BytesMut) {
+    out.extend_from_slice(&header.key.code().to_be_bytes());
+    out.extend_from_slice(&header.version.to_be_bytes());
+    out.extend_from_slice(&header.correlation.0.to_be_bytes());
+    match client_id.map(clipped) {
         Some(id) => {
             out.put_i16(i16::try_from(id.len()).expect("clipped to what two bytes can say"));
             out.put_slice(id.as_bytes());
@@ -88,7 +98,7 @@ pub(super) fn write_request_header(header: &RequestHeader, out: &mut BytesMut) {
         None => out.put_i16(-1),
     }
     if is_flexible(header.key, header.version) {
-        out.put_u8(0);
+        out.extend_from_slice(&[0]);
     }
 }
 
@@ -98,13 +108,12 @@ fn has_tagged_fields(key: ApiKey, version: i16) -> bool {
     key != ApiKey::ApiVersions && is_flexible(key, version)
 }
 
-/// Takes the header off a response frame.
+/// Reads the header of a response.
 pub(super) fn read_response_header(
     key: ApiKey,
     version: i16,
-    frame: &mut Bytes,
+    input: &mut Input,
 ) -> Result<CorrelationId, DecodeError> {
-    let mut input = Input::new(frame.clone());
     let correlation = CorrelationId(i32::from_be_bytes(input.array()?));
     if !supported_versions(key).contains(&version) {
         return Err(DecodeError::UnsupportedVersion { key: key.code(), version, correlation });
@@ -112,7 +121,6 @@ pub(super) fn read_response_header(
     if has_tagged_fields(key, version) {
         input.skip_tags()?;
     }
-    frame.advance(frame.len() - input.remaining());
     Ok(correlation)
 }
 
@@ -123,8 +131,8 @@ pub(super) fn write_response_header(
     correlation: CorrelationId,
     out: &mut BytesMut,
 ) {
-    out.put_i32(correlation.0);
+    out.extend_from_slice(&correlation.0.to_be_bytes());
     if has_tagged_fields(key, version) {
-        out.put_u8(0);
+        out.extend_from_slice(&[0]);
     }
 }

@@ -20,17 +20,20 @@ mod tests;
 
 pub use error::DecodeError;
 pub use frame::{FRAME_BYTES_MAX, FrameError, make_room, split_frame};
+pub(crate) use header::Heading;
 pub use header::{RequestHeader, api_and_version, client_id};
 pub use parts::{Part, Parts, Slices};
 pub(crate) use version::{Reached, api_versions};
 pub use version::{advertised, client_version, supported_versions, transaction_version};
+
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
 use self::frame::{put_frame, put_open_frame};
 use self::version::is_flexible;
 pub(crate) use crate::codec::Entries;
-use crate::codec::{Io, Splice, Wire};
+use crate::codec::{Input, Io, Splice, Wire};
 use crate::error::ErrorCode;
 use crate::id::CorrelationId;
 pub use crate::message::Listener;
@@ -58,16 +61,25 @@ const ANSWERED_BY_ENTRY: [ApiKey; 9] = [
 /// # Errors
 /// [`DecodeError`]; the variants that know the correlation id carry it.
 pub fn decode_request(frame: Bytes) -> Result<(RequestHeader, Request), DecodeError> {
-    decode_request_to_answer(frame).map(|(header, request, _)| (header, request))
+    let mut client_id = None;
+    let (Heading { key, version, correlation }, request, _) =
+        decode_request_to_answer(frame, &mut client_id)?;
+    Ok((
+        RequestHeader { key, version, correlation, client_id: client_id.as_deref().map(str::to_owned) },
+        request,
+    ))
 }
 
-/// The same, and the entries that the answer is to have, if it does not say them itself.
+/// The same, and the entries that the answer is to have, if it does not say them itself. `client_id` is that of the request before,
+/// and then of this one.
 pub(crate) fn decode_request_to_answer(
-    mut frame: Bytes,
-) -> Result<(RequestHeader, Request, Option<Entries>), DecodeError> {
-    let header = header::read_request_header(&mut frame)?;
+    frame: Bytes,
+    client_id: &mut Option<Arc<str>>,
+) -> Result<(Heading, Request, Option<Entries>), DecodeError> {
+    let mut input = Input::new(frame);
+    let header = header::read_request_header(&mut input, client_id)?;
     let mut request = Request::of(header.key);
-    let mut io = Io::read(frame, header.version, is_flexible(header.key, header.version));
+    let mut io = Io::read_on(input, header.version, is_flexible(header.key, header.version));
     io.entries = ANSWERED_BY_ENTRY.contains(&header.key).then(Entries::default);
     request.exchange(&mut io)?;
     Ok((header, request, io.entries.filter(|entries| entries.is_needed)))
@@ -91,13 +103,14 @@ pub fn decode_response(
 pub(crate) fn decode_throttled_response(
     key: ApiKey,
     version: i16,
-    mut frame: Bytes,
+    frame: Bytes,
 ) -> Result<(CorrelationId, Response, Duration), DecodeError> {
-    let correlation = header::read_response_header(key, version, &mut frame)?;
+    let mut input = Input::new(frame);
+    let correlation = header::read_response_header(key, version, &mut input)?;
     let refused = ErrorCode::UnsupportedVersion.code().to_be_bytes();
-    let version = if key == ApiKey::ApiVersions && frame.starts_with(&refused) { 0 } else { version };
+    let version = if key == ApiKey::ApiVersions && input.goes_on_with(&refused) { 0 } else { version };
     let mut response = Response::of(key);
-    let mut io = Io::read(frame, version, is_flexible(key, version));
+    let mut io = Io::read_on(input, version, is_flexible(key, version));
     response.exchange(&mut io)?;
     Ok((correlation, response, io.throttle))
 }
@@ -107,11 +120,26 @@ pub(crate) fn decode_throttled_response(
 /// # Panics
 /// If the header names another API than the request is, or a version we do not speak.
 pub fn encode_request(header: &RequestHeader, request: &Request, out: &mut BytesMut) {
-    assert_eq!(header.key, request.key(), "a header must name the API of its request");
-    assert!(supported_versions(header.key).contains(&header.version), "the version must be one we speak");
+    let heading = Heading { key: header.key, version: header.version, correlation: header.correlation };
+    encode_own_request(heading, header.client_id.as_deref(), &mut request.clone(), out);
+}
+
+/// [`encode_request`] for a caller that owns the request. It goes through the same description as a message that is read, which
+/// needs it to itself: who has only borrowed it makes a clone, which shares its records.
+pub(crate) fn encode_own_request(
+    header: Heading,
+    client_id: Option<&str>,
+    request: &mut Request,
+    out: &mut BytesMut,
+) {
+    let Heading { key, version, .. } = header;
+    assert_eq!(key, request.key(), "a header must name the API of its request");
+    assert!(supported_versions(key).contains(&version), "the version must be one we speak");
     put_frame(out, |out| {
-        header::write_request_header(header, out);
-        write(&mut request.clone(), header.key, header.version, out);
+        header::write_request_header(header, client_id, out);
+        request
+            .exchange(&mut Io::write(out, version, is_flexible(key, version)))
+            .expect("only reading can fail");
     });
 }
 
@@ -149,13 +177,6 @@ pub(crate) fn encode_own_response(
         (io.throttle, io.entries) = (wait, entries);
         response.exchange(&mut io).expect("only reading can fail");
     });
-}
-
-/// Appends a message. It goes through the same description as a message that is read, which needs it to itself: who has
-/// only borrowed it makes a clone, which shares its records.
-fn write(message: &mut impl Wire, key: ApiKey, version: i16, out: &mut BytesMut) {
-    let written = message.exchange(&mut Io::write(out, version, is_flexible(key, version)));
-    written.expect("only reading can fail");
 }
 
 fn has_records_in_files(response: &Response) -> bool {

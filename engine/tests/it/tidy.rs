@@ -6,8 +6,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Module -> what it may name with `crate::`.
-const VOCABULARY: &[&str] =
-    &["id", "epoch", "offset", "time", "rng", "error", "file_range", "message", "variant", "event", "config"];
+const VOCABULARY: &[&str] = &[
+    "id",
+    "epoch",
+    "offset",
+    "time",
+    "rng",
+    "error",
+    "file_range",
+    "message",
+    "variant",
+    "event",
+    "config",
+    "sorted",
+];
 const LAYERS: &[(&str, &[&str])] = &[
     ("id", &["epoch", "offset"]),
     ("epoch", &[]),
@@ -17,6 +29,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("error", &[]),
     ("file_range", &[]),
     ("variant", &[]),
+    ("sorted", &[]),
     ("codec", &["id", "epoch", "offset", "time", "error", "file_range", "rng"]),
     ("message", &["id", "epoch", "offset", "time", "error", "file_range", "codec"]),
     ("event", &["id", "epoch", "offset", "message"]),

@@ -184,8 +184,8 @@ fn first_difference(
     other: &ReplicaView,
     (from, end): (Offset, Offset),
 ) -> (u64, Option<(BatchId, BatchId)>) {
-    let start = one.log.partition_point(|batch| batch.last < from);
-    let mut theirs = other.log.partition_point(|batch| batch.last < from);
+    let start = one.batches_before(from);
+    let mut theirs = other.batches_before(from);
     let mut compared = 0;
     for batch in one.log.iter().skip(start).take_while(|batch| batch.last < end) {
         while other.log.get(theirs).is_some_and(|candidate| candidate.last < batch.base) {

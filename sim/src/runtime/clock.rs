@@ -128,8 +128,8 @@ impl Future for Sleep {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         let (mono, host) = (self.mono, self.host);
-        let runtime = Rc::clone(self.timer.runtime());
         let (reached, at) = {
+            let runtime = self.timer.runtime();
             let hosts = runtime.hosts.borrow();
             let clock = &hosts[host.index()].clock;
             (clock.mono(runtime.now_nanos()) >= mono, clock.true_time(mono))

@@ -46,7 +46,9 @@ impl Wake for TaskWaker {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        if !self.listed.swap(true, Ordering::Relaxed) {
+        // All tasks are on one thread, and a swap costs many times a load and a store.
+        if !self.listed.load(Ordering::Relaxed) {
+            self.listed.store(true, Ordering::Relaxed);
             self.list.woken.lock().unwrap_or_else(PoisonError::into_inner).push(self.ready);
             self.list.any.store(true, Ordering::Relaxed);
         }
@@ -201,7 +203,8 @@ impl Tasks {
     }
 
     fn collect_woken(&mut self) {
-        if self.list.any.swap(false, Ordering::Relaxed) {
+        if self.list.any.load(Ordering::Relaxed) {
+            self.list.any.store(false, Ordering::Relaxed);
             let mut woken = self.list.woken.lock().unwrap_or_else(PoisonError::into_inner);
             self.ready.append(&mut woken);
         }

@@ -15,7 +15,7 @@ use super::core::Runtime;
 use super::host::HostId;
 
 /// A heap smaller than this is never rebuilt for the sake of cancelled entries.
-const REBUILD_MIN: usize = 1024;
+const REBUILD_MIN: usize = 128;
 
 /// Names one set timer.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,6 @@
 mod plan;
 mod session;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
 use self::plan::{Limits, Plan, Reader, Target, Verdict};
@@ -26,6 +25,7 @@ use crate::message::{FetchRequest, FetchResponse, FetchedTopic, IsrMember, Metad
 use crate::metadata::TopicImage;
 use crate::replica::{FollowerFetch, Leader, Replica};
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::storage::{DiskDone, DiskError, DiskOutcome, FileName};
 use crate::time::{Instant, Now};
 
@@ -44,11 +44,11 @@ pub(super) struct ReadSlot {
 #[derive(Debug)]
 pub(super) struct Fetches {
     sessions: Sessions,
-    waiting: Parked<PendingFetch>,
-    reading: BTreeMap<ReadId, ReadingFetch>,
+    waiting: Parked<Box<PendingFetch>>,
+    reading: SortedMap<ReadId, ReadingFetch>,
     next_read: ReadId,
     /// Files in which readers have found damage.
-    damaged: BTreeSet<FileName>,
+    damaged: SortedSet<FileName>,
 }
 
 /// A fetch that is not answered yet.
@@ -59,12 +59,12 @@ struct PendingFetch {
     session: Session,
     limits: Limits,
     /// What it looks at, in order.
-    targets: BTreeMap<Place, Target>,
+    targets: SortedMap<Place, Target>,
     /// Where the targets stand that are partitions: finds the one that changed.
-    by_partition: BTreeMap<TopicPartition, Place>,
+    by_partition: SortedMap<TopicPartition, Place>,
     /// The targets that have something to say: found when it was parked, or changed since. The others need not be looked
     /// at again.
-    news: BTreeSet<Place>,
+    news: SortedSet<Place>,
     deadline: Instant,
 }
 
@@ -83,9 +83,9 @@ impl Fetches {
         Fetches {
             sessions: Sessions::new(slots, Rng::from_seed(boot).fork("fetch-session")),
             waiting: Parked::default(),
-            reading: BTreeMap::new(),
+            reading: SortedMap::new(),
             next_read: 0,
-            damaged: BTreeSet::new(),
+            damaged: SortedSet::new(),
         }
     }
 
@@ -131,14 +131,14 @@ impl Broker {
             rack: request.rack_id,
         };
         let verdicts = if reader.is_consumer() {
-            BTreeMap::new()
+            SortedMap::new()
         } else {
             self.note_follower(now, (session, follower), &targets, effects)
         };
         let bytes_max = request.max_bytes.min(self.settings.config.fetch_max_bytes);
         let most = if reader.is_consumer() { self.readable_at_once(&context) } else { usize::MAX };
         let bytes = |limit: i32| usize::try_from(limit).unwrap_or(0).min(most);
-        let fetch = PendingFetch {
+        let fetch = Box::new(PendingFetch {
             context,
             reader,
             session,
@@ -146,28 +146,27 @@ impl Broker {
                 bytes_min: bytes(request.min_bytes.min(bytes_max)),
                 bytes_max: bytes(bytes_max),
             },
-            by_partition: BTreeMap::new(),
-            news: BTreeSet::new(),
+            by_partition: SortedMap::new(),
+            news: SortedSet::new(),
             targets,
             deadline: now.mono.after(request.max_wait),
-        };
+        });
         let plan = self.plan_fetch(&fetch, fetch.targets.keys(), &verdicts);
         self.let_rest(now, (session, follower), &fetch, &plan, &verdicts);
         self.serve_or_wait(now, fetch, plan, effects);
     }
 
     /// Finds the topic of each partition that is wanted. Neighbours are most often of one topic.
-    fn targets(&self, wanted: impl IntoIterator<Item = Wanted>) -> BTreeMap<Place, Target> {
+    fn targets(&self, wanted: Vec<Wanted>) -> SortedMap<Place, Target> {
         let mut found: Option<(TopicKey, Option<&TopicImage>)> = None;
-        let target = |wanted: Wanted| {
+        let placed = |wanted: Wanted| {
             let image = match &found {
                 Some((topic, image)) if *topic == wanted.topic => *image,
                 _ => found.insert((wanted.topic.clone(), self.topic(&wanted.topic))).1,
             };
-            let partition = image.map(|image| partition_of(image, wanted.fetch.partition));
-            (wanted.place, Target { partition, wanted })
+            (wanted.place, target(image, wanted))
         };
-        wanted.into_iter().map(target).collect()
+        wanted.into_iter().map(placed).collect()
     }
 
     fn topic(&self, topic: &TopicKey) -> Option<&TopicImage> {
@@ -182,11 +181,11 @@ impl Broker {
         &mut self,
         now: Now,
         (session, follower): (Session, IsrMember),
-        targets: &BTreeMap<Place, Target>,
+        targets: &SortedMap<Place, Target>,
         effects: &mut Effects,
-    ) -> BTreeMap<Place, Verdict> {
-        let mut verdicts = BTreeMap::new();
-        for (place, target) in targets {
+    ) -> SortedMap<Place, Verdict> {
+        let mut verdicts = SortedMap::new();
+        for (place, target) in targets.iter() {
             let Some(partition) = &target.partition else { continue };
             let Some(replica) = self.replicas.get_for_fetch(partition, session.id()) else { continue };
             let is_of_epoch = target.wanted.fetch.current_leader_epoch == replica.leader_epoch();
@@ -214,11 +213,11 @@ impl Broker {
         verdicts
     }
 
-    fn serve_or_wait(&mut self, now: Now, mut fetch: PendingFetch, plan: Plan, effects: &mut Effects) {
+    fn serve_or_wait(&mut self, now: Now, mut fetch: Box<PendingFetch>, plan: Plan, effects: &mut Effects) {
         // In a session everything may rest.
         let asks_nothing = fetch.targets.is_empty() && fetch.session.id() == 0;
         if plan.is_ready(fetch.limits) || fetch.deadline <= now.mono || asks_nothing {
-            return self.start_reads(now, fetch, plan, effects);
+            return self.start_reads(now, *fetch, plan, effects);
         }
         let of = |(place, target): (&Place, &Target)| Some((target.partition.clone()?, *place));
         fetch.by_partition = fetch.targets.iter().filter_map(of).collect();
@@ -256,7 +255,7 @@ impl Broker {
         (session, follower): (Session, IsrMember),
         fetch: &PendingFetch,
         plan: &Plan,
-        verdicts: &BTreeMap<Place, Verdict>,
+        verdicts: &SortedMap<Place, Verdict>,
     ) {
         // To name the nearest replica a leader must know who caught up last.
         let Session::Next { id: session, .. } = session else { return };
@@ -267,7 +266,7 @@ impl Broker {
         if !is_consumer {
             self.replicas.fetched(session, follower, now.mono);
         }
-        for (place, target) in &fetch.targets {
+        for (place, target) in fetch.targets.iter() {
             let Some(partition) = &target.partition else { continue };
             let has_news = plan.answers.binary_search_by_key(place, |(place, _)| *place).is_ok();
             let may = |replica: &Replica| match is_consumer {
@@ -288,12 +287,12 @@ impl Broker {
 
     /// What rested and may have changed is looked at again, also by requests that wait.
     fn note_woken(&mut self) {
-        for (partition, Rest { session, place, .. }) in self.replicas.take_woken() {
+        while let Some((partition, Rest { session, place, .. })) = self.replicas.take_woken() {
             let Some((wanted, waiting)) = self.fetches.sessions.wake(session, place) else { continue };
             let Some(waiting) = waiting else { continue };
-            let Some((_, target)) = self.targets([wanted]).pop_first() else { continue };
+            let target = target(self.topic(&wanted.topic), wanted);
             let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { continue };
-            fetch.targets.entry(place).or_insert(target);
+            fetch.targets.get_or_insert_with(&place, || target);
             fetch.by_partition.insert(partition.clone(), place);
             self.fetches.waiting.join(waiting, &partition);
         }
@@ -304,7 +303,7 @@ impl Broker {
         &self,
         fetch: &PendingFetch,
         targets: impl IntoIterator<Item = &'a Place>,
-        verdicts: &BTreeMap<Place, Verdict>,
+        verdicts: &SortedMap<Place, Verdict>,
     ) -> Plan {
         let mut plan = Plan::default();
         for place in targets {
@@ -342,7 +341,7 @@ impl Broker {
     }
 
     /// Counts what followers get, for throttles.
-    fn note_sent(&mut self, now: Now, plan: &Plan, targets: &BTreeMap<Place, Target>) {
+    fn note_sent(&mut self, now: Now, plan: &Plan, targets: &SortedMap<Place, Target>) {
         for (answer, read) in &plan.reads {
             let target = plan.answers.get(*answer).and_then(|(place, _)| targets.get(place));
             if let Some(partition) = target.and_then(|target| target.partition.as_ref()) {
@@ -433,48 +432,53 @@ impl Broker {
     pub(super) fn release_fetches(&mut self, now: Now, partition: &TopicPartition, effects: &mut Effects) {
         self.note_woken();
         for id in self.fetches.waiting.waiting_on(partition) {
-            if self.is_ready(id, partition) {
-                self.serve_parked(now, id, effects);
+            if let Some(plan) = self.plan_if_ready(id, partition) {
+                self.serve_parked(now, id, plan, effects);
             }
         }
     }
 
-    /// True if the change of one partition lets the fetch be answered. That partition is looked at first: with
-    /// `fetch.min.bytes=1` the others need not be.
-    fn is_ready(&mut self, id: ParkId, changed: &TopicPartition) -> bool {
-        let Some(fetch) = self.fetches.waiting.get_mut(id) else { return false };
-        let Some(place) = fetch.by_partition.get(changed).copied() else { return false };
+    /// The answer, if the change of one partition lets the fetch be answered. That partition is looked at first: if it has nothing,
+    /// the others need not be.
+    fn plan_if_ready(&mut self, id: ParkId, changed: &TopicPartition) -> Option<Plan> {
+        let fetch = self.fetches.waiting.get_mut(id)?;
+        let place = *fetch.by_partition.get(changed)?;
         fetch.news.insert(place);
-        let Some(fetch) = self.fetches.waiting.get(id) else { return false };
-        let plan = self.plan_fetch(fetch, iter::once(&place), &BTreeMap::new());
-        plan.is_ready(fetch.limits) || plan.bytes > 0 && self.plan_news(fetch).is_ready(fetch.limits)
+        let fetch = self.fetches.waiting.get(id)?;
+        let plan = self.plan_fetch(fetch, iter::once(&place), &SortedMap::new());
+        let is_ready = plan.is_ready(fetch.limits);
+        if fetch.news.len() == 1 || !is_ready && plan.bytes == 0 {
+            return is_ready.then_some(plan);
+        }
+        Some(self.plan_news(fetch)).filter(|all| is_ready || all.is_ready(fetch.limits))
     }
 
     fn plan_news(&self, fetch: &PendingFetch) -> Plan {
-        self.plan_fetch(fetch, &fetch.news, &BTreeMap::new())
+        self.plan_fetch(fetch, fetch.news.iter(), &SortedMap::new())
     }
 
-    fn serve_parked(&mut self, now: Now, id: ParkId, effects: &mut Effects) {
+    fn serve_parked(&mut self, now: Now, id: ParkId, plan: Plan, effects: &mut Effects) {
         if let Some(fetch) = self.fetches.waiting.take(id) {
             debug_assert!(
                 self.knows_news(&fetch),
                 "a change of a partition was not told to who waits for it"
             );
-            let plan = self.plan_news(&fetch);
             self.serve_or_wait(now, fetch, plan, effects);
         }
     }
 
     /// True if a follower's fetch knows every target that has something to say.
     fn knows_news(&self, fetch: &PendingFetch) -> bool {
-        let all = self.plan_fetch(fetch, fetch.targets.keys(), &BTreeMap::new());
+        let all = self.plan_fetch(fetch, fetch.targets.keys(), &SortedMap::new());
         fetch.reader.replica == NodeId::NONE
             || all.answers.iter().all(|(place, _)| fetch.news.contains(place))
     }
 
     pub(super) fn expire_fetches(&mut self, now: Now, effects: &mut Effects) {
-        while let Some(id) = self.fetches.waiting.expired(now.mono) {
-            self.serve_parked(now, id, effects);
+        while let Some(id) = self.fetches.waiting.expired(now.mono)
+            && let Some(fetch) = self.fetches.waiting.get(id)
+        {
+            self.serve_parked(now, id, self.plan_news(fetch), effects);
         }
     }
 
@@ -485,6 +489,10 @@ impl Broker {
         self.release_deletions(partition, effects);
         self.release_fetches(now, partition, effects);
     }
+}
+
+fn target(topic: Option<&TopicImage>, wanted: Wanted) -> Target {
+    Target { partition: topic.map(|topic| partition_of(topic, wanted.fetch.partition)), wanted }
 }
 
 /// Groups neighbours of one topic, as the response has them.

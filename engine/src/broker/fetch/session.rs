@@ -13,14 +13,13 @@
 //! Partitions whose records were sent go to the end of the session's order, so that none starves when an answer is
 //! full.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::broker::parked::ParkId;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, PartitionIndex, TopicId, TopicName};
 use crate::message::{FetchPartition, FetchRequest, FetchedPartition};
 use crate::offset::Offset;
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Duration, Instant};
 
 /// A session used within this time is not evicted (Kafka's `MinIncrementalFetchSessionEvictionMs`).
@@ -111,11 +110,11 @@ struct Cache {
     follower: bool,
     created: Instant,
     used: Instant,
-    partitions: BTreeMap<Place, Wanted>,
-    places: BTreeMap<(TopicKey, PartitionIndex), Place>,
+    partitions: SortedMap<Place, Wanted>,
+    places: SortedMap<(TopicKey, PartitionIndex), Place>,
     next_place: Place,
     /// What a request looks at. The others rest: they have nothing to say until somebody wakes them.
-    awake: BTreeSet<Place>,
+    awake: SortedSet<Place>,
     /// Its request that waits, if none has come since.
     waiting: Option<ParkId>,
     /// Its size when it was used last: what the eviction order goes by.
@@ -130,12 +129,12 @@ type Worth = (bool, usize, i32);
 pub(super) struct Sessions {
     slots: usize,
     rng: Rng,
-    caches: BTreeMap<i32, Cache>,
-    by_use: BTreeSet<(Instant, i32)>,
+    caches: SortedMap<i32, Cache>,
+    by_use: SortedSet<(Instant, i32)>,
     /// Those a consumer's new session may replace.
-    evictable: BTreeSet<Worth>,
+    evictable: SortedSet<Worth>,
     /// Those a follower's new session may replace.
-    evictable_by_follower: BTreeSet<Worth>,
+    evictable_by_follower: SortedSet<Worth>,
 }
 
 impl Cache {
@@ -199,10 +198,10 @@ impl Sessions {
         Sessions {
             slots,
             rng,
-            caches: BTreeMap::new(),
-            by_use: BTreeSet::new(),
-            evictable: BTreeSet::new(),
-            evictable_by_follower: BTreeSet::new(),
+            caches: SortedMap::new(),
+            by_use: SortedSet::new(),
+            evictable: SortedSet::new(),
+            evictable_by_follower: SortedSet::new(),
         }
     }
 
@@ -318,10 +317,10 @@ impl Sessions {
             follower,
             created: now,
             used: now,
-            partitions: BTreeMap::new(),
-            places: BTreeMap::new(),
+            partitions: SortedMap::new(),
+            places: SortedMap::new(),
             next_place: 0,
-            awake: BTreeSet::new(),
+            awake: SortedSet::new(),
             waiting: None,
             size: answered.len(),
         };
@@ -358,10 +357,12 @@ impl Sessions {
     fn touch(&mut self, id: i32, now: Instant) {
         let Some(cache) = self.caches.get_mut(&id) else { return };
         self.by_use.remove(&(cache.used, id));
-        self.evictable.remove(&cache.worth(id));
-        self.evictable_by_follower.remove(&cache.worth(id));
         cache.used = now;
-        cache.size = cache.partitions.len();
+        if cache.size != cache.partitions.len() {
+            self.evictable.remove(&cache.worth(id));
+            self.evictable_by_follower.remove(&cache.worth(id));
+            cache.size = cache.partitions.len();
+        }
         self.by_use.insert((now, id));
         let old = now.since(cache.created) > EVICTION;
         if old {

@@ -21,7 +21,7 @@ use super::Broker;
 use super::hosting::Shards;
 use crate::id::ConnectionId;
 use crate::machine::{Effects, Wakeup};
-use crate::time::{Duration, Instant, Now};
+use crate::time::{Duration, Instant, Now, earliest};
 use crate::transaction::{Shard, Ticket};
 
 /// The transactions this broker coordinates, and those whose records it stores.
@@ -41,9 +41,8 @@ pub(super) struct Transactions {
 
 impl Transactions {
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        let timers = [self.ends.retry_at(), self.held.retry_at()];
-        let timers = timers.into_iter().flatten().map(|at| (at, Wakeup::Transaction));
-        timers.chain(self.shards.next_wakeup()).chain(self.ended.next_deadline()).min()
+        let retry = earliest(self.ends.retry_at(), self.held.retry_at()).map(|at| (at, Wakeup::Transaction));
+        earliest(retry, earliest(self.shards.next_wakeup(), self.ended.next_deadline()))
     }
 
     /// Whatever the connection waits for is answered to nobody.

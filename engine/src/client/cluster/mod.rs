@@ -23,13 +23,13 @@ pub(in crate::client) use metadata::Metadata;
 use super::backoff::Backoff;
 use super::connection::Connection;
 use super::outcome::ClientError;
-use super::signal::{Alarm, Signal, earlier};
+use super::signal::{Alarm, Signal};
 use crate::config::{ConsumerConfig, ProducerConfig};
 use crate::driver::{Clock as _, Platform, Spawner as _};
 use crate::id::{Endpoint, NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{LeaderIdAndEpoch, MetadataBroker, MetadataRequest, MetadataResponse, TopicRef};
 use crate::rng::Rng;
-use crate::time::{Duration, Instant};
+use crate::time::{Duration, Instant, earliest};
 
 /// The settings all clients share; the fields are Kafka's keys.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -325,9 +325,9 @@ impl<P: Platform> Cluster<P> {
                     // It takes no more now. There is a cluster, so wait for it.
                     Route::Open(_) => {
                         busy = true;
-                        soonest = earlier(soonest, Some(now.after(self.shared.config.reconnect_backoff)));
+                        soonest = earliest(soonest, Some(now.after(self.shared.config.reconnect_backoff)));
                     }
-                    Route::Backoff(not_before, _) => soonest = earlier(soonest, Some(not_before)),
+                    Route::Backoff(not_before, _) => soonest = earliest(soonest, Some(not_before)),
                 }
             }
             if busy {

@@ -26,7 +26,7 @@ use crate::id::{CorrelationId, Endpoint, TopicId};
 use crate::message::{ApiKey, ApiVersionsResponse, Request, Response};
 use crate::time::{Duration, Instant};
 use crate::variant::TransactionProtocol;
-use crate::wire::{RequestHeader, client_version, encode_request, transaction_version};
+use crate::wire::{Heading, client_version, encode_own_request, transaction_version};
 
 /// How long a connection is waited for.
 #[derive(Clone, Copy, Debug)]
@@ -227,7 +227,7 @@ impl Connection {
     }
 
     /// Queues `request`, in the order of the calls. `timeout` counts from now.
-    pub(super) fn call(&self, request: &Request, timeout: Duration) -> Call {
+    pub(super) fn call(&self, request: Request, timeout: Duration) -> Call {
         let (reply, call) = oneshot::channel();
         if let Err(why) = self.queue(request, timeout, reply) {
             let (refused, call) = oneshot::channel();
@@ -252,17 +252,18 @@ impl Connection {
         R: TryFrom<Response, Error = ApiKey>,
     {
         let request = request.into();
+        let key = request.key();
         let lost = || CallError { why: ConnectionError::Closed, sent: true };
-        let response = self.call(&request, timeout).await.unwrap_or_else(|_| Err(lost()))?;
+        let response = self.call(request, timeout).await.unwrap_or_else(|_| Err(lost()))?;
         response.and_then(|response| R::try_from(response).ok()).ok_or_else(|| CallError {
-            why: ConnectionError::Malformed(format!("not a response to {:?}", request.key())),
+            why: ConnectionError::Malformed(format!("not a response to {key:?}")),
             sent: true,
         })
     }
 
     fn queue(
         &self,
-        request: &Request,
+        mut request: Request,
         timeout: Duration,
         reply: oneshot::Sender<Reply>,
     ) -> Result<(), ConnectionError> {
@@ -276,15 +277,15 @@ impl Connection {
         let key = request.key();
         let version =
             client_version(key, state.versions.as_ref()).ok_or(ConnectionError::Unsupported(key))?;
-        let version = version.min(highest_version(request, state.versions.as_ref()));
+        let version = version.min(highest_version(&request, state.versions.as_ref()));
         let correlation = state.next_correlation();
-        let header = RequestHeader { key, version, correlation, client_id: Some(shared.client_id.clone()) };
+        let header = Heading { key, version, correlation };
         let before = state.outgoing.len();
-        encode_request(&header, request, &mut state.outgoing);
+        encode_own_request(header, Some(&shared.client_id), &mut request, &mut state.outgoing);
         state.queued += (state.outgoing.len() - before) as u64;
         let deadline = (self.handle.now)().after(timeout);
         let waiting = Waiting { correlation, key, version, end: state.queued, deadline, reply };
-        if expects_response(request) {
+        if expects_response(&request) {
             state.answered.push_back(waiting);
         } else {
             state.unanswered.push_back(waiting);

@@ -103,7 +103,7 @@ fn metadata(controller: i32) -> Response {
 
 async fn controllers(connection: Connection) -> Vec<Result<NodeId, ConnectionError>> {
     connection.ready().await.expect("open");
-    let calls: Vec<_> = (0..2).map(|_| connection.call(&metadata_request(), TIMEOUT)).collect();
+    let calls: Vec<_> = (0..2).map(|_| connection.call(metadata_request(), TIMEOUT)).collect();
     let mut answers = Vec::new();
     for call in calls {
         answers.push(match call.await.expect("an end") {
@@ -198,7 +198,7 @@ fn a_request_without_an_answer_ends_when_it_is_written() {
             connection.ready().await.expect("open");
             let acks = Acks::None.code();
             let request = ProduceRequest::new(acks, TIMEOUT, Vec::new());
-            connection.call(&request.into(), TIMEOUT).await.expect("an end")
+            connection.call(request.into(), TIMEOUT).await.expect("an end")
         },
         async |mut peer| {
             peer.agree().await;
@@ -213,7 +213,7 @@ fn a_connection_whose_handle_is_dropped_is_closed() {
     let closed = run(
         async |platform, connection| {
             connection.ready().await.expect("open");
-            let call = connection.call(&metadata_request(), TIMEOUT);
+            let call = connection.call(metadata_request(), TIMEOUT);
             drop(connection);
             platform.sleep(TIMEOUT).await;
             call.await.expect("an end").expect_err("closed").why

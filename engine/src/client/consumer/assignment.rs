@@ -11,6 +11,7 @@ use crate::epoch::LeaderEpoch;
 use crate::id::{NodeId, TopicPartition};
 use crate::offset::Offset;
 use crate::record::{BatchError, CommittedOnly, batches};
+use crate::sorted::SortedSet;
 use crate::time::Instant;
 
 /// Where a consumer will read next.
@@ -128,7 +129,7 @@ pub(super) struct Assignment {
     ready: VecDeque<TopicPartition>,
     /// Partitions that may need another request than before, or are assigned no longer. Every change puts its partition here, so
     /// that a poll need not look at the others.
-    changed: BTreeSet<TopicPartition>,
+    changed: SortedSet<TopicPartition>,
     generations: u64,
 }
 
@@ -137,7 +138,7 @@ impl Assignment {
         Assignment {
             partitions: BTreeMap::new(),
             ready: VecDeque::new(),
-            changed: BTreeSet::new(),
+            changed: SortedSet::new(),
             generations: 0,
         }
     }

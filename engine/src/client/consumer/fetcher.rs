@@ -1,6 +1,6 @@
 //! Requests of a consumer and their answers (Kafka's `Fetcher` and `OffsetFetcher`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -22,6 +22,7 @@ use crate::message::{
 };
 use crate::offset::Offset;
 use crate::record::CommittedOnly;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Instant, Timestamp};
 
 /// A partition whose position a request asks about.
@@ -100,9 +101,9 @@ fn validation_request(state: &State, partitions: &[(TopicPartition, LeaderEpoch)
 #[derive(Default)]
 struct Needs {
     /// Partitions whose positions are to be asked about.
-    questions: BTreeMap<(Purpose, NodeId), Vec<(TopicPartition, LeaderEpoch)>>,
+    questions: SortedMap<(Purpose, NodeId), Vec<(TopicPartition, LeaderEpoch)>>,
     /// A broker is not asked for more while records of it wait here: Kafka's consumer spares its fetch session so.
-    full: BTreeSet<NodeId>,
+    full: SortedSet<NodeId>,
     /// When a pause after a failure ends.
     next: Option<Instant>,
 }
@@ -208,8 +209,8 @@ impl<P: Platform> Shared<P> {
         now: Instant,
         broker: NodeId,
         response: FetchResponse,
-    ) -> BTreeSet<TopicPartition> {
-        let mut answered = BTreeSet::new();
+    ) -> SortedSet<TopicPartition> {
+        let mut answered = SortedSet::new();
         for topic in response.topics {
             // What is said of a deleted topic must not be taken for its successor's.
             let by_id = || {
@@ -372,7 +373,7 @@ impl<P: Platform> Shared<P> {
                 Some(Asked { partition, generation, epoch })
             };
             let asked = partitions.into_iter().filter_map(ask).collect();
-            let call = connection.call(&request, self.config.request_timeout);
+            let call = connection.call(request, self.config.request_timeout);
             state.in_flight.push(InFlight { broker, purpose, call, asked });
         }
         let purpose = Purpose::Fetch;
@@ -380,7 +381,7 @@ impl<P: Platform> Shared<P> {
         let free: Vec<_> =
             state.sessions.brokers().filter(|broker| !full.contains(broker)).filter_map(free).collect();
         for (broker, connection) in free {
-            let call = connection.call(&self.fetch_request(state, broker), self.config.request_timeout);
+            let call = connection.call(self.fetch_request(state, broker), self.config.request_timeout);
             state.in_flight.push(InFlight { broker, purpose, call, asked: Vec::new() });
         }
         next
@@ -433,7 +434,7 @@ impl<P: Platform> Shared<P> {
                     return follower.is_some();
                 }
                 (Some(broker), None) => {
-                    needs.questions.entry((purpose, broker)).or_default().push((partition.clone(), epoch));
+                    needs.questions.get_or_default(&(purpose, broker)).push((partition.clone(), epoch));
                 }
                 (None, _) => leaderless = true,
             }

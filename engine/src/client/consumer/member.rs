@@ -9,11 +9,11 @@ use super::group::{Attention, Group, GroupMetadata, Offsets, RebalanceListener, 
 use super::{ConsumedRecord, Consumer, Position};
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::{Alarm, earlier, within};
+use crate::client::signal::{Alarm, within};
 use crate::driver::Platform;
 use crate::error::ErrorCode;
 use crate::id::{TopicName, TopicPartition};
-use crate::time::Duration;
+use crate::time::{Duration, earliest};
 use crate::variant::ProtocolVariant;
 
 impl<P: Platform> Consumer<P> {
@@ -131,13 +131,13 @@ impl<P: Platform> Consumer<P> {
                         if !records.is_empty() {
                             return Poll::Ready(records);
                         }
-                        earlier(next, Some(group.next_attention(now)))
+                        earliest(next, Some(group.next_attention(now)))
                     }
                 };
                 if now >= deadline {
                     return Poll::Ready(Vec::new());
                 }
-                alarm.set(earlier(next, Some(deadline)));
+                alarm.set(earliest(next, Some(deadline)));
                 let signalled = shared.signal.poll(context).is_ready();
                 if !signalled && alarm.poll(context).is_pending() {
                     return Poll::Pending;

@@ -40,7 +40,7 @@ use self::sessions::Sessions;
 use super::cluster::{Cluster, ClusterConfig};
 use super::offsets::{Listed, list_offsets};
 use super::outcome::Outcome;
-use super::signal::{Alarm, Signal, earlier};
+use super::signal::{Alarm, Signal};
 use crate::config::ConsumerConfig;
 use crate::driver::Platform;
 use crate::epoch::LeaderEpoch;
@@ -48,7 +48,7 @@ use crate::id::{Endpoint, TopicPartition};
 use crate::message::{ListedOffset, OffsetSpec};
 use crate::offset::Offset;
 use crate::rng::Rng;
-use crate::time::{Duration, Instant, Timestamp};
+use crate::time::{Duration, Instant, Timestamp, earliest};
 
 /// A record that was read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -268,7 +268,7 @@ impl<P: Platform> Shared<P> {
             if !records.is_empty() || now >= deadline {
                 return records;
             }
-            alarm.set(earlier(next, Some(deadline)));
+            alarm.set(earliest(next, Some(deadline)));
             alarm.wait(&self.signal).await;
         }
     }
@@ -284,5 +284,5 @@ impl<P: Platform> Shared<P> {
 
 /// The earliest of several times to look again.
 fn sooner(next: &mut Option<Instant>, other: Instant) {
-    *next = earlier(*next, Some(other));
+    *next = earliest(*next, Some(other));
 }

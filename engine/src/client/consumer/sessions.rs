@@ -1,18 +1,17 @@
 //! A consumer's fetch sessions (KIP-227), one with each broker, and which partition is read in which.
 
-use std::collections::BTreeMap;
-
 use crate::fetch_session::{Asked, FetchSession};
 use crate::id::{NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{FetchPartition, FetchRequest, FetchResponse};
+use crate::sorted::SortedMap;
 
 #[derive(Default)]
 pub(super) struct Sessions {
-    sessions: BTreeMap<NodeId, FetchSession>,
+    sessions: SortedMap<NodeId, FetchSession>,
     /// With the generation that the partition had when it was put there.
-    read_at: BTreeMap<TopicPartition, (NodeId, u64)>,
+    read_at: SortedMap<TopicPartition, (NodeId, u64)>,
     /// Answers have only the ids.
-    names: BTreeMap<TopicId, TopicName>,
+    names: SortedMap<TopicId, TopicName>,
 }
 
 impl Sessions {
@@ -28,8 +27,8 @@ impl Sessions {
             self.forget(partition);
             self.read_at.insert(partition.clone(), (broker, generation));
         }
-        self.names.entry(topic).or_insert_with(|| partition.topic.clone());
-        self.sessions.entry(broker).or_insert_with(FetchSession::with_names).ask(partition, topic, fetch);
+        self.names.get_or_insert_with(&topic, || partition.topic.clone());
+        self.sessions.get_or_insert_with(&broker, FetchSession::with_names).ask(partition, topic, fetch);
     }
 
     /// The partition is not read for now. What a request under way brings of it is dropped.
@@ -53,7 +52,7 @@ impl Sessions {
 
     /// Adds to a request what has changed since the last one to this broker.
     pub(super) fn complete(&mut self, broker: NodeId, request: FetchRequest) -> FetchRequest {
-        self.sessions.entry(broker).or_insert_with(FetchSession::with_names).complete(request)
+        self.sessions.get_or_insert_with(&broker, FetchSession::with_names).complete(request)
     }
 
     /// Takes in what an answer says about the session. False if the session does not go on.
@@ -84,8 +83,13 @@ impl Sessions {
     /// Gives up the session with a broker. Returns the partitions that it was asked for.
     pub(super) fn end(&mut self, broker: NodeId) -> Vec<TopicPartition> {
         let Some(session) = self.sessions.get_mut(&broker) else { return Vec::new() };
-        let ended = self.read_at.extract_if(.., |_, (at, _)| *at == broker).map(|(partition, _)| partition);
-        let ended = ended.filter(|partition| session.told(partition).is_some()).collect();
+        let mut ended = Vec::new();
+        self.read_at.retain(|partition, (at, _)| {
+            if *at == broker && session.told(partition).is_some() {
+                ended.push(partition.clone());
+            }
+            *at != broker
+        });
         session.begin_anew();
         ended
     }

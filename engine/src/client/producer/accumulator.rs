@@ -13,13 +13,14 @@ use super::sequences::{Identity, Sequences, Settled};
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
+use crate::sorted::SortedSet;
 use crate::time::{Duration, Instant, Timestamp};
 
 #[derive(Default)]
 struct Queue {
     batches: VecDeque<Batch>,
     /// First records of the batches under way.
-    under_way: BTreeSet<u64>,
+    under_way: SortedSet<u64>,
     sequences: Sequences,
 }
 
@@ -59,9 +60,9 @@ pub(super) struct Accumulator {
     free: usize,
     queues: BTreeMap<TopicPartition, Queue>,
     /// The partitions whose queues are not empty. Of thousands, few have a batch at any time.
-    filled: BTreeSet<TopicPartition>,
+    filled: SortedSet<TopicPartition>,
     /// First records of all batches without an outcome.
-    incomplete: BTreeSet<u64>,
+    incomplete: SortedSet<u64>,
 }
 
 impl Accumulator {
@@ -79,8 +80,8 @@ impl Accumulator {
             troubled: BTreeSet::new(),
             free: config.buffer_memory,
             queues: BTreeMap::new(),
-            filled: BTreeSet::new(),
-            incomplete: BTreeSet::new(),
+            filled: SortedSet::new(),
+            incomplete: SortedSet::new(),
         }
     }
 
@@ -282,7 +283,7 @@ impl Accumulator {
     /// Partitions with batches that wait to be announced.
     pub(super) fn to_announce(&self) -> Vec<TopicPartition> {
         let Some(announced) = &self.announced else { return Vec::new() };
-        self.filled.difference(announced).cloned().collect()
+        self.filled.iter().filter(|partition| !announced.contains(*partition)).cloned().collect()
     }
 
     /// The coordinator knows of these partitions.
@@ -319,7 +320,7 @@ impl Accumulator {
     /// A transactional producer gives the whole transaction up instead, and its coordinator decides about the epoch.
     pub(super) fn settle(&mut self) -> Vec<Batch> {
         let mut given_up = Vec::new();
-        if self.transactional {
+        if self.transactional || self.troubled.is_empty() {
             return given_up;
         }
         for partition in std::mem::take(&mut self.troubled) {

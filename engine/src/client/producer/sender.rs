@@ -3,7 +3,7 @@
 //! Each turn takes in what was answered, gives up what is too old, puts blocked records into batches, sends what is
 //! ready, and says when to look again. A turn is taken only when something happened; nothing polls.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use tokio::sync::oneshot::error::TryRecvError;
@@ -14,13 +14,14 @@ use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
 use crate::client::connection::{Call, CallError, Connection, ConnectionError, Reply};
 use crate::client::outcome::{ClientError, Effect, Outcome, effect, is_stale_metadata};
-use crate::client::signal::{Alarm, earlier};
+use crate::client::signal::Alarm;
 use crate::driver::{Platform, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{ApiKey, ProducePartition, ProduceRequest, Request, Response};
 use crate::offset::Offset;
-use crate::time::Instant;
+use crate::sorted::SortedMap;
+use crate::time::{Instant, earliest};
 
 /// One Produce request under way.
 struct InFlight {
@@ -38,7 +39,7 @@ struct Failure {
 /// Runs until the producer is closed and everything has its outcome.
 pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
     let mut alarm = Alarm::new(shared.platform.clock().clone());
-    let mut sender = Sender { shared: &shared, in_flight: BTreeMap::new(), turns: 0, asked_identity: false };
+    let mut sender = Sender { shared: &shared, in_flight: SortedMap::new(), turns: 0, asked_identity: false };
     while !sender.turn(&mut alarm) {
         alarm.wait(&shared.signal).await;
     }
@@ -47,7 +48,7 @@ pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
 
 struct Sender<'a, P: Platform> {
     shared: &'a Rc<Shared<P>>,
-    in_flight: BTreeMap<NodeId, VecDeque<InFlight>>,
+    in_flight: SortedMap<NodeId, VecDeque<InFlight>>,
     turns: usize,
     /// A task is asking who this producer is.
     asked_identity: bool,
@@ -86,12 +87,13 @@ impl<P: Platform> Sender<'_, P> {
         if state.closing && idle && self.in_flight.values().all(VecDeque::is_empty) {
             return true;
         }
-        alarm.set(earlier(earlier(unblock, ready), self.next_expiry(state)));
+        alarm.set(earliest(earliest(unblock, ready), self.next_expiry(state)));
         false
     }
 
     fn take_answers(&mut self, state: &mut State, now: Instant) {
-        let nodes: Vec<NodeId> = self.in_flight.keys().copied().collect();
+        let waiting = self.in_flight.iter().filter(|(_, requests)| !requests.is_empty());
+        let nodes: Vec<NodeId> = waiting.map(|(node, _)| *node).collect();
         for node in nodes {
             while let Some((reply, batches)) = self.next_answer(node) {
                 self.take_answer(state, now, &reply, batches);
@@ -260,7 +262,7 @@ impl<P: Platform> Sender<'_, P> {
     fn next_expiry(&self, state: &State) -> Option<Instant> {
         let under_way = self.in_flight.values().flatten().flat_map(|request| &request.batches);
         let under_way = under_way.filter(|(_, batch)| !batch.is_finished()).map(|(_, batch)| batch.created);
-        let first = earlier(under_way.min(), state.accumulator.oldest());
+        let first = earliest(under_way.min(), state.accumulator.oldest());
         first.map(|created| created.after(self.shared.config.delivery_timeout))
     }
 
@@ -297,7 +299,7 @@ impl<P: Platform> Sender<'_, P> {
         let mut next = None;
         loop {
             let (nodes, later) = self.plan(state, now, hurry);
-            next = earlier(next, later);
+            next = earliest(next, later);
             let mut sent = false;
             for (node, partitions) in nodes {
                 let waiting = self.in_flight.get(&node).map_or(0, VecDeque::len);
@@ -306,12 +308,12 @@ impl<P: Platform> Sender<'_, P> {
                 }
                 match self.shared.cluster.route(node) {
                     Some(Route::Open(connection)) if connection.quiet_until() > now => {
-                        next = earlier(next, Some(connection.quiet_until()));
+                        next = earliest(next, Some(connection.quiet_until()));
                     }
                     Some(Route::Open(connection)) => {
                         sent |= self.send(state, node, &connection, partitions);
                     }
-                    Some(Route::Backoff(until, _)) => next = earlier(next, Some(until)),
+                    Some(Route::Backoff(until, _)) => next = earliest(next, Some(until)),
                     Some(Route::Opening(_)) => {}
                     None => self.shared.cluster.request_update(),
                 }
@@ -329,9 +331,9 @@ impl<P: Platform> Sender<'_, P> {
         state: &State,
         now: Instant,
         hurry: bool,
-    ) -> (BTreeMap<NodeId, Vec<TopicPartition>>, Option<Instant>) {
+    ) -> (impl Iterator<Item = (NodeId, Vec<TopicPartition>)> + use<P>, Option<Instant>) {
         let metadata = self.shared.cluster.metadata();
-        let mut nodes: BTreeMap<NodeId, (bool, Vec<TopicPartition>)> = BTreeMap::new();
+        let mut nodes: SortedMap<NodeId, (bool, Vec<TopicPartition>)> = SortedMap::new();
         let mut next = None;
         let mut leaderless = false;
         for (partition, batch, ready) in state.accumulator.ready_times(hurry) {
@@ -342,12 +344,12 @@ impl<P: Platform> Sender<'_, P> {
             let new_leader = batch.failures > 0 && leader.epoch > batch.leader_epoch;
             let is_ready = ready <= now || new_leader;
             if is_ready || batch.failures == 0 {
-                let (any, partitions) = nodes.entry(leader.broker).or_default();
+                let (any, partitions) = nodes.get_or_default(&leader.broker);
                 *any |= is_ready;
                 partitions.push(partition.clone());
             }
             if !is_ready {
-                next = earlier(next, Some(ready));
+                next = earliest(next, Some(ready));
             }
         }
         drop(metadata);
@@ -355,7 +357,7 @@ impl<P: Platform> Sender<'_, P> {
             self.shared.cluster.request_update();
         }
         let ready = nodes.into_iter().filter(|(_, (any, _))| *any);
-        (ready.map(|(node, (_, partitions))| (node, partitions)).collect(), next)
+        (ready.map(|(node, (_, partitions))| (node, partitions)), next)
     }
 
     /// Sends one request with at most one batch a partition, up to `max.request.size`. False if there was none.
@@ -371,7 +373,7 @@ impl<P: Platform> Sender<'_, P> {
         let first = self.turns % partitions.len().max(1);
         partitions.rotate_left(first);
         let mut size = 0;
-        let mut batches: Vec<(TopicPartition, Batch)> = Vec::new();
+        let mut batches: Vec<(TopicPartition, Batch)> = Vec::with_capacity(partitions.len());
         let room = Vec::with_capacity(partitions.len());
         let mut request = ProduceRequest::new(config.acks.code(), config.request_timeout, room);
         request.transactional_id = self.shared.ownership.as_ref().map(|ownership| ownership.id.clone());
@@ -395,15 +397,15 @@ impl<P: Platform> Sender<'_, P> {
         if let Some(open) = &mut state.open {
             open.is_known = true;
         }
-        let call = connection.call(&Request::Produce(request), config.request_timeout);
-        self.in_flight.entry(node).or_default().push_back(InFlight { call, batches });
+        let call = connection.call(Request::Produce(request), config.request_timeout);
+        self.in_flight.get_or_default(&node).push_back(InFlight { call, batches });
         true
     }
 
     /// Gives up everything: the producer was dropped, or can do nothing any more.
     fn abort(&mut self, state: &mut State, error: &ClientError) {
         give_up_waiting(state, error);
-        let requests = std::mem::take(&mut self.in_flight).into_values().flatten();
+        let requests = std::mem::take(&mut self.in_flight).into_iter().flat_map(|(_, requests)| requests);
         for (_, mut batch) in requests.flat_map(|request| request.batches) {
             batch.give_up(error, true);
         }

@@ -131,8 +131,17 @@ impl ReplicaView {
     /// The batch that holds `offset`.
     #[must_use]
     pub fn batch_at(&self, offset: Offset) -> Option<&BatchId> {
-        let index = self.log.partition_point(|batch| batch.last < offset);
-        self.log.get(index).filter(|batch| batch.base <= offset)
+        self.log.get(self.batches_before(offset)).filter(|batch| batch.base <= offset)
+    }
+
+    /// How many batches end before `offset`. Nearly all questions are about the newest ones: those are looked at first.
+    pub(crate) fn batches_before(&self, offset: Offset) -> usize {
+        let is_before = |batch: &BatchId| batch.last < offset;
+        let old = self.log.len().saturating_sub(4);
+        if self.log.get(old).is_some_and(is_before) {
+            return old + self.log[old..].partition_point(is_before);
+        }
+        self.log.partition_point(is_before)
     }
 
     fn cut(&mut self, end: Offset) {

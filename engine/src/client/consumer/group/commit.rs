@@ -130,7 +130,7 @@ impl<P: Platform> Group<P> {
             Err(error) => return Attempt::Refused(Outcome::Failed(ClientError::Broker(error))),
         };
         let request = self.commit_request(&committer, offsets);
-        let call = connection.call(&request.into(), self.cluster.config().request_timeout);
+        let call = connection.call(request.into(), self.cluster.config().request_timeout);
         drop((connection, aside));
         let answered: Result<OffsetCommitResponse, _> = reply(call).await;
         match answered {
