@@ -34,6 +34,31 @@ fn a_broker_whose_disk_has_failed_leaves_no_mark_of_a_clean_stop() {
     }
 }
 
+/// A file for each log would be two syncs for each, every minute and at every stop.
+#[test]
+fn recovery_points_are_noted_in_one_file_for_all_logs_while_a_broker_runs_and_when_it_stops() {
+    let mut cluster =
+        MiniCluster::new(1, 1, &[("log.flush.interval.messages", "1")], ProtocolVariant::SERVED);
+    cluster.start(CONTROLLER);
+    cluster.start(1);
+    cluster.advance(Duration::from_secs(1));
+    let topics = vec![NewTopic::new("orders", 3, 1)];
+    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
+    cluster.ask(1, 7, create.into()).expect("an answer");
+    for stops in [false, true] {
+        cluster.produce(1, -1, &["a"]);
+        cluster.settle();
+        cluster.transcript.clear();
+        if stops {
+            cluster.stop(1);
+        }
+        cluster.advance(Duration::from_secs(61));
+        let told = &cluster.transcript;
+        let written: Vec<&str> = told.split_whitespace().filter(|it| it.contains("recovery-point")).collect();
+        assert_eq!(written, ["/recovery-point-offset-checkpoint"], "stops: {stops}");
+    }
+}
+
 /// Ten thousand logs take longer to close than a short session lasts. Nobody has lost anything meanwhile.
 #[test]
 fn partitions_of_a_broker_that_takes_long_to_stop_have_not_lost_their_logs() {

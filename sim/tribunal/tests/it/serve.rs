@@ -1,7 +1,7 @@
 //! `tribunal serve` as a user meets it: real sockets, real files, exit codes.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -47,10 +47,10 @@ impl Served {
         Served::started(serve(arguments))
     }
 
-    /// The same, with only so many files open at a time.
-    fn start_with_files(limit: u32, arguments: &[&str]) -> Served {
+    /// The same, with only so many files open at a time: `limit` is what `ulimit` is told.
+    fn start_with_files(limit: &str, arguments: &[&str]) -> Served {
         let mut command = Command::new("sh");
-        let limited = format!("ulimit -n {limit} && exec \"$0\" serve \"$@\"");
+        let limited = format!("ulimit {limit} && exec \"$0\" serve \"$@\"");
         command.args(["-c", &limited, env!("CARGO_BIN_EXE_tribunal")]).args(arguments);
         Served::started(command)
     }
@@ -366,6 +366,28 @@ fn a_log_that_is_deleted_after_a_kill_is_missed_too() {
     );
 }
 
+/// The metadata still has the killed broker as one that serves. Who waits for the ready line must not have to try again.
+#[test]
+fn after_a_kill_records_can_be_read_as_soon_as_the_cluster_is_ready() {
+    let data = folder("ready-after-kill").join("data");
+    let arguments = [
+        &["--port", "0", "--brokers", "1", "--data", data.to_str().expect("UTF-8")][..],
+        &["--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=500"],
+    ]
+    .concat();
+    let served = Served::start(&arguments);
+    client(async |platform| {
+        create_one(&platform, &served.bootstrap, "orders").await;
+        produce(&platform, &served.bootstrap, "orders", &values("one")).await;
+    });
+    drop(served);
+    let served = Served::start(&arguments);
+    let mut stream = connect(&served.bootstrap[0]);
+    stream.write_all(&request(1, 4, 1, &fetch_of_orders(0))).expect("sent");
+    let fetched = answer(&mut stream);
+    assert!(String::from_utf8_lossy(&fetched).contains("one-19"), "the first fetch has every record");
+}
+
 #[test]
 fn a_cluster_that_may_open_too_few_files_says_so() {
     let limited = "ulimit -n 40 && exec \"$0\" serve --port 0";
@@ -379,7 +401,7 @@ fn a_cluster_that_may_open_too_few_files_says_so() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_log_waits_for_a_file_descriptor_and_stays_online() {
-    let served = Served::start_with_files(60, &["--port", "0", "--brokers", "1", "--judge"]);
+    let served = Served::start_with_files("-n 60", &["--port", "0", "--brokers", "1", "--judge"]);
     let to = &served.bootstrap[0];
     let mut known = connect(to);
     // Metadata 4 of a topic that is to be created: its first file cannot be opened.
@@ -407,6 +429,59 @@ fn a_log_waits_for_a_file_descriptor_and_stays_online() {
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains(" yet: Too many open files"), "there was a shortage: {said}");
     assert!(said.contains("`ulimit -n`"), "and what helps: {said}");
+}
+
+/// A new connection on which a request was answered.
+fn answered(to: &Endpoint) -> TcpStream {
+    let mut stream = connect(to);
+    stream.write_all(&request(18, 0, 1, &[])).expect("sent");
+    answer(&mut stream);
+    stream
+}
+
+/// Whether a connection stays open and gets no byte for so long.
+fn stays_silent(stream: &TcpStream, duration: Duration) -> bool {
+    stream.set_read_timeout(Some(duration)).expect("set");
+    let peeked = stream.peek(&mut [0]);
+    stream.set_read_timeout(Some(PATIENCE)).expect("set");
+    peeked.is_err_and(|error| matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut))
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_low_soft_limit_of_open_files_is_raised() {
+    let served = Served::start_with_files("-S -n 60", &["--port", "0", "--brokers", "1"]);
+    let open: Vec<TcpStream> = (0..100).map(|_| answered(&served.bootstrap[0])).collect();
+    drop(open);
+    assert_eq!(served.stop(), (Some(0), String::new()));
+}
+
+#[test]
+fn a_connection_beyond_max_connections_waits_until_another_is_closed() {
+    let served = Served::start(&["--port", "0", "--brokers", "1", "--config", "max.connections=10"]);
+    let to = &served.bootstrap[0];
+    let mut open: Vec<TcpStream> = (0..10).map(|_| answered(to)).collect();
+    let mut waiting = connect(to);
+    waiting.write_all(&request(18, 0, 1, &[])).expect("sent");
+    assert!(stays_silent(&waiting, Duration::from_millis(500)), "the eleventh connection is not served yet");
+    open.pop();
+    assert!(!answer(&mut waiting).is_empty());
+}
+
+#[test]
+fn an_idle_connection_is_closed_and_an_older_one_that_is_in_use_is_not() {
+    let served =
+        Served::start(&["--port", "0", "--brokers", "1", "--config", "connections.max.idle.ms=2000"]);
+    let to = &served.bootstrap[0];
+    let (mut in_use, mut idle) = (answered(to), answered(to));
+    let has_ended = (0..200).any(|_| {
+        let has_ended = !stays_silent(&idle, Duration::from_millis(100));
+        in_use.write_all(&request(18, 0, 1, &[])).expect("sent");
+        answer(&mut in_use);
+        has_ended
+    });
+    assert!(has_ended, "the idle connection is closed within 20 s");
+    assert_eq!(idle.read(&mut [0]).expect("an orderly end"), 0);
 }
 
 #[test]
@@ -661,6 +736,33 @@ fn a_disk_that_is_lost_after_an_orderly_stop_is_replaced_by_a_whole_copy() {
     });
 }
 
+/// By Kafka's rule the empty log would lead, and give the offsets of the lost records to others.
+#[test]
+fn a_node_of_its_own_does_not_lead_with_a_log_that_was_deleted() {
+    let folder = folder("node-without-log");
+    let (broker, controller) = (free_port(), free_port());
+    let (file, data) = (folder.join("1.properties"), folder.join("data"));
+    let text = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+         listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
+         controller.quorum.voters=1@127.0.0.1:{controller}\nlog.dirs={}\n",
+        data.display()
+    );
+    fs::write(&file, text).expect("written");
+    let arguments = ["--node", "1", "--config", file.to_str().expect("UTF-8")];
+    let served = Served::start(&arguments);
+    client(async |platform| {
+        create_one(&platform, &served.bootstrap, "orders").await;
+        produce(&platform, &served.bootstrap, "orders", &values("one")).await;
+    });
+    served.stop();
+    fs::remove_dir_all(data.join("orders-0")).expect("removed");
+    let served = Served::start(&arguments);
+    let mut stream = connect(&served.bootstrap[0]);
+    stream.write_all(&request(1, 4, 1, &fetch_of_orders(0))).expect("sent");
+    assert_eq!(answer(&mut stream)[28..30], 6_i16.to_be_bytes(), "the error is NOT_LEADER_OR_FOLLOWER");
+}
+
 #[test]
 fn damage_in_the_middle_of_a_log_is_told_with_its_place() {
     let data = folder("damage").join("data");
@@ -833,7 +935,7 @@ fn send_and_be_closed(to: &Endpoint, bytes: &[u8]) {
     let mut answer = Vec::new();
     match stream.read_to_end(&mut answer) {
         Ok(_) => assert_eq!(answer, b"", "nothing is answered"),
-        Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "{error}"),
+        Err(error) => assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{error}"),
     }
 }
 
