@@ -104,9 +104,14 @@ fn interrupt(child: &Child) {
 
 /// Exit code and stderr of a cluster that does not start.
 fn refused(arguments: &[&str]) -> (Option<i32>, String) {
-    let output = serve(arguments).args(["--log-level", "error"]).output().expect("the binary runs");
-    assert_eq!(output.stdout, b"", "nothing is ready");
-    (output.status.code(), String::from_utf8(output.stderr).expect("UTF-8"))
+    let mut command = serve(arguments);
+    command.args(["--log-level", "error"]).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut served = Served { child: command.spawn().expect("the binary runs"), bootstrap: Vec::new() };
+    let (mut line, mut said) = (String::new(), String::new());
+    BufReader::new(served.child.stdout.as_mut().expect("a pipe")).read_line(&mut line).expect("a line");
+    assert_eq!(line, "", "nothing is ready");
+    served.child.stderr.take().expect("a pipe").read_to_string(&mut said).expect("text");
+    (served.child.wait().expect("it ends").code(), said)
 }
 
 /// Runs a client on real sockets.
@@ -168,7 +173,9 @@ async fn consume(platform: &RealPlatform, bootstrap: &[Endpoint], topic: &str, c
     consumer.assign(vec![TopicPartition::new(topic, 0)]);
     let mut values = Vec::new();
     while values.len() < count {
-        for record in consumer.poll(PATIENCE).await {
+        let records = consumer.poll(PATIENCE).await;
+        assert!(!records.is_empty(), "only {} of {count} records can be read", values.len());
+        for record in records {
             let value = record.value.expect("every record has a value").to_vec();
             values.push(String::from_utf8(value).expect("text"));
         }
