@@ -64,9 +64,10 @@ static void create(rd_kafka_t *client, const char *name, int partitions, int rep
 
 // Seconds to read so many records from the start.
 static double read_back(const char *servers, const char *name, int partitions, long records) {
-    // With a full queue the client would pause for a second.
+    // With a full queue the client would pause for a second. noida-db answers with all that it has.
     rd_kafka_t *client = start(RD_KAFKA_CONSUMER, (const char *[]){"bootstrap.servers", servers, "log_level", "0",
-        "queued.min.messages", "10000000", "queued.max.messages.kbytes", "2000000", "fetch.wait.max.ms", "10", NULL});
+        "queued.min.messages", "10000000", "queued.max.messages.kbytes", "2000000", "fetch.wait.max.ms", "10",
+        "receive.message.max.bytes", "1000000000", NULL});
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
     rd_kafka_queue_t *queue = rd_kafka_queue_new(client);
     for (int partition = 0; partition < partitions; partition++) rd_kafka_consume_start_queue(topic, partition, 0, queue);

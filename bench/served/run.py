@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """`tribunal serve` beside Apache Kafka: three processes each, the same files and the same client, on loopback.
 
-Needs Linux, Java, Maven, a C compiler and librdkafka with its headers. Prints a Markdown table."""
+Needs Linux, Java, Maven, a C compiler and librdkafka with its headers. Prints a Markdown table.
+With --noida it compares one node with noida-db, a broker that keeps its records in memory."""
 
 import argparse
 import contextlib
@@ -17,7 +18,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
-NODES = [1, 2, 3]
 FLOOD, ONE_BY_ONE, PREPARED = 0, -1, -2
 
 
@@ -52,6 +52,7 @@ class Case(NamedTuple):
 
 LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
 USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED), Case(100, rate=PREPARED)]
+ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for size in [1000, 100]] + LATENCIES[1:]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -61,13 +62,13 @@ def free_ports(count):
 
 
 @contextlib.contextmanager
-def cluster(command):
-    """Gives the address of a broker and the ids of the processes. `command` says how a node starts from its file."""
-    ports = free_ports(2 * len(NODES))
-    voters = ",".join(f"{node}@127.0.0.1:{ports[-node]}" for node in NODES)
+def cluster(command, count):
+    """Gives the address of a broker and the ids of the processes. `command` says how a node starts from its file and its port."""
+    nodes, ports = range(1, count + 1), free_ports(2 * count)
+    voters = ",".join(f"{node}@127.0.0.1:{ports[-node]}" for node in nodes)
     with contextlib.ExitStack() as stack:
         folder, ids = stack.enter_context(tempfile.TemporaryDirectory(prefix="tribunal-bench-")), []
-        for node in NODES:
+        for node in nodes:
             file = Path(folder, f"{node}.properties")
             file.write_text(
                 f"node.id={node}\nprocess.roles=broker,controller\nlog.dirs={folder}/{node}\n"
@@ -75,13 +76,13 @@ def cluster(command):
                 f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters={voters}\n"
                 "auto.create.topics.enable=false\nlog.segment.delete.delay.ms=1000\n"
             )
-            process = stack.enter_context(subprocess.Popen(command(node, file), stdout=subprocess.DEVNULL))
+            process = stack.enter_context(subprocess.Popen(command(node, file, ports[node - 1]), stdout=subprocess.DEVNULL))
             stack.callback(process.kill)
             ids.append(process.pid)
         yield f"127.0.0.1:{ports[0]}", ids
 
 
-def kafka(_, file):
+def kafka(_node, file, _port):
     jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
     # The heap and the collector of Kafka's own start script.
     java = ["java", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
@@ -98,10 +99,10 @@ def peak_megabytes(ids):
     return sum(int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) for pid in ids) / 1024
 
 
-def measure(command, client, cases, rounds):
+def measure(command, nodes, client, cases, rounds):
     """The median of each figure, by case and name. A first round does not count: a JVM compiles in it."""
     found, topics = {}, itertools.count()
-    with cluster(command) as (bootstrap, ids):
+    with cluster(command, nodes) as (bootstrap, ids):
         for turn, case in itertools.product(range(rounds + 1), cases):
             print(f"round {turn} of {rounds}: {case}", file=sys.stderr)
             topic = [f"bench-{next(topics)}", case.partitions, case.replicas, int(case.fsync)]
@@ -124,18 +125,24 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tribunal", help="the binary")
     parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
+    parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
     parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
     given = parser.parse_args()
 
-    def tribunal(node, file):
+    def tribunal(node, file, _port):
         return [given.tribunal, "serve", "--node", str(node), "--config", file, "--log-level", "error"]
 
+    def noida(_node, file, port):
+        return [given.noida, "start", "--only", "kafka", "--kafka-port", str(port), "--data-dir", file.with_suffix("")]
+
+    name, peer, nodes, cases = "Apache Kafka", kafka, 3, (EVERY if given.all else USUAL) + LATENCIES
+    if given.noida:
+        name, peer, nodes, cases = "noida-db", noida, 1, ALONE
     with tempfile.TemporaryDirectory() as folder:
         client = Path(folder, "client")
         subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
-        cases = (EVERY if given.all else USUAL) + LATENCIES
-        ours, theirs = (measure(command, client, cases, given.rounds) for command in [tribunal, kafka])
-    print("| Load | Figure | Apache Kafka | Tribunal | Tribunal / Kafka |\n|---|---|--:|--:|--:|")
+        ours, theirs = (measure(command, nodes, client, cases, given.rounds) for command in [tribunal, peer])
+    print(f"| Load | Figure | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|")
     for key, own in ours.items():
         print("|", " | ".join([*key, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")
 

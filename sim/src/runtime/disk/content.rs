@@ -4,7 +4,7 @@
 //! Small parts are copied together, so that a small record does not hold the whole buffer it arrived in: buffers that
 //! are free again are read into again, and touching new memory costs more than copying.
 //!
-//! All but the end of a large file is kept compressed. Few readers come back to it, and the values of scenarios are mostly filling.
+//! All but the end of a large file can be compressed. Few readers come back to it, and the values of scenarios are mostly filling.
 
 use bytes::{Bytes, BytesMut};
 
@@ -66,14 +66,14 @@ impl Content {
             self.length += part.len() as u64;
             self.chunks.push(Chunk { start, bytes: part });
         }
-        self.compress();
     }
 
     fn end_of_blocks(&self) -> u64 {
         self.blocks.len() as u64 * BLOCK
     }
 
-    fn compress(&mut self) {
+    /// Compresses all but the end.
+    pub(super) fn compress(&mut self) {
         while self.end_of_blocks() + BLOCK + PLAIN <= self.length {
             let block = self.read(self.end_of_blocks(), BLOCK);
             self.blocks.push(lz4_flex::compress(&block).as_slice().into());
@@ -133,10 +133,11 @@ impl Content {
     /// Whether `other` has the same bytes. Blocks begin at the same positions in both, so they are compared as they are.
     pub(super) fn equals(&mut self, other: &mut Content) -> bool {
         let shared = self.blocks.len().min(other.blocks.len());
-        let rest = shared as u64 * BLOCK;
+        // Piece by piece: one of them may have compressed much more than the other.
+        let mut rest = (shared as u64 * BLOCK..self.length).step_by(offset(BLOCK));
         self.length == other.length
             && self.blocks[..shared] == other.blocks[..shared]
-            && self.read(rest, u64::MAX) == other.read(rest, u64::MAX)
+            && rest.all(|position| self.read(position, BLOCK) == other.read(position, BLOCK))
     }
 
     /// Cuts everything behind `length`.
@@ -290,8 +291,11 @@ mod tests {
         whole.append(bytes.clone());
         bytes.chunks(1_000).for_each(|piece| pieces.append(Bytes::copy_from_slice(piece)));
         pieces.append(bytes);
+        pieces.compress();
         assert!(!whole.equals(&mut pieces));
         pieces.truncate(whole.length());
+        assert!(whole.blocks.is_empty() && whole.equals(&mut pieces));
+        whole.compress();
         assert!(whole.blocks.len() < pieces.blocks.len() && whole.equals(&mut pieces));
         for position in [0, 5 * BLOCK - 1, 5 * BLOCK, whole.length() - 1] {
             let mut other = pieces.clone();
@@ -315,6 +319,7 @@ mod tests {
                 (0..rng.below(BLOCK + 9)).map(|at| (step + at / 7).to_le_bytes()[0]).collect();
             model.extend_from_slice(&part);
             content.append(part.into());
+            content.compress();
             let length = rng.below(3 * BLOCK);
             let end = offset(place + length).min(model.len());
             assert!(content.read(place, length) == model[offset(place)..end], "step {step}");

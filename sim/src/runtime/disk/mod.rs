@@ -83,12 +83,17 @@ pub struct FileStatus {
 /// ago (`vm.dirty_expire_centisecs`, `vm.dirty_writeback_centisecs`).
 const WRITTEN_BACK_AFTER: u64 = 35_000_000_000;
 
+/// A disk that has taken more bytes compresses its files. Most runs write less, and would only have to unpack it at their end.
+const PLAIN_BYTES_MAX: u64 = 16 << 20;
+
 /// A host's disk. Belongs to the machine: it outlives processes.
 pub(super) struct DiskState {
     /// The time, as far as the disk was told.
     now: u64,
     settings: DiskSettings,
     files: BTreeMap<FileName, File>,
+    /// Bytes so far.
+    appended: u64,
     busy_until: u64,
     faults: Faults,
     rng: Rng,
@@ -97,7 +102,7 @@ pub(super) struct DiskState {
 impl DiskState {
     pub(super) fn new(settings: DiskSettings, rng: Rng) -> Self {
         let faults = Faults::new(rng.fork("fault"));
-        DiskState { now: 0, settings, files: BTreeMap::new(), busy_until: 0, faults, rng }
+        DiskState { now: 0, settings, files: BTreeMap::new(), appended: 0, busy_until: 0, faults, rng }
     }
 
     /// Something is wrong from now on.
@@ -195,7 +200,11 @@ impl DiskState {
                     return Err(DiskError::Full);
                 }
                 for part in parts {
+                    self.appended += part.len() as u64;
                     content.append(part);
+                }
+                if self.appended > PLAIN_BYTES_MAX {
+                    content.seen.compress();
                 }
             }
             (DiskOp::Read { .. } | DiskOp::ReadToSend { .. }, Fate::Error) => return Err(DiskError::Io),

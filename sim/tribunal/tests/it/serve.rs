@@ -811,12 +811,13 @@ fn lost_majority(arguments: &[&str]) -> String {
 
 /// The first line with these words of a cluster that does not get ready.
 fn line_with(arguments: &[&str], words: &str) -> String {
-    let mut child = serve(arguments).stderr(Stdio::piped()).spawn().expect("the binary runs");
-    let lines = BufReader::new(child.stderr.take().expect("a pipe")).lines();
-    let said = lines.map(|line| line.expect("text")).find(|line| line.contains(words));
-    child.kill().expect("killed");
-    child.wait().expect("it ends");
-    said.expect("a line")
+    let child = serve(arguments).stderr(Stdio::piped()).spawn().expect("the binary runs");
+    let mut served = Served { child, bootstrap: Vec::new() };
+    let lines = BufReader::new(served.child.stderr.take().expect("a pipe")).lines();
+    let (tell, said) = std::sync::mpsc::channel();
+    let wanted = words.to_owned();
+    std::thread::spawn(move || tell.send(lines.map_while(Result::ok).find(|line| line.contains(&wanted))));
+    said.recv_timeout(PATIENCE).ok().flatten().unwrap_or_else(|| panic!("no line has {words:?}"))
 }
 
 #[test]
