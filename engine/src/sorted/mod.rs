@@ -3,7 +3,8 @@
 //! Most such collections hold a few entries. A `BTreeMap` runs through kilobytes of code to put one in and take it out, other
 //! code for each type of entry, and a simulation spent a fifth of its time fetching that code. These keep a sorted `Vec`. One that
 //! grows is cut into several, so that ten thousand entries cost no more to change than a hundred: the crates that keep a single `Vec`
-//! move all entries at each change.
+//! move all entries at each change. With a million entries it is the list of these runs that is long: what a client can fill
+//! without a limit belongs into a `BTreeMap`.
 
 mod set;
 #[cfg(test)]
@@ -89,8 +90,10 @@ impl<K, V> SortedMap<K, V> {
             run.retain_mut(|(key, value)| keep(key, value));
             self.length += run.len();
         }
-        if !self.others.is_empty() {
-            self.drop_empty_runs();
+        for number in (0..=self.others.len()).rev() {
+            if !self.others.is_empty() {
+                self.tidy(number);
+            }
         }
     }
 
@@ -141,25 +144,25 @@ impl<K, V> SortedMap<K, V> {
         self.length -= 1;
         let run = self.run_mut(number);
         let entry = run.remove(place);
-        if run.is_empty() && !self.others.is_empty() {
-            self.drop_run(number);
+        if !self.others.is_empty() {
+            self.tidy(number);
         }
         entry
     }
 
+    /// One of several runs has lost entries. Each of thousands might keep its last one for ever, and room for all the others.
     #[cold]
-    fn drop_run(&mut self, number: usize) {
+    fn tidy(&mut self, number: usize) {
+        let run = self.run_mut(number);
+        if !run.is_empty() {
+            if run.capacity() > 4 * run.len() {
+                run.shrink_to(2 * run.len());
+            }
+            return;
+        }
         match number.checked_sub(1) {
             None => self.first = self.others.remove(0),
             Some(other) => drop(self.others.remove(other)),
-        }
-    }
-
-    #[cold]
-    fn drop_empty_runs(&mut self) {
-        self.others.retain(|run| !run.is_empty());
-        if self.first.is_empty() && !self.others.is_empty() {
-            self.drop_run(0);
         }
     }
 }

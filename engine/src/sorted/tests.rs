@@ -80,3 +80,16 @@ fn no_change_moves_more_than_one_run() {
     assert_eq!(map.len(), 10_000);
     assert!(map.others.iter().chain([&map.first]).all(|run| (RUN_MAX / 2..=RUN_MAX).contains(&run.len())));
 }
+
+#[test]
+fn runs_that_lose_most_of_their_entries_give_back_their_memory() {
+    let all: SortedMap<u32, ()> = (0..10_000).map(|key| (key, ())).collect();
+    let (mut one_by_one, mut at_once) = (all.clone(), all);
+    for key in (0..10_000).filter(|key| key % 32 != 0) {
+        one_by_one.remove(&key);
+    }
+    at_once.retain(|key, ()| key % 32 == 0);
+    for map in [one_by_one, at_once] {
+        assert!(map.others.iter().map(Vec::capacity).sum::<usize>() <= 4 * map.len());
+    }
+}

@@ -78,7 +78,7 @@ pub fn split_frame(buffer: &mut BytesMut, bytes_max: usize) -> Result<Option<Byt
 /// Makes room in a connection's read buffer before a read. Frames that still live share its memory, so the buffer
 /// moves to new memory only when little is left: many small frames cost one allocation, and none is read in crumbs.
 pub fn make_room(buffer: &mut BytesMut) {
-    // If no frame lives, back to the start of the memory: that is still in the processor's cache.
+    // If no frame lives, what was read before is overwritten: that memory is still in the processor's cache.
     if buffer.is_empty() && buffer.try_reclaim(ROOM_BYTES) {
         return;
     }

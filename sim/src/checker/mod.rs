@@ -125,7 +125,7 @@ pub struct FinishedRun<'a> {
     pub view: &'a ClusterView,
     /// What faults did.
     pub faults: &'a [FaultRecord],
-    /// The log of each replica as its disk holds it: the segments one after the other.
+    /// The log of each replica as its disk holds it: the segments one after the other. Of large logs, what all replicas have in common may be left out.
     pub replica_logs: &'a BTreeMap<(TopicPartition, NodeId), Bytes>,
     /// How the cluster came back.
     pub recovery: &'a Recovery,

@@ -209,8 +209,12 @@ impl<'a> Run<'a> {
                 room = left;
                 self.cluster.log_on_disk(brokers[0], name)
             });
+            let from = match shared {
+                Some(_) => 0,
+                None => self.cluster.last_common_batch(&brokers, name, self.equal_logs_bytes_max),
+            };
             for broker in brokers {
-                let log = shared.clone().unwrap_or_else(|| self.cluster.log_on_disk(broker, name));
+                let log = shared.clone().unwrap_or_else(|| self.cluster.log_on_disk_from(broker, name, from));
                 logs.insert((name.clone(), broker), log);
             }
         }
@@ -308,5 +312,33 @@ fault.rot = { at = "2s", action = "disk-corrupt", target = "disk(any-follower(or
         assert!(lean.findings.iter().any(|finding| !finding.violations.is_empty()));
         let kept = |run: &RunOutcome| run.replica_logs.values().filter(|log| !log.is_empty()).count();
         assert_eq!((kept(&whole), kept(&lean)), (6, 3));
+    }
+
+    const A_FOLLOWER_THAT_STAYS_BEHIND: &str = r#"
+format = 1
+name = "behind"
+run = { duration = "4s", settle = "1ms" }
+topic.orders = { partitions = 1, replication = 3, config = { "segment.bytes" = 1048576 } }
+producer.shop = { topic = "orders", rate = "100/s", value-size = "8kB", config = { acks = "1" } }
+fault.gone = { at = "3s", action = "crash", target = "any-follower(orders/0)" }
+"#;
+
+    #[test]
+    fn of_long_logs_that_differ_a_run_keeps_the_last_batch_they_have_in_common_and_what_follows() {
+        let (scenario, _) = parse("behind.toml", A_FOLLOWER_THAT_STAYS_BEHIND)
+            .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
+        let [whole, lean] =
+            [u64::MAX, 0].map(|kept| Run::new(&scenario.variants[0], 1, RunOptions::default(), kept).play());
+        assert_eq!(whole.findings, lean.findings);
+        let count = |log: &Bytes| tribunal_engine::record::batches(log.clone()).map_while(Result::ok).count();
+        assert_eq!(lean.replica_logs.values().map(count).min(), Some(1));
+        for (all, kept) in whole.replica_logs.values().zip(lean.replica_logs.values()) {
+            assert!(
+                all.ends_with(kept) && all.len() - kept.len() > 2 << 20,
+                "{} of {}",
+                kept.len(),
+                all.len()
+            );
+        }
     }
 }

@@ -127,6 +127,10 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        // A change of the clock would have fired it.
+        if self.timer.waits_on(context.waker()) {
+            return Poll::Pending;
+        }
         let (mono, host) = (self.mono, self.host);
         let (reached, at) = {
             let runtime = self.timer.runtime();

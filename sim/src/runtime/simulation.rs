@@ -347,6 +347,11 @@ impl Simulation {
         hosts[one.index()].disk.borrow_mut().has_same(&mut hosts[other.index()].disk.borrow_mut(), file)
     }
 
+    /// Up to `length` bytes of a file from `position`.
+    pub(crate) fn file_part(&self, host: HostId, file: &FileName, position: u64, length: u64) -> Bytes {
+        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().peek_at(file, position, length)
+    }
+
     /// What a reader of a file on a host's disk sees now; `None` if it does not exist.
     #[must_use]
     pub fn file_content(&self, host: HostId, file: &FileName) -> Option<Bytes> {

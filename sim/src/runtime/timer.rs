@@ -149,6 +149,12 @@ impl Timer {
         self.deadline
     }
 
+    /// True if it is set and has not fired. It wakes `waker` then.
+    pub(super) fn waits_on(&self, waker: &Waker) -> bool {
+        self.runtime.now_nanos() < self.deadline
+            && self.key.is_some_and(|key| self.runtime.timers.borrow_mut().rewake(key, waker))
+    }
+
     /// Takes the timer back and gives it a new deadline.
     pub(super) fn reset(&mut self, deadline: u64) {
         self.cancel();
@@ -172,8 +178,7 @@ impl Future for Timer {
             self.cancel();
             return Poll::Ready(());
         }
-        let set = self.key.is_some_and(|key| self.runtime.timers.borrow_mut().rewake(key, context.waker()));
-        if !set {
+        if !self.waits_on(context.waker()) {
             let key = self.runtime.timers.borrow_mut().set(self.deadline, self.host, context.waker().clone());
             self.key = Some(key);
         }

@@ -13,6 +13,8 @@
 //! Partitions whose records were sent go to the end of the session's order, so that none starves when an answer is
 //! full.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::broker::parked::ParkId;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, PartitionIndex, TopicId, TopicName};
@@ -110,11 +112,12 @@ struct Cache {
     follower: bool,
     created: Instant,
     used: Instant,
-    partitions: SortedMap<Place, Wanted>,
-    places: SortedMap<(TopicKey, PartitionIndex), Place>,
+    /// Trees, because a client may put in as many as it likes, in any order.
+    partitions: BTreeMap<Place, Wanted>,
+    places: BTreeMap<(TopicKey, PartitionIndex), Place>,
     next_place: Place,
     /// What a request looks at. The others rest: they have nothing to say until somebody wakes them.
-    awake: SortedSet<Place>,
+    awake: BTreeSet<Place>,
     /// Its request that waits, if none has come since.
     waiting: Option<ParkId>,
     /// Its size when it was used last: what the eviction order goes by.
@@ -317,10 +320,10 @@ impl Sessions {
             follower,
             created: now,
             used: now,
-            partitions: SortedMap::new(),
-            places: SortedMap::new(),
+            partitions: BTreeMap::new(),
+            places: BTreeMap::new(),
             next_place: 0,
-            awake: SortedSet::new(),
+            awake: BTreeSet::new(),
             waiting: None,
             size: answered.len(),
         };

@@ -8,10 +8,10 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use uuid::Uuid;
 
-use super::{header, supported_versions};
+use super::{header, supported_versions, write_header};
 use crate::id::NodeId;
 use crate::message::{ApiKey, Request, Response};
-use crate::wire::header::{write_request_header, write_response_header};
+use crate::wire::header::write_response_header;
 use crate::wire::{decode_request, decode_response};
 
 const TEXT: StrBytes = StrBytes::from_static_str("text");
@@ -20,7 +20,7 @@ const ONE: BrokerId = BrokerId(1);
 /// Decodes what the crate encodes.
 fn request(key: ApiKey, version: i16, body: &impl Encodable) -> Request {
     let mut frame = BytesMut::new();
-    write_request_header(&header(key, version), &mut frame);
+    write_header(key, version, &mut frame);
     body.encode(&mut frame, version).expect("a field of this version");
     let (_, request) = decode_request(frame.freeze()).unwrap_or_else(|error| panic!("{version}: {error}"));
     request
@@ -173,7 +173,7 @@ fn a_registration_with_features_directories_and_listeners_is_read() {
 #[test]
 fn a_registration_without_a_listener_is_refused() {
     let mut frame = BytesMut::new();
-    write_request_header(&header(ApiKey::BrokerRegistration, 4), &mut frame);
+    write_header(ApiKey::BrokerRegistration, 4, &mut frame);
     messages::BrokerRegistrationRequest::default().encode(&mut frame, 4).expect("fields of this version");
     let error = decode_request(frame.freeze()).expect_err("nobody could reach that broker");
     assert_eq!(error.to_string(), "malformed message: the broker has no listener");

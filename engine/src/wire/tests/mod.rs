@@ -10,6 +10,7 @@ mod round_trip;
 
 use bytes::{Bytes, BytesMut};
 
+use super::header::{Heading, write_request_header};
 use super::version::is_flexible;
 use super::{
     FRAME_BYTES_MAX, RequestHeader, encode_request, encode_response, split_frame, supported_versions,
@@ -52,6 +53,12 @@ fn make_up<M: Wire>(blank: impl Fn() -> M, version: i16, flexible: bool, seed: u
 /// The header of a request with correlation id 7, from client `test`.
 fn header(key: ApiKey, version: i16) -> RequestHeader {
     RequestHeader { key, version, correlation: CorrelationId(7), client_id: Some("test".to_owned()) }
+}
+
+/// Writes that header.
+fn write_header(key: ApiKey, version: i16, out: &mut BytesMut) {
+    let RequestHeader { correlation, client_id, .. } = header(key, version);
+    write_request_header(Heading { key, version, correlation }, client_id.as_deref(), out);
 }
 
 /// The frame of a request, without its length prefix.

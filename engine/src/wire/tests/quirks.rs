@@ -404,7 +404,7 @@ fn q35_a_topic_that_is_named_twice_is_answered_twice_where_kafka_does_so() {
         let no_client = [0xff; 2];
         let count = [0, 0, 0, 2];
         let frame = [&head(23, 2, 5), &no_client[..], &count, entries].concat();
-        let (header, request, entries) = decode_request_to_answer(frame.into()).expect("sound");
+        let (header, request, entries) = decode_request_to_answer(frame.into(), &mut None).expect("sound");
         let Request::OffsetForLeaderEpoch(request) = request else { panic!("it is {:?}", header.key) };
         let answer = |partition| EpochEndOffset { partition, ..EpochEndOffset::default() };
         let partitions = request.partitions.into_iter().map(|asked| answer(asked.partition)).collect();

@@ -350,6 +350,11 @@ impl DiskState {
         self.files.get_mut(file).map(|file| file.read(0, u64::MAX))
     }
 
+    /// Up to `length` bytes of that from `position`.
+    pub(super) fn peek_at(&mut self, file: &FileName, position: u64, length: u64) -> Bytes {
+        self.files.get_mut(file).map(|file| file.read(position, length)).unwrap_or_default()
+    }
+
     /// Whether both disks have `file`, and readers see the same in it.
     pub(super) fn has_same(&mut self, other: &mut DiskState, file: &FileName) -> bool {
         let both = self.files.get_mut(file).zip(other.files.get_mut(file));
