@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+"""Measures everything in docs/figures.md and writes that file anew. It takes half an hour, in which the machine should do nothing else.
+
+Needs what bench/served/run.py needs, and pip, with which it installs noida-db into target/."""
+
+import argparse
+import datetime
+import os
+import platform
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+TRIBUNAL = "target/release/tribunal"
+NOIDA = "0.2.3"
+
+PAGE = """\
+# How fast Tribunal is
+
+`bench/figures.py` measures all of this and writes this page. Ratios say more than the figures themselves: on a virtual machine those
+differ by a fifth from one run to the next, and by half where much is written to files.
+
+{machine}
+
+## The log and the simulation
+
+From `cargo bench`; [develop.md](develop.md#speed) says what each bench does. The cluster is that of `scenarios/steady.toml`, with
+its recorder and checkers. Its peer is the same engine with the same load on stock `turmoil::Sim` with a tick of 1 ms. The more the
+cluster does, the more both pay for the engine's own work, and the less the scheduler matters.
+
+```text
+{summary}
+```
+
+## Larger clusters
+
+Whole runs of `scenarios/steady.toml`, from the boot to the last checker, always with 40 records a second; the median of three.
+
+```text
+{scale}
+```
+
+## Campaigns and large runs
+
+| Command | What it runs | Seconds | Peak memory MiB |
+|---|---|--:|--:|
+{runs}
+
+## A served cluster beside Apache Kafka
+
+From `bench/served/run.py`; [benchmarks.md](benchmarks.md#a-served-cluster-beside-others) says how it measures. Topics have one
+partition, three replicas and `acks=all`, unless the row says otherwise. The ratio is Tribunal's figure to the other's.
+
+{kafka}
+
+## One served node beside noida-db {noida_version}
+
+noida-db keeps its records in memory; Tribunal writes them to files.
+
+{noida}
+"""
+
+RUNS = {
+    "run leader-crash --seeds 1..200": "600 runs of 43 virtual seconds, 200 records a second",
+    "run bench/large.toml": "6 million records of 100 bytes in one virtual minute",
+}
+
+
+def output(*command):
+    print("==", *command, file=sys.stderr)
+    return subprocess.check_output(command, text=True).strip()
+
+
+def table(text, first):
+    """The lines from the one that begins with `first` on, as far as they have columns."""
+    return re.search(rf"^{first}  .*(\n.*\S  .*)*", text, re.MULTILINE)[0]
+
+
+def bench(*names):
+    return output("cargo", "bench", "--package", "tribunal-bench", *(f"--bench={name}" for name in names))
+
+
+def timed(arguments, what):
+    with tempfile.TemporaryDirectory() as folder:
+        began = time.monotonic()
+        command = [TRIBUNAL, *arguments.split(), "--no-advice", "--out", folder]
+        _, status, used = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
+        if status != 0:
+            raise subprocess.CalledProcessError(os.waitstatus_to_exitcode(status), command)
+        return f"| `tribunal {arguments} --no-advice` | {what} | {time.monotonic() - began:.0f} | {used.ru_maxrss // 1024} |"
+
+
+def machine():
+    model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
+    processor = f"{len(os.sched_getaffinity(0))} cores of {model[1] if model else platform.machine()}"
+    software = f"Linux {platform.release().split('-')[0]} and Rust {output('rustc', '--version').split()[1]}"
+    return f"Measured on {datetime.date.today()}, on {processor} with {memory:.0f} GiB of memory, {software}."
+
+
+def noida():
+    output(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", "target/noida", f"noida-db=={NOIDA}")
+    return "target/noida/noida_db/noida-db"
+
+
+def main():
+    argparse.ArgumentParser(description=__doc__).parse_args()
+    os.chdir(ROOT)
+    peer = noida()
+    output("cargo", "build", "--release", "--package", "tribunal")
+    page = PAGE.format(
+        machine=machine(),
+        summary=table(bench("append", "cluster_steady", "summary"), "what"),
+        scale=table(bench("scale"), "of"),
+        runs="\n".join(timed(*run) for run in RUNS.items()),
+        kafka=output("bench/served/run.py", TRIBUNAL),
+        noida=output("bench/served/run.py", TRIBUNAL, "--noida", peer),
+        noida_version=NOIDA,
+    )
+    Path("docs/figures.md").write_text(page)
+    print("docs/figures.md is written")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"cannot measure: {error}; --help says what is needed")
