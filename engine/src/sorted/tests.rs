@@ -1,3 +1,5 @@
+//! A map against the one of the standard library, and the sizes of its runs.
+
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
