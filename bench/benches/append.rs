@@ -3,6 +3,7 @@
 //! `memory`: the batch is parsed, its CRC checked, and appended by a leader; its bytes are copied into memory. The floor
 //! takes the CRC of the same bytes and copies them. `durable`: the same to a file, with an fsync for each batch, as with
 //! `flush.messages=1`. The floor writes and syncs the same bytes with calls of the operating system.
+//! `group_commit`: eight batches come while a sync is under way, and share the next one. The floor writes eight and syncs once.
 //! `fetch`: a megabyte of such batches is found in the log and read from the page cache. The floor reads as many bytes of the file.
 
 use std::fs::{self, File};
@@ -21,6 +22,7 @@ use tribunal_engine::log::{LogIo, LogSettings, PartitionLog};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{Compression, RecordBatch};
 use tribunal_engine::storage::{Disk as _, DiskDone, DiskOp};
+use tribunal_engine::variant::Flushes;
 
 /// Memory is written round and round, so that neither arm waits for new pages.
 const MEMORY_BYTES: usize = 64 << 20;
@@ -52,17 +54,22 @@ fn empty() -> PartitionLog {
     PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default())
 }
 
-/// Does what a broker does with a batch that a producer sent, and every operation on its disk that follows from it.
+/// Does what a broker does with a batch that a producer sent.
+fn append(log: &mut PartitionLog, bytes: &Bytes, io: &mut LogIo) {
+    let batch = RecordBatch::parse(black_box(bytes).clone()).expect("sound");
+    batch.check_from_producer().expect("from a producer");
+    log.append_as_leader(batch, LeaderEpoch::ZERO, io);
+}
+
+/// The same, and every operation on its disk that follows from it.
 fn accept(
     log: &mut PartitionLog,
     bytes: &Bytes,
     is_synced: bool,
     mut perform: impl FnMut(DiskOp) -> DiskDone,
 ) {
-    let batch = RecordBatch::parse(black_box(bytes).clone()).expect("sound");
-    batch.check_from_producer().expect("from a producer");
     let mut io = LogIo::default();
-    log.append_as_leader(batch, LeaderEpoch::ZERO, &mut io);
+    append(log, bytes, &mut io);
     if is_synced {
         log.sync(&mut io);
     }
@@ -136,6 +143,39 @@ fn durable(criterion: &mut Criterion) {
     let _ = fs::remove_dir_all(folder());
 }
 
+fn group_commit(criterion: &mut Criterion) {
+    const BATCHES: u32 = 8;
+    let bytes = records();
+    let mut group = criterion.benchmark_group("append/group_commit");
+    group.sample_size(20).throughput(Throughput::Bytes(u64::from(BATCHES) * bytes.len() as u64));
+    group.bench_function("floor", |bencher| {
+        let mut file = File::create(folder().join("log")).expect("a file");
+        bencher.iter(|| {
+            (0..BATCHES).for_each(|_| file.write_all(black_box(&bytes)).expect("written"));
+            file.sync_data().expect("synced");
+        });
+    });
+    group.bench_function("tribunal", |bencher| {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        let disk = FileDisk::new(&folder(), |trouble| panic!("{trouble}"));
+        let (mut log, mut waiting) = (empty(), LogIo::default());
+        log.configure(LogSettings { flush_messages: 1, ..LogSettings::default() });
+        log.share_flushes(Flushes::Shared);
+        bencher.iter(|| {
+            let before = log.end_offset();
+            (0..BATCHES).for_each(|_| append(&mut log, &bytes, &mut waiting));
+            // The sync for these batches follows from the end of the one before, and is left for the next round.
+            for (op, completion) in std::mem::take(&mut waiting).drain() {
+                let done = runtime.block_on(disk.execute(op)).expect("the disk is well");
+                log.complete(completion, &done, &mut waiting);
+            }
+            assert!(log.progress().durable() >= before, "the round before is durable");
+        });
+    });
+    group.finish();
+    let _ = fs::remove_dir_all(folder());
+}
+
 fn fetch(criterion: &mut Criterion) {
     const BATCHES: u32 = 500;
     const BATCHES_OF_FETCH: usize = 10;
@@ -167,5 +207,5 @@ fn fetch(criterion: &mut Criterion) {
     let _ = fs::remove_dir_all(folder);
 }
 
-criterion_group!(benches, memory, durable, fetch);
+criterion_group!(benches, memory, durable, group_commit, fetch);
 criterion_main!(benches);

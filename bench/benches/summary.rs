@@ -28,7 +28,7 @@ enum Unit {
     SimulatedSeconds,
 }
 
-const ROWS: [Row; 5] = [
+const ROWS: [Row; 6] = [
     Row {
         what: "append to memory (floor: copy and CRC-32C)",
         unit: Unit::Megabytes,
@@ -42,6 +42,13 @@ const ROWS: [Row; 5] = [
         floor: Some("append_durable/floor"),
         peer: None,
         ours: "append_durable/tribunal",
+    },
+    Row {
+        what: "append to disk, group commit of eight (floor: the same)",
+        unit: Unit::Megabytes,
+        floor: Some("append_group_commit/floor"),
+        peer: None,
+        ours: "append_group_commit/tribunal",
     },
     Row {
         what: "fetch from the page cache (floor: read)",

@@ -1,4 +1,4 @@
-//! Knobs of the protocol. The other value of most is a historic bug, that of three is better than Kafka.
+//! Knobs of the protocol. The other value of most is a historic bug, that of a few is better than Kafka.
 //!
 //! Kafka's value is the default. Each knob is read in one place. The museum of bugs turns one of them and shows
 //! which checker catches it (`kafka` issue numbers and KIPs in the doc comments). `tribunal serve` runs
@@ -144,6 +144,16 @@ pub enum ControllerChange {
     AtOnce,
 }
 
+/// How many syncs the batches take for which `flush.messages` asks for one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Flushes {
+    /// One each.
+    #[default]
+    Each,
+    /// Those that come while one waits for its sync share the next (group commit). None counts until it is on disk.
+    Shared,
+}
+
 /// When the offsets of a group are forgotten.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum OffsetExpiry {
@@ -222,6 +232,8 @@ pub struct ProtocolVariant {
     pub leader_start: LeaderStart,
     /// When leaders turn to a new controller.
     pub controller_change: ControllerChange,
+    /// Whether batches share their syncs.
+    pub flushes: Flushes,
     /// The controller compares leader, leader epoch and partition epoch of a proposed ISR with its own (KIP-497).
     pub partition_epoch_check: Guard,
     /// The controller compares the broker epochs of the members of a proposed ISR with the registered ones (KIP-903).
@@ -294,6 +306,7 @@ impl ProtocolVariant {
         isr_rollback: IsrRollback::DefiniteErrors,
         leader_start: LeaderStart::EpochSynced,
         controller_change: ControllerChange::AfterFailure,
+        flushes: Flushes::Each,
         partition_epoch_check: Guard::On,
         broker_epoch_check: Guard::On,
         quorum_memory: QuorumMemory::Safe,
@@ -324,11 +337,12 @@ impl ProtocolVariant {
         offsets_settled: Guard::On,
     };
 
-    /// What `tribunal serve` runs: Kafka's protocol, with elections that a lost disk does not win and leaders that start at
-    /// once.
+    /// What `tribunal serve` runs: Kafka's protocol, with elections that a lost disk does not win, leaders that start at
+    /// once, and group commit.
     pub const SERVED: ProtocolVariant = ProtocolVariant {
         leader_start: LeaderStart::AtOnce,
         controller_change: ControllerChange::AtOnce,
+        flushes: Flushes::Shared,
         last_resort: LastResort::LongestLog,
         quorum_memory: QuorumMemory::CommittedNoted,
         ..ProtocolVariant::SAFE
@@ -340,7 +354,7 @@ impl ProtocolVariant {
         (
             "longest-log-leads",
             Self::SERVED,
-            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller",
+            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller; with `flush.messages` batches share their syncs",
         ),
         (
             "transactions-without-epochs",

@@ -22,6 +22,7 @@ use crate::record::RecordBatch;
 use crate::rng::Rng;
 use crate::storage::{DiskDone, DiskOp, FileName, Progress};
 use crate::time::Timestamp;
+use crate::variant::Flushes;
 
 /// Why a follower cannot append what its leader sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -81,6 +82,7 @@ pub struct PartitionLog {
     pub(super) written: Offset,
     /// First and end offset of the batches that brought about a flush (`flush.messages`) that is not done.
     pub(super) flushes: VecDeque<(Offset, Offset)>,
+    sharing: Flushes,
     /// End of the log when it was synced for the last time, done or not.
     pub(super) unflushed_from: Offset,
     /// What the disk says of how much is durable, or more.
@@ -131,6 +133,7 @@ impl PartitionLog {
             lacks_start: false,
             written: start,
             flushes: VecDeque::new(),
+            sharing: Flushes::Each,
             unflushed_from: start,
             recovery_point: Offset::ZERO,
             own_point: OwnPoint::Absent,
@@ -148,6 +151,11 @@ impl PartitionLog {
     /// Takes new settings; they count from the next batch on.
     pub fn configure(&mut self, settings: LogSettings) {
         self.settings = settings;
+    }
+
+    /// Whether batches that have to be flushed share their syncs.
+    pub fn share_flushes(&mut self, sharing: Flushes) {
+        self.sharing = sharing;
     }
 
     /// The topic whose log it is, as far as its files say it.
@@ -333,7 +341,7 @@ impl PartitionLog {
         self.active_mut().push(&place, interval);
         self.tail.push(place);
         let active = self.active();
-        let op = DiskOp::Append { file: active.file.clone(), parts: batch.parts().to_vec() };
+        let op = DiskOp::Append { file: active.file.clone(), parts: batch.parts().into() };
         let end = batch.next_offset();
         self.progress.accept(end);
         io.push(op, LogCompletion::Appended { generation: self.generation, end });
@@ -342,9 +350,20 @@ impl PartitionLog {
         }
         if end.since(self.unflushed_from) >= self.settings.flush_messages {
             self.flushes.push_back((batch.base_offset(), end));
-            self.sync(io);
+            self.flush(io);
         }
         batch.id()
+    }
+
+    /// Begins a sync for batches that wait for one. If they share it, not before those in front of them have had theirs.
+    fn flush(&mut self, io: &mut LogIo) {
+        let next = match self.sharing {
+            Flushes::Each => self.flushes.back(),
+            Flushes::Shared => self.flushes.front(),
+        };
+        if next.is_some_and(|(_, end)| *end > self.unflushed_from) {
+            self.sync(io);
+        }
     }
 
     /// Whether the batch has to begin a new segment: the active one would be too long, too old (by the timestamps of
@@ -434,6 +453,7 @@ impl PartitionLog {
                 }
                 self.settle();
                 self.progress.sync(end);
+                self.flush(io);
             }
             LogCompletion::Located { generation, position } if generation == self.generation => {
                 if let DiskDone::Read(bytes) = done {

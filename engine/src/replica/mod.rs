@@ -85,6 +85,7 @@ impl Replica {
         mut log: PartitionLog,
     ) -> Replica {
         log.keep_markers(settings.variant.marker_compaction);
+        log.share_flushes(settings.variant.flushes);
         // Until somebody knows better: what was noted before this boot, the leader, the first fetches of the followers.
         let high_watermark = log.start_offset();
         Replica {

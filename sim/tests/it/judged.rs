@@ -491,6 +491,17 @@ fn a_silent_controller_holds_up_a_follower_that_comes_back() {
     assert_says(&advice(file, &longer_than_any_session), "controller.socket.timeout.ms=5000. Checked");
 }
 
+#[test]
+fn shared_flushes_carry_more_and_lose_nothing_with_the_power() {
+    let served = ("[cluster]", "[cluster]\nprotocol = \"longest-log-leads\"");
+    let [each, shared] = [&[][..], &[served]].map(|changes| {
+        let artifact = judged("flushes-on-a-slow-disk.toml", changes, &[1, 2, 3]);
+        assert_eq!(verdict(&artifact.variants[0], "no-acked-record-lost").outcome, Outcome::Held);
+        artifact.expectations.iter().all(|expectation| expectation.status == ExpectationStatus::Met)
+    });
+    assert_eq!((each, shared), (false, true), "only with shared flushes the disk keeps up");
+}
+
 /// A small group under these faults.
 fn small_group(faults: &str, changes: &[(&str, &str)]) -> RunArtifact {
     let faults = format!("[fault]\n{faults}");

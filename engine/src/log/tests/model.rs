@@ -7,6 +7,7 @@ use proptest::prelude::*;
 
 use super::recovery_point::{TOPIC, noted, recovery_point_on_disk};
 use super::*;
+use crate::variant::Flushes;
 
 /// One step of a history.
 #[derive(Clone, Debug)]
@@ -45,6 +46,7 @@ struct Model {
     /// A cut had to look for its place, and is not done on disk.
     unfinished_cut: bool,
     tail: usize,
+    sharing: Flushes,
     epoch: i32,
     salt: i64,
     /// Batches accepted.
@@ -66,21 +68,24 @@ fn end_of(batches: &[BatchId]) -> Offset {
 
 impl Model {
     /// A log that knows `tail` batches exactly.
-    fn new(tail: usize) -> Self {
+    fn new(tail: usize, flush_messages: i64, sharing: Flushes) -> Self {
         let size = batch(2, 0).size();
         let settings = LogSettings {
             segment_bytes: 12 * size,
             index_interval_bytes: 2 * size as u64,
+            flush_messages,
             ..LogSettings::default()
         };
         let mut bench = Bench::with(settings);
         bench.log.tail.limit(tail);
+        bench.log.share_flushes(sharing);
         bench.log.belongs_to(TOPIC);
         let (emitted, synced) = (VecDeque::new(), Offset(0));
         Model {
             bench,
             unfinished_cut: false,
             tail,
+            sharing,
             epoch: 0,
             salt: 0,
             accepted: vec![],
@@ -167,6 +172,7 @@ impl Model {
         self.accepted = self.written.clone();
         self.bench.log = log;
         self.bench.log.tail.limit(self.tail);
+        self.bench.log.share_flushes(self.sharing);
         self.bench.log.belongs_to(TOPIC);
         self.synced = end_of(&self.written);
         self.epoch = self.epoch.max(0) + 1;
@@ -182,6 +188,9 @@ impl Model {
         let progress = log.progress();
         assert!(progress.submitted() <= end_of(&self.written), "nothing is submitted that was not written");
         assert!(progress.durable() <= self.synced, "nothing is durable that was not synced");
+        if self.bench.settings.flush_messages == 1 {
+            assert_eq!(progress.submitted(), progress.durable(), "nothing counts before it is flushed");
+        }
         let point = recovery_point_on_disk(&self.bench, &self.noted);
         assert!(point <= self.synced, "recovery would not read what was never synced: {point}");
         for batch in &self.accepted {
@@ -236,12 +245,17 @@ proptest! {
     fn a_log_is_the_list_of_its_batches_through_cuts_and_crashes(
         steps in prop::collection::vec(step(), 1..60),
         tail in 1_usize..20,
+        flush_messages in prop_oneof![2 => Just(i64::MAX), 1 => Just(1), 1 => 2_i64..8],
+        sharing in prop_oneof![Just(Flushes::Each), Just(Flushes::Shared)],
     ) {
-        let mut model = Model::new(tail);
+        let mut model = Model::new(tail, flush_messages, sharing);
         for step in &steps {
             model.step(step);
             model.check();
         }
+        (0..1000).for_each(|_| model.perform());
+        let progress = model.bench.log.progress();
+        prop_assert_eq!(progress.submitted(), progress.accepted(), "no batch waits for a flush that never comes");
         model.bench.log.sync(&mut model.bench.io);
         (0..1000).for_each(|_| model.perform());
         model.check();

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::config::CleanupPolicy;
+use crate::variant::Flushes;
 
 const ALL: Offset = Offset(i64::MAX);
 const LATE: Timestamp = Timestamp(1_000_000);
@@ -177,4 +178,26 @@ fn with_flush_messages_nothing_counts_before_it_is_durable() {
     }
     // The epochs are written first, and synced before the batches are.
     assert_eq!(seen, [(0, 0), (2, 0), (2, 0), (2, 0), (4, 4)]);
+}
+
+#[test]
+fn batches_that_come_during_a_flush_may_share_the_next_one() {
+    let durable_after_each_sync = |sharing| {
+        let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+        bench.log.share_flushes(sharing);
+        for salt in 0..4 {
+            bench.append(1, salt, 0);
+        }
+        let mut seen = Vec::new();
+        while let Some((_, completion)) = bench.perform_one() {
+            let progress = bench.log.progress();
+            assert_eq!(progress.submitted(), progress.durable(), "{sharing:?}");
+            if matches!(completion, LogCompletion::Synced { .. }) {
+                seen.push(progress.durable().0);
+            }
+        }
+        seen
+    };
+    assert_eq!(durable_after_each_sync(Flushes::Each), [1, 2, 3, 4]);
+    assert_eq!(durable_after_each_sync(Flushes::Shared), [1, 4]);
 }
