@@ -13,7 +13,7 @@ use super::Streams;
 use crate::campaign::verdict::Exit;
 use tribunal_serve::{
     ClusterPlan, Data, Ending, Interrupt, Interrupts, Level, NodePlan, Open, Problem, Running, ServeError,
-    ServerProperties, Wake, hear_at, start_log,
+    ServerProperties, Wake, hear_at, start_log, use_small_pages,
 };
 
 /// The arguments of `tribunal serve`.
@@ -76,6 +76,7 @@ pub(super) struct Arguments {
 
 /// Serves until it is told to stop.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    use_small_pages();
     start_log(arguments.log_level, streams.err_style.colour);
     let open = match open(arguments, streams)? {
         Ok(open) => open,

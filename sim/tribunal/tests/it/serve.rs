@@ -558,6 +558,16 @@ fn a_file_is_read_however_it_was_saved_and_whatever_else_it_has() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_served_cluster_takes_no_huge_pages() {
+    let (file, _) = lone_node(&folder("small-pages"));
+    let served = Served::start(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
+    let status = fs::read_to_string(format!("/proc/{}/status", served.child.id())).expect("it runs");
+    assert!(status.contains("THP_enabled:\t0"), "{status}");
+    served.stop();
+}
+
 #[test]
 fn listeners_between_semicolons_are_named_as_such() {
     let file = folder("semicolon").join("server.properties");
@@ -567,6 +577,20 @@ fn listeners_between_semicolons_are_named_as_such() {
     let (code, said) = refused(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
     assert_eq!(code, Some(2));
     assert!(said.contains(":5: `;` stands between listeners"), "{said}");
+}
+
+/// Writes the file of node 1, which is the whole cluster. Gives that file and its data directory.
+fn lone_node(folder: &Path) -> (PathBuf, PathBuf) {
+    let (broker, controller) = (free_port(), free_port());
+    let (file, data) = (folder.join("1.properties"), folder.join("data"));
+    let text = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+         listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
+         controller.quorum.voters=1@127.0.0.1:{controller}\nlog.dirs={}\n",
+        data.display()
+    );
+    fs::write(&file, text).expect("written");
+    (file, data)
 }
 
 fn free_port() -> u16 {
@@ -632,15 +656,7 @@ fn a_folder_that_only_has_the_name_of_a_log_keeps_its_files() {
 #[test]
 fn a_log_that_was_set_aside_comes_back_when_the_cluster_knows_it_again() {
     let folder = folder("set-aside");
-    let (broker, controller) = (free_port(), free_port());
-    let (file, data) = (folder.join("1.properties"), folder.join("data"));
-    let text = format!(
-        "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
-         listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
-         controller.quorum.voters=1@127.0.0.1:{controller}\nlog.dirs={}\n",
-        data.display()
-    );
-    fs::write(&file, text).expect("written");
+    let (file, data) = lone_node(&folder);
     let arguments = ["--node", "1", "--config", file.to_str().expect("UTF-8")];
     let served = Served::start(&arguments);
     client(async |platform| {
@@ -747,15 +763,7 @@ fn a_disk_that_is_lost_after_an_orderly_stop_is_replaced_by_a_whole_copy() {
 #[test]
 fn a_node_of_its_own_does_not_lead_with_a_log_that_was_deleted() {
     let folder = folder("node-without-log");
-    let (broker, controller) = (free_port(), free_port());
-    let (file, data) = (folder.join("1.properties"), folder.join("data"));
-    let text = format!(
-        "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
-         listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n\
-         controller.quorum.voters=1@127.0.0.1:{controller}\nlog.dirs={}\n",
-        data.display()
-    );
-    fs::write(&file, text).expect("written");
+    let (file, data) = lone_node(&folder);
     let arguments = ["--node", "1", "--config", file.to_str().expect("UTF-8")];
     let served = Served::start(&arguments);
     client(async |platform| {
