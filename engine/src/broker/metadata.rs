@@ -42,6 +42,11 @@ impl Broker {
 
     /// Where these brokers listen, each once.
     pub(super) fn endpoints_of(&self, leaders: impl Iterator<Item = NodeId>) -> Vec<MetadataBroker> {
+        let mut leaders = leaders.peekable();
+        // Every answer to a producer or a reader asks, and hardly any names a leader.
+        if leaders.peek().is_none() {
+            return Vec::new();
+        }
         let leaders: BTreeSet<NodeId> = leaders.collect();
         let brokers = self.image.brokers();
         leaders.into_iter().filter_map(|id| Some(listed(id, brokers.get(&id)?))).collect()

@@ -135,11 +135,15 @@ impl<T> Parked<T> {
     }
 
     /// The entries that wait for `partition`, oldest first.
+    #[inline]
     pub(super) fn waiting_on(&self, partition: &TopicPartition) -> Vec<ParkId> {
+        // Every change of a partition asks every API, and for most of them nobody waits.
+        if self.is_empty() { Vec::new() } else { self.occupants(partition) }
+    }
+
+    fn occupants(&self, partition: &TopicPartition) -> Vec<ParkId> {
         let mut waiting = Vec::new();
-        if !self.is_empty()
-            && let Some(places) = self.by_partition.get(partition)
-        {
+        if let Some(places) = self.by_partition.get(partition) {
             waiting.extend(places.iter().filter_map(|id| self.places.get(id)?.occupant));
         }
         waiting.sort_unstable();

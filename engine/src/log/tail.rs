@@ -108,7 +108,7 @@ impl Tail {
         if self.batches.front()?.base > offset {
             return None;
         }
-        let first = self.batches.partition_point(|batch| batch.next <= offset);
+        let first = count_while(&self.batches, |batch| batch.next <= offset);
         Some(TailFrom { batches: &self.batches, first })
     }
 
@@ -121,6 +121,15 @@ impl Tail {
     pub(super) fn truncate(&mut self, end: Offset) {
         let kept = self.batches.partition_point(|batch| batch.next <= end);
         self.batches.truncate(kept);
+    }
+}
+
+/// For how many batches `holds` is true, which must be those up to some batch. Most readers want the newest one only: the others are
+/// not in the processor's cache any more.
+fn count_while(batches: &VecDeque<BatchPlace>, holds: impl Fn(&BatchPlace) -> bool) -> usize {
+    match batches.iter().rev().take(2).position(&holds) {
+        Some(newer) => batches.len() - newer,
+        None => batches.partition_point(holds),
     }
 }
 
@@ -140,7 +149,7 @@ impl<'a> TailFrom<'a> {
     /// The last of those for which `wanted` holds, which must be those up to some batch; none if it is none.
     pub(super) fn last_while(self, wanted: impl Fn(&BatchPlace) -> bool) -> Option<&'a BatchPlace> {
         let start = self.first()?.base;
-        let behind = self.batches.partition_point(|batch| batch.base < start || wanted(batch));
+        let behind = count_while(self.batches, |batch| batch.base < start || wanted(batch));
         behind.checked_sub(1).filter(|last| *last >= self.first).and_then(|last| self.batches.get(last))
     }
 }

@@ -141,6 +141,7 @@ pub(super) fn put_record(
         + nullable_size(value)
         + varint::size(header_count)
         + headers_size;
+    buffer.reserve(varint::size(integer(size)) + size);
     varint::put(buffer, integer(size));
     buffer.push(0); // attributes: none are defined
     varint::put(buffer, timestamp_delta);

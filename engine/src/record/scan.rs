@@ -41,6 +41,7 @@ impl RecordBatch {
         Ok(())
     }
 
+    #[inline]
     fn outline(&self, payload: &mut Cursor<'_>, index: i32) -> Result<RecordOutline, &'static str> {
         let length = payload.varint().and_then(|length| usize::try_from(length).ok()).ok_or("its length")?;
         let mut record = payload.window(length).ok_or("it ends beyond the batch")?;

@@ -84,6 +84,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Passes over a field preceded by its length; false if it is null (length -1).
+    #[inline]
     pub(super) fn skip_nullable(&mut self) -> Option<bool> {
         match self.varint()? {
             -1 => Some(false),
@@ -92,35 +93,39 @@ impl<'a> Cursor<'a> {
     }
 
     /// A varint that fits 32 bits.
+    #[inline]
     pub(super) fn varint(&mut self) -> Option<i32> {
         i32::try_from(self.varlong()?).ok()
     }
 
-    /// A varlong.
+    /// A varlong. A broker reads six for each record, and nearly all have one or two bytes.
     #[inline]
     pub(super) fn varlong(&mut self) -> Option<i64> {
-        let byte = self.byte()?;
-        let raw = if byte < 0x80 { u64::from(byte) } else { self.long_tail(u64::from(byte & 0x7f))? };
+        let raw;
+        (raw, self.rest) = match self.rest {
+            [low @ ..0x80, rest @ ..] => (u64::from(*low), rest),
+            [low, high @ ..0x80, rest @ ..] => (u64::from(low & 0x7f) | u64::from(*high) << 7, rest),
+            bytes => long(bytes)?,
+        };
         Some((raw >> 1).cast_signed() ^ (raw & 1).cast_signed().wrapping_neg())
     }
+}
 
-    /// The rest of a varlong whose first seven bits are `raw`.
-    fn long_tail(&mut self, mut raw: u64) -> Option<u64> {
-        let mut shift = 7;
-        loop {
-            let byte = self.byte()?;
-            let bits = u64::from(byte & 0x7f);
-            // The tenth byte has room for one bit.
-            if shift == 63 && byte > 1 {
-                return None;
-            }
-            raw |= bits << shift;
-            if byte < 0x80 {
-                return Some(raw);
-            }
-            shift += 7;
+/// The bits of the varlong that `bytes` begin with, and what follows it.
+#[inline(never)]
+fn long(bytes: &[u8]) -> Option<(u64, &[u8])> {
+    let mut raw = 0;
+    for (place, byte) in bytes.iter().enumerate() {
+        // The tenth byte has room for one bit.
+        if place == 9 && *byte > 1 {
+            return None;
+        }
+        raw |= u64::from(byte & 0x7f) << (7 * place);
+        if *byte < 0x80 {
+            return Some((raw, bytes.get(place + 1..)?));
         }
     }
+    None
 }
 
 #[cfg(test)]

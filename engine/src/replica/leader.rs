@@ -140,13 +140,16 @@ impl Leader {
     /// The committed ISR and the proposed one.
     #[must_use]
     pub fn maximal_isr(&self) -> Vec<NodeId> {
-        let mut members = self.isr.clone();
-        if let Some(proposal) = &self.proposal {
-            members.extend(proposal.isr.iter().map(|member| member.broker));
-        }
+        let mut members: Vec<NodeId> = self.maximal().collect();
         members.sort_unstable();
         members.dedup();
         members
+    }
+
+    /// The same without taking memory: the committed ISR, then the proposed one, so most members twice.
+    fn maximal(&self) -> impl Iterator<Item = NodeId> {
+        let proposed = self.proposal.as_ref().map_or(&[][..], |proposal| &proposal.isr);
+        self.isr.iter().copied().chain(proposed.iter().map(|member| member.broker))
     }
 
     /// A proposal that no request carries yet; marks it as sent.
@@ -223,7 +226,10 @@ impl Replica {
     /// even if the proposal is already applied.
     #[must_use]
     pub fn has_enough_replicas(&self) -> bool {
-        self.leader().is_ok_and(|leader| leader.maximal_isr().len() >= self.effective_min_isr(leader))
+        self.leader().is_ok_and(|leader| {
+            let enough = self.effective_min_isr(leader);
+            leader.isr.len() >= enough || leader.maximal_isr().len() >= enough
+        })
     }
 
     /// Takes note of a follower's fetch, unless its log parts from ours: then what it claims to have is not ours
@@ -442,22 +448,22 @@ impl Leader {
         self.isr.iter().map(member).collect()
     }
 
-    /// The followers the high watermark waits for.
-    fn quorum(&self, settings: &ReplicaSettings, leader_end: Offset, now: Instant) -> Vec<NodeId> {
-        let mut quorum = match settings.variant.high_watermark_quorum {
-            HighWatermarkQuorum::MaximalIsr => self.maximal_isr(),
-            HighWatermarkQuorum::CommittedIsr => self.isr.clone(),
-            HighWatermarkQuorum::IgnoreOneMember => {
-                let ignored =
-                    self.maximal_isr().into_iter().filter(|member| *member != settings.broker).max();
-                self.maximal_isr().into_iter().filter(|member| Some(*member) != ignored).collect()
-            }
-        };
-        quorum.retain(|member| *member != settings.broker);
-        if settings.variant.high_watermark_quorum == HighWatermarkQuorum::MaximalIsr {
-            quorum.extend(self.joining(leader_end, now, settings.lag_time_max, &quorum));
-        }
-        quorum
+    /// The followers the high watermark waits for, some of them twice.
+    fn quorum(
+        &self,
+        settings: &ReplicaSettings,
+        leader_end: Offset,
+        now: Instant,
+    ) -> impl Iterator<Item = NodeId> {
+        let (me, rule) = (settings.broker, settings.variant.high_watermark_quorum);
+        let others = move || self.maximal().filter(move |member| *member != me);
+        let members = others().filter(move |member| match rule {
+            HighWatermarkQuorum::MaximalIsr => true,
+            HighWatermarkQuorum::CommittedIsr => self.isr.contains(member),
+            HighWatermarkQuorum::IgnoreOneMember => Some(*member) != others().max(),
+        });
+        let joining = self.joining(leader_end, now, settings.lag_time_max);
+        members.chain(joining.filter(move |_| rule == HighWatermarkQuorum::MaximalIsr))
     }
 
     /// Followers outside the maximal ISR that have caught up: the high watermark waits for them, or a busy leader
@@ -467,18 +473,14 @@ impl Leader {
         leader_end: Offset,
         now: Instant,
         lag_time_max: Duration,
-        quorum: &[NodeId],
-    ) -> Vec<NodeId> {
-        let outside = self
-            .followers
-            .iter()
-            .filter(|(broker, _)| !quorum.contains(broker) && !self.fenced.contains(broker));
-        outside
-            .filter(|(_, progress)| {
-                let fetched = progress.end.is_some_and(|end| end >= self.start);
-                fetched && progress.is_caught_up(leader_end, now, lag_time_max)
-            })
-            .map(|(broker, _)| *broker)
-            .collect()
+    ) -> impl Iterator<Item = NodeId> {
+        let is_outside =
+            |broker: NodeId| self.maximal().all(|member| member != broker) && !self.fenced.contains(&broker);
+        let joins = move |(broker, progress): &(&NodeId, &Progress)| {
+            is_outside(**broker)
+                && progress.end.is_some_and(|end| end >= self.start)
+                && progress.is_caught_up(leader_end, now, lag_time_max)
+        };
+        self.followers.iter().filter(joins).map(|(broker, _)| *broker)
     }
 }

@@ -57,11 +57,11 @@ pub fn run(plan: &Plan, seed: u64, options: RunOptions) -> RunOutcome {
 
 /// So many bytes of logs that are the same on all their replicas are kept for the pictures of a report. Logs that differ are
 /// kept whole up to this size.
-const EQUAL_LOGS_BYTES_MAX: u64 = 64 << 20;
+const KEPT_LOG_BYTES: u64 = 64 << 20;
 
 /// The same run with less memory, for a campaign. Of a large run, logs that are byte for byte the same on all their replicas are
 /// empty in [`RunOutcome::replica_logs`], and others begin with the last batch that they have in common: the checker looks there only for differences,
 /// and the pictures take the names of records from what was read, too.
 pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
-    phases::Run::new(plan, seed, RunOptions::default(), EQUAL_LOGS_BYTES_MAX).play()
+    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play()
 }

@@ -26,15 +26,15 @@ pub(super) struct Run<'a> {
     cluster: Cluster,
     load: Load,
     phases: Vec<(Phase, Instant)>,
-    equal_logs_bytes_max: u64,
+    kept_log_bytes: u64,
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, equal_logs_bytes_max: u64) -> Run<'a> {
+    pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, kept_log_bytes: u64) -> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
         let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
         let load = Load::new(cluster.handle());
-        Run { plan, seed, cluster, load, phases: Vec::new(), equal_logs_bytes_max }
+        Run { plan, seed, cluster, load, phases: Vec::new(), kept_log_bytes }
     }
 
     pub(super) fn play(mut self) -> RunOutcome {
@@ -201,7 +201,7 @@ impl<'a> Run<'a> {
 
     fn replica_logs(&self) -> BTreeMap<(TopicPartition, NodeId), Bytes> {
         let view = self.cluster.recorder().view();
-        let (mut logs, mut room) = (BTreeMap::new(), self.equal_logs_bytes_max);
+        let (mut logs, mut room) = (BTreeMap::new(), self.kept_log_bytes);
         for (name, partition) in &view.partitions {
             let brokers: Vec<NodeId> = partition.replicas.keys().copied().collect();
             let shared = self.cluster.length_of_equal_logs(&brokers, name).map(|length| {
@@ -211,7 +211,7 @@ impl<'a> Run<'a> {
             });
             let from = match shared {
                 Some(_) => 0,
-                None => self.cluster.last_common_batch(&brokers, name, self.equal_logs_bytes_max),
+                None => self.cluster.last_common_batch(&brokers, name, self.kept_log_bytes),
             };
             for broker in brokers {
                 let log = shared.clone().unwrap_or_else(|| self.cluster.log_on_disk_from(broker, name, from));
@@ -293,6 +293,16 @@ mod tests {
     use super::*;
     use crate::scenario::parse;
 
+    /// A run that keeps all logs, and the same one that keeps as little as it can. Both find the same.
+    fn whole_and_lean(text: &str) -> [RunOutcome; 2] {
+        let (scenario, _) =
+            parse("logs.toml", text).unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
+        let [whole, lean] =
+            [u64::MAX, 0].map(|kept| Run::new(&scenario.variants[0], 1, RunOptions::default(), kept).play());
+        assert_eq!(whole.findings, lean.findings);
+        [whole, lean]
+    }
+
     const ROT_IN_ONE_OF_TWO_PARTITIONS: &str = r#"
 format = 1
 name = "rot"
@@ -304,11 +314,7 @@ fault.rot = { at = "2s", action = "disk-corrupt", target = "disk(any-follower(or
 
     #[test]
     fn a_run_that_keeps_no_equal_logs_finds_the_same() {
-        let (scenario, _) = parse("rot.toml", ROT_IN_ONE_OF_TWO_PARTITIONS)
-            .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
-        let [whole, lean] =
-            [u64::MAX, 0].map(|kept| Run::new(&scenario.variants[0], 1, RunOptions::default(), kept).play());
-        assert_eq!(whole.findings, lean.findings);
+        let [whole, lean] = whole_and_lean(ROT_IN_ONE_OF_TWO_PARTITIONS);
         assert!(lean.findings.iter().any(|finding| !finding.violations.is_empty()));
         let kept = |run: &RunOutcome| run.replica_logs.values().filter(|log| !log.is_empty()).count();
         assert_eq!((kept(&whole), kept(&lean)), (6, 3));
@@ -325,11 +331,7 @@ fault.gone = { at = "3s", action = "crash", target = "any-follower(orders/0)" }
 
     #[test]
     fn of_long_logs_that_differ_a_run_keeps_the_last_batch_they_have_in_common_and_what_follows() {
-        let (scenario, _) = parse("behind.toml", A_FOLLOWER_THAT_STAYS_BEHIND)
-            .unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
-        let [whole, lean] =
-            [u64::MAX, 0].map(|kept| Run::new(&scenario.variants[0], 1, RunOptions::default(), kept).play());
-        assert_eq!(whole.findings, lean.findings);
+        let [whole, lean] = whole_and_lean(A_FOLLOWER_THAT_STAYS_BEHIND);
         let count = |log: &Bytes| tribunal_engine::record::batches(log.clone()).map_while(Result::ok).count();
         assert_eq!(lean.replica_logs.values().map(count).min(), Some(1));
         for (all, kept) in whole.replica_logs.values().zip(lean.replica_logs.values()) {

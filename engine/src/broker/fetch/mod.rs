@@ -222,7 +222,8 @@ impl Broker {
         let of = |(place, target): (&Place, &Target)| Some((target.partition.clone()?, *place));
         fetch.by_partition = fetch.targets.iter().filter_map(of).collect();
         fetch.news = plan.answers.iter().map(|(place, _)| *place).chain(plan.held_back).collect();
-        let partitions = fetch.by_partition.keys().cloned().collect();
+        let mut partitions = Vec::with_capacity(fetch.by_partition.len());
+        partitions.extend(fetch.by_partition.keys().cloned());
         let (connection, session, deadline) = (fetch.context.connection, fetch.session, fetch.deadline);
         let id = self.fetches.waiting.park(connection, fetch, partitions, deadline);
         self.fetches.sessions.waits(session, id);
@@ -322,10 +323,11 @@ impl Broker {
         if !reader.is_consumer() {
             self.note_sent(now, &plan, &targets);
         }
-        let answers = plan.answers.into_iter();
-        let answered = answers
-            .filter_map(|(place, fetched)| Some((targets.get(&place)?.wanted.clone(), fetched)))
-            .collect();
+        // By itself a `Vec` makes room for four, which is too much for the allocator's fast way.
+        let mut answered = Vec::with_capacity(plan.answers.len());
+        for (place, fetched) in plan.answers {
+            answered.extend(targets.get(&place).map(|target| (target.wanted.clone(), fetched)));
+        }
         if plan.reads.is_empty() {
             return self.answer_fetch(now, &context, session, answered, effects);
         }
@@ -497,7 +499,7 @@ fn target(topic: Option<&TopicImage>, wanted: Wanted) -> Target {
 
 /// Groups neighbours of one topic, as the response has them.
 fn by_topic(answered: Vec<Answered>) -> Vec<FetchedTopic> {
-    let mut topics: Vec<FetchedTopic> = Vec::new();
+    let mut topics: Vec<FetchedTopic> = Vec::with_capacity(answered.len().min(1));
     for (wanted, fetched) in answered {
         let (name, id): (Option<TopicName>, TopicId) = match wanted.topic {
             TopicKey::Name(name) => (Some(name), TopicId::ZERO),

@@ -174,6 +174,14 @@ impl Cache {
         }
     }
 
+    fn move_to_end(&mut self, key: (TopicKey, PartitionIndex), place: Place) {
+        if place == self.next_place {
+            self.awake.insert(place);
+        } else if let Some(known) = self.take(place) {
+            self.push(key, known);
+        }
+    }
+
     /// Takes in what is answered; true if it must be told.
     fn tell(&mut self, wanted: &Wanted, fetched: &FetchedPartition) -> bool {
         let key = (wanted.topic.clone(), wanted.fetch.partition);
@@ -182,10 +190,8 @@ impl Cache {
         let news = known.is_news(fetched);
         // After an error the next good answer is news whatever it says.
         known.told = if fetched.error.is_error() { Told::NOTHING } else { Told::by(fetched) };
-        if fetched.has_records()
-            && let Some(known) = self.take(place)
-        {
-            self.push(key, known);
+        if fetched.has_records() {
+            self.move_to_end(key, place);
         }
         news
     }

@@ -92,24 +92,21 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     fn take_answers(&mut self, state: &mut State, now: Instant) {
-        let waiting = self.in_flight.iter().filter(|(_, requests)| !requests.is_empty());
-        let nodes: Vec<NodeId> = waiting.map(|(node, _)| *node).collect();
-        for node in nodes {
-            while let Some((reply, batches)) = self.next_answer(node) {
-                self.take_answer(state, now, &reply, batches);
-            }
+        while let Some((reply, batches)) = self.next_answer() {
+            self.take_answer(state, now, &reply, batches);
         }
     }
 
     /// Requests of one connection end in order, so only the oldest needs a look.
-    fn next_answer(&mut self, node: NodeId) -> Option<(Reply, Vec<(TopicPartition, Batch)>)> {
-        let requests = self.in_flight.get_mut(&node)?;
-        let reply = match requests.front_mut()?.call.try_recv() {
-            Ok(reply) => reply,
-            Err(TryRecvError::Empty) => return None,
-            Err(TryRecvError::Closed) => Err(CallError { why: ConnectionError::Closed, sent: true }),
-        };
-        Some((reply, requests.pop_front()?.batches))
+    fn next_answer(&mut self) -> Option<(Reply, Vec<(TopicPartition, Batch)>)> {
+        self.in_flight.values_mut().find_map(|requests| {
+            let reply = match requests.front_mut()?.call.try_recv() {
+                Ok(reply) => reply,
+                Err(TryRecvError::Empty) => return None,
+                Err(TryRecvError::Closed) => Err(CallError { why: ConnectionError::Closed, sent: true }),
+            };
+            Some((reply, requests.pop_front()?.batches))
+        })
     }
 
     fn take_answer(

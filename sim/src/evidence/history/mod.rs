@@ -26,6 +26,8 @@ pub use transaction::{CommittedRead, Transaction, TransactionEnd};
 /// Bytes of a value that identify it; values are at least so long.
 pub const RECORD_ID_BYTES: usize = 16;
 const MAGIC: u32 = 0x5452_4942;
+const FILLING: u8 = b'.';
+const KEY_PREFIX: &str = "key-";
 
 /// Identity of a record: the client that sent it and its number there, from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -44,8 +46,17 @@ impl RecordId {
         value.put_u32(MAGIC);
         value.put_u32(self.producer);
         value.put_u64(self.sequence);
-        value.resize(size.max(RECORD_ID_BYTES), b'.');
+        value.resize(size.max(RECORD_ID_BYTES), FILLING);
         value.freeze()
+    }
+
+    /// Whether `value` is that of [`RecordId::to_value`], without making it.
+    fn is_value(self, size: usize, value: &[u8]) -> bool {
+        // Unlike `all` this looks at many bytes at once.
+        let is_filling = |rest: &[u8]| rest.iter().fold(0, |other, byte| other | (byte ^ FILLING)) == 0;
+        value.len() == size.max(RECORD_ID_BYTES)
+            && RecordId::of_value(value) == Some(self)
+            && is_filling(&value[RECORD_ID_BYTES..])
     }
 
     /// The id a value carries; `None` if it is not one of ours.
@@ -79,7 +90,13 @@ pub struct ProducerInfo {
 /// The bytes of a key.
 #[must_use]
 pub fn key_bytes(key: u64) -> Bytes {
-    Bytes::from(format!("key-{key}"))
+    [KEY_PREFIX, itoa::Buffer::new().format(key)].concat().into()
+}
+
+/// Whether `bytes` are those of [`key_bytes`], without making them.
+fn is_key(key: Option<u64>, bytes: Option<&[u8]>) -> bool {
+    let Some((key, bytes)) = key.zip(bytes) else { return key.is_none() && bytes.is_none() };
+    bytes.strip_prefix(KEY_PREFIX.as_bytes()) == Some(itoa::Buffer::new().format(key).as_bytes())
 }
 
 /// Why a send failed that never got its turn.
@@ -147,9 +164,9 @@ impl Send {
     /// What of a record that a client was given is not as it was sent; `None` if it is whole. Records are sent without
     /// headers. With `broker_time` the topic gives records another timestamp (`message.timestamp.type=LogAppendTime`).
     fn altered(&self, record: &ConsumedRecord, broker_time: bool) -> Option<&'static str> {
-        if record.value.as_ref() != Some(&self.record.to_value(self.size)) {
+        if !record.value.as_ref().is_some_and(|value| self.record.is_value(self.size, value)) {
             Some("value")
-        } else if record.key != self.key.map(key_bytes) {
+        } else if !is_key(self.key, record.key.as_deref()) {
             Some("key")
         } else if !record.headers.is_empty() {
             Some("headers")
@@ -354,7 +371,12 @@ mod tests {
         };
         assert_eq!(history.recognise(&whole), Some(id));
         type Change = fn(&mut ConsumedRecord);
-        let changes: [(&str, Change); 4] = [
+        let changes: [(&str, Change); 7] = [
+            ("value", |record| {
+                record.value = record.value.take().map(|value| [&value[..39], b","].concat().into());
+            }),
+            ("key", |record| record.key = Some(Bytes::from_static(b"key-07"))),
+            ("key", |record| record.key = Some(key_bytes(70))),
             ("value", |record| record.value = Some(RecordId { producer: 0, sequence: 0 }.to_value(39))),
             ("key", |record| record.key = None),
             ("headers", |record| record.headers = vec![(Bytes::from_static(b"trace"), None)]),

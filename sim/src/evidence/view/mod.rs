@@ -367,7 +367,7 @@ impl PartitionView {
             return;
         }
         let high_watermark = leader.high_watermark;
-        let from = leader.log.partition_point(|batch| batch.last < self.true_high_watermark);
+        let from = leader.batches_before(self.true_high_watermark);
         let fresh: Vec<BatchId> = leader.log.get(from..).unwrap_or_default().to_vec();
         self.committed_log.extend(fresh.into_iter().take_while(|batch| batch.last < high_watermark));
         self.true_high_watermark = high_watermark;

@@ -22,7 +22,7 @@ use tribunal_engine::time::Duration;
 use super::Load;
 use super::producer::outcome_of;
 use crate::evidence::history::{
-    CommittedRead, ProducerInfo, RECORD_ID_BYTES, RecordId, Send, SendOutcome, key_bytes,
+    CommittedRead, History, ProducerInfo, RECORD_ID_BYTES, RecordId, Send, SendOutcome, key_bytes,
 };
 use crate::run::cluster::{Cluster, OPERATOR};
 use crate::runtime::SimPlatform;
@@ -234,6 +234,7 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
         let consumer = Consumer::start(platform.clone(), bootstrap.clone(), "final", config, rng.clone());
         consumer.assign(partitions.clone());
         let ends = all_ends(&consumer, &partitions).await;
+        make_room(&mut load.history.borrow_mut(), &ends);
         loop {
             let position =
                 |partition: &TopicPartition| consumer.position(partition).map(|position| position.offset);
@@ -252,6 +253,15 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
             }
         }
     })
+}
+
+/// Gives the final read its memory at once. It is when a run needs most, and lists that grow leave as much behind as they hold.
+fn make_room(history: &mut History, ends: &BTreeMap<TopicPartition, Offset>) {
+    let sent = history.sends.iter().map(Vec::len).sum();
+    for (partition, records) in &mut history.final_reads {
+        let end = ends.get(partition).and_then(|end| usize::try_from(end.0).ok());
+        records.reserve_exact(end.unwrap_or(0).min(sent));
+    }
 }
 
 /// Reads all committed records with a fresh consumer, once no transaction is open any more; it waits for so long as a forgotten
