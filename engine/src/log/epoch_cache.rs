@@ -182,6 +182,10 @@ impl EpochCache {
         if count != Some(entries.len()) {
             return Err(EpochCheckpointError::Count);
         }
+        // The file is written before it is synced. A power loss may leave `2 6` of `2 66`, and recovery would cut the log there.
+        if let Some(index) = entries.len().checked_sub(1).filter(|_| !text.ends_with('\n')) {
+            return Err(EpochCheckpointError::Entry { index });
+        }
         Ok(EpochCache { entries })
     }
 
@@ -300,6 +304,14 @@ mod tests {
     fn the_checkpoint_is_kafkas_text() {
         let known = cache(&[(0, 0), (2, 57)]);
         assert_eq!(&known.encode()[..], b"0\n2\n0 0\n2 57\n");
+    }
+
+    #[test]
+    fn no_beginning_of_a_checkpoint_is_taken_for_one() {
+        let whole = cache(&[(0, 0), (2, 66), (13, 6700)]).encode();
+        for length in 0..whole.len() {
+            assert!(EpochCache::decode(&whole[..length]).is_err(), "{:?}", whole.slice(..length));
+        }
     }
 
     #[test]
