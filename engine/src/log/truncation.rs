@@ -111,9 +111,10 @@ impl PartitionLog {
         self.truncate_producers(end, io);
         io.push(op, LogCompletion::Truncated { generation: self.generation, end });
         self.written = self.written.min(end);
+        self.unflushed_from = self.unflushed_from.min(end);
         // The ends of syncs of before the cut are not heard any more.
-        if let Some((base, _)) = std::mem::take(&mut self.flushes).front().filter(|(base, _)| *base < end) {
-            self.flushes.push_back((*base, end));
+        self.flushes.retain(|(base, _)| *base < end);
+        if !self.flushes.is_empty() {
             self.sync(io);
         }
     }

@@ -115,3 +115,27 @@ fn records_that_come_back_after_an_unsynced_cut_are_cut_again_by_recovery() {
     assert_eq!(recovered.end_offset(), Offset(6));
     assert_eq!(cut.map(|cut| (cut.at, cut.reason)), Some((Offset(6), "epoch differs from the checkpoint")));
 }
+
+#[test]
+fn flushes_that_wait_in_two_segments_end_after_a_cut_in_the_second() {
+    let segment_bytes = 2 * batch(2, 0).size();
+    let mut bench = Bench::with(LogSettings { segment_bytes, flush_messages: 1, ..LogSettings::default() });
+    for salt in 0..4 {
+        bench.append(2, salt, 0);
+    }
+    assert_eq!(bench.truncate(6), Some(Offset(6)));
+    bench.perform_all();
+    assert_eq!(bench.log.progress().durable(), Offset(6));
+}
+
+#[test]
+fn a_batch_behind_a_cut_within_a_batch_is_flushed() {
+    let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+    bench.append(2, 0, 0);
+    bench.append(4, 1, 0);
+    bench.perform_all();
+    assert_eq!(bench.truncate(5), Some(Offset(2)));
+    bench.append(1, 2, 0);
+    bench.perform_all();
+    assert_eq!(bench.log.progress().durable(), Offset(3));
+}
