@@ -116,6 +116,11 @@ impl PartitionLog {
         let mut cut = None;
         if !files.is_empty() {
             cut = log.read_segments(disk, &files, &notes).await?;
+            let has_new_epoch = log.epochs.entries().last().is_some_and(|last| last.start >= notes.scan_from);
+            if has_new_epoch && notes.epochs.is_some() {
+                // After a crash it may be in the page cache only. A power loss would bring back an older one, which disowns these batches.
+                disk.execute(DiskOp::Sync { file: FileName::new(&log.directory, EPOCH_CHECKPOINT) }).await?;
+            }
             // One that was cut at the recovery point is among them.
             for segment in log.segments.iter().filter(|segment| segment.end >= notes.scan_from) {
                 disk.execute(DiskOp::Sync { file: segment.file.clone() }).await?;
