@@ -358,9 +358,8 @@ fn leading_verdict(artifact: &RunArtifact, outcome: Outcome) -> Option<(&Variant
 
 /// "412 acknowledged records were lost with acks=1, in 12 of 40 seeds."
 fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdict) -> String {
-    let with = with(variant);
-    let seeds =
-        format!("in {} of {}", format::count(verdict.seeds_affected), format::plural(variant.seeds, "seed"));
+    let (with, affected) = (with(variant), verdict.with_outcome());
+    let seeds = format!("in {} of {}", format::count(affected.seeds), format::plural(variant.seeds, "seed"));
     let allowed = match (&verdict.allowed_by, verdict.outcome) {
         (Some(settings), Outcome::Allowed) => match settings.rsplit_once(", ") {
             Some((others, last)) => format!("; {others} and {last} allow it"),
@@ -369,19 +368,19 @@ fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdic
         _ => String::new(),
     };
     if verdict.guarantee == FIRST_QUESTION {
-        let were = if verdict.occurrences == 1 { "was" } else { "were" };
-        let records = format::plural(verdict.occurrences, "acknowledged record");
+        let were = if affected.occurrences == 1 { "was" } else { "were" };
+        let records = format::plural(affected.occurrences, "acknowledged record");
         let lost = if by_retention(verdict) { "deleted" } else { "lost" };
         return format!("{records} {were} {lost}{with}, {seeds}{allowed}.");
     }
     if verdict.guarantee == SKIPPED {
-        let records = format::plural(verdict.occurrences, "record");
-        let were = if verdict.occurrences == 1 { "was" } else { "were" };
+        let records = format::plural(affected.occurrences, "record");
+        let were = if affected.occurrences == 1 { "was" } else { "were" };
         return format!("{records} {were} skipped by consumer groups{with}, {seeds}{allowed}.");
     }
     let title =
         artifact.guarantee(&verdict.guarantee).map_or(verdict.guarantee.as_str(), |found| &found.title);
-    let times = format::plural(verdict.occurrences, "time");
+    let times = format::plural(affected.occurrences, "time");
     let did = if verdict.outcome == Outcome::Broken { "was broken" } else { "did not hold" };
     format!("“{title}” {did} {times}{with}, {seeds}{allowed}.")
 }

@@ -26,7 +26,7 @@ pub use variant::{
     Slowed, Spread, TransactionFigures, Variant, WorstSeed,
 };
 pub use verdict::{
-    Advice, Campaign, CampaignRow, Expectation, ExpectationStatus, Guarantee, GuaranteeVerdict,
+    Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, Guarantee, GuaranteeVerdict,
     LossSignature, Outcome,
 };
 

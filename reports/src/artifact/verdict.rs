@@ -105,6 +105,26 @@ pub struct GuaranteeVerdict {
     /// The setting because of which nothing is promised, if it held all the same: `acks=1`.
     #[serde(default)]
     pub luck: Option<String>,
+    /// The part of `seeds_affected` and `occurrences` that broke it, if in the other seeds a setting allows what happened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broken: Option<Affected>,
+}
+
+impl GuaranteeVerdict {
+    /// The seeds that have its outcome.
+    #[must_use]
+    pub fn with_outcome(&self) -> Affected {
+        self.broken.unwrap_or(Affected { seeds: self.seeds_affected, occurrences: self.occurrences })
+    }
+}
+
+/// Seeds in which a guarantee did not hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Affected {
+    /// How many they are.
+    pub seeds: u64,
+    /// How often it happened in them.
+    pub occurrences: u64,
 }
 
 /// What would have prevented a problem: settings that were changed, one at a time and together, on the seeds it hit.

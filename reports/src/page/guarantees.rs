@@ -151,8 +151,12 @@ fn number(verdict: &GuaranteeVerdict, variant: &Variant) -> String {
     let seeds = format::plural(variant.seeds, "seed");
     match verdict.outcome {
         Outcome::Broken | Outcome::Allowed => {
-            let times = format::plural(verdict.occurrences, "time");
-            format!("{} of {seeds}, {times}", format::count(verdict.seeds_affected))
+            let affected = verdict.with_outcome();
+            format!(
+                "{} of {seeds}, {}",
+                format::count(affected.seeds),
+                format::plural(affected.occurrences, "time")
+            )
         }
         Outcome::Held => format!("{} checked", format::count(verdict.checked)),
         Outcome::NotTested if verdict.undecided > 0 => {

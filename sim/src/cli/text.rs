@@ -332,7 +332,7 @@ fn verdict_cell(variant: &Variant, guarantee: &str, notes: &[String]) -> (Option
     let Some(verdict) = variant.verdicts.iter().find(|verdict| verdict.guarantee == guarantee) else {
         return (Some(Outcome::NotTested), "? not tested".to_owned());
     };
-    let share = format!("{}/{}", verdict.seeds_affected, variant.seeds);
+    let share = format!("{}/{}", verdict.with_outcome().seeds, variant.seeds);
     let text = match verdict.outcome {
         Outcome::Broken => format!("✖ broken {share}"),
         Outcome::Allowed => {

@@ -72,6 +72,7 @@ pub(crate) fn verdicts(shape: &Shape, seeds: u64) -> Vec<GuaranteeVerdict> {
         examples: Vec::new(),
         undecided: 0,
         luck: None,
+        broken: None,
     };
     let mut lost = held("no-acked-record-lost", seeds * 78_000, "acknowledged records");
     if shape.lost > 0 {

@@ -244,19 +244,15 @@ fn unspoken(scenario: &Scenario, result: &VariantResult) -> Vec<Judgement> {
             if spoken_of(scenario, result.variant, guarantee) {
                 return None;
             }
-            let tally = tally(guarantee, result);
-            let first = tally.first.map_or_else(String::new, |seed| format!(", first in seed {seed}"));
+            let share = tally(guarantee, result).in_seeds(verdict.with_outcome().seeds);
+            let first = verdict.first_seed.map_or_else(String::new, |seed| format!(", first in seed {seed}"));
             Some(Judgement {
                 text: format!("holds {guarantee} (promised by the settings)"),
                 line: 0,
                 on: if label.is_empty() { Vec::new() } else { vec![label.clone()] },
                 status: ExpectationStatus::NotMet,
-                measured: Some(tally.share()),
-                sentence: format!(
-                    "{guarantee} is promised and broke{} in {}{first}.",
-                    with(label),
-                    tally.share()
-                ),
+                sentence: format!("{guarantee} is promised and broke{} in {share}{first}.", with(label)),
+                measured: Some(share),
             })
         })
         .collect()

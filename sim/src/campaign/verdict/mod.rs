@@ -10,7 +10,7 @@ mod exit;
 mod expectation;
 mod untested;
 
-use tribunal_reports::artifact::{GuaranteeVerdict, Outcome};
+use tribunal_reports::artifact::{Affected, GuaranteeVerdict, Outcome};
 use tribunal_reports::format;
 
 pub use exit::{Exit, exit};
@@ -80,6 +80,11 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
         .iter()
         .filter(|(_, judged)| matches!(judged.verdict, Verdict::Broken | Verdict::Allowed { .. }))
         .collect();
+    let broken = || affected.iter().filter(|(_, judged)| judged.verdict == Verdict::Broken);
+    let broken = Affected {
+        seeds: broken().count() as u64,
+        occurrences: broken().map(|(_, judged)| judged.violated).sum(),
+    };
     let happened = matches!(outcome, Outcome::Broken | Outcome::Allowed);
     let checked = judged.iter().map(|(_, judged)| judged.checked).sum();
     GuaranteeVerdict {
@@ -94,6 +99,7 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
         explanation: explanation(outcome, checked, &judged),
         allowed_by: allowed_by(&judged).filter(|_| outcome == Outcome::Allowed),
         undecided,
+        broken: Some(broken).filter(|broken| (1..affected.len() as u64).contains(&broken.seeds)),
         luck: judged.iter().find_map(|(_, judged)| judged.luck.clone()).filter(|_| outcome == Outcome::Held),
         examples: first
             .filter(|_| happened)

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use tribunal_reports::artifact::{Expectation, ExpectationStatus, Outcome};
 
 use super::*;
-use crate::campaign::{Campaign, CampaignOptions, Runner, run};
+use crate::campaign::{Campaign, CampaignOptions, Runner, SeedResult, run};
 use crate::run::RunOutcome;
 use crate::sample::{finding, millis, outcome, scenario, with_finding};
 use crate::scenario::{Plan, Scenario};
@@ -139,6 +139,25 @@ fn a_promise_that_breaks_without_being_spoken_of_is_unexpected() {
     );
     let (_, _, spoken) = judged(r#"{ that = "may break single-leader-per-epoch" }"#, &sometimes);
     assert!(spoken.iter().all(|expectation| expectation.status == ExpectationStatus::Met));
+}
+
+#[test]
+fn seeds_in_which_a_setting_allows_it_do_not_count_as_broken() {
+    let (scenario, mut campaign, _) = judged("", &always);
+    for seed in campaign.variants[1].seeds.iter_mut().take(3) {
+        let SeedResult::Finished(summary) = seed else { panic!("every run ends") };
+        let judged = summary.judged.iter_mut().find(|judged| judged.guarantee == CHECKED).expect("judged");
+        judged.verdict = Verdict::Allowed { setting: "acks=1".to_owned(), sentence: "It may.".to_owned() };
+    }
+    let said = expectations(&scenario, &campaign).pop().expect("a broken promise").sentence;
+    assert_eq!(
+        said,
+        "single-leader-per-epoch is promised and broke with acks=all in 1 of 4 seeds, first in seed 4."
+    );
+    let verdict = of_guarantee(CHECKED, &campaign.variants[1]);
+    assert_eq!((verdict.seeds_affected, verdict.occurrences), (4, 4));
+    assert_eq!(verdict.with_outcome(), Affected { seeds: 1, occurrences: 1 });
+    assert_eq!(of_guarantee(CHECKED, &campaign.variants[0]).broken, None);
 }
 
 #[test]
