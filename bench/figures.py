@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Measures everything in docs/figures.md and writes that file anew. It takes half an hour, in which the machine should do nothing else.
+"""Measures everything in docs/figures.md and writes that file anew. It takes an hour, in which the machine should do nothing else.
 
-Needs what bench/served/run.py needs, and pip, with which it installs noida-db into target/."""
+Needs what bench/served/run.py and bench/tuned.sh need, and pip, with which it installs noida-db into target/."""
 
 import argparse
 import datetime
@@ -16,6 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TRIBUNAL = "target/release/tribunal"
+TUNED = "target/tuned/tribunal"
 NOIDA = "0.2.3"
 
 PAGE = """\
@@ -46,8 +47,10 @@ Whole runs of `scenarios/steady.toml`, from the boot to the last checker, always
 
 ## Campaigns and large runs
 
-| Command | What it runs | Seconds | Peak memory MiB |
-|---|---|--:|--:|
+On all cores, with the release build and with that of [`bench/tuned.sh`](many-machines.md#a-faster-build). Both wrote the same results.
+
+| Command | What it runs | Seconds | Tuned | Ratio | Peak memory MiB |
+|---|---|--:|--:|--:|--:|
 {runs}
 
 ## A served cluster beside Apache Kafka
@@ -65,6 +68,7 @@ noida-db keeps its records in memory; Tribunal writes them to files.
 """
 
 RUNS = {
+    "run steady --seeds 1..200": "200 runs of 63 virtual seconds, 40 records a second",
     "run leader-crash --seeds 1..200": "600 runs of 43 virtual seconds, 200 records a second",
     "run bench/large.toml": "6 million records of 100 bytes in one virtual minute",
 }
@@ -84,14 +88,22 @@ def bench(*names):
     return output("cargo", "bench", "--package", "tribunal-bench", *(f"--bench={name}" for name in names))
 
 
-def timed(arguments, what):
+def timed(binary, arguments):
+    """Seconds, peak memory in MiB, and the results."""
     with tempfile.TemporaryDirectory() as folder:
         began = time.monotonic()
-        command = [TRIBUNAL, *arguments.split(), "--no-advice", "--out", folder]
+        command = [binary, *arguments.split(), "--no-advice", "--out", folder]
         _, status, used = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
         if status != 0:
             raise subprocess.CalledProcessError(os.waitstatus_to_exitcode(status), command)
-        return f"| `tribunal {arguments} --no-advice` | {what} | {time.monotonic() - began:.0f} | {used.ru_maxrss // 1024} |"
+        return time.monotonic() - began, used.ru_maxrss // 1024, Path(folder, "run.json").read_bytes()
+
+
+def campaign(arguments, what):
+    (seconds, memory, results), (tuned, _, tuned_results) = (timed(binary, arguments) for binary in [TRIBUNAL, TUNED])
+    if results != tuned_results:
+        sys.exit(f"{TRIBUNAL} and {TUNED} write different results for `{arguments}`")
+    return f"| `tribunal {arguments} --no-advice` | {what} | {seconds:.0f} | {tuned:.0f} | {tuned / seconds:.2f} | {memory} |"
 
 
 def machine():
@@ -112,11 +124,12 @@ def main():
     os.chdir(ROOT)
     peer = noida()
     output("cargo", "build", "--release", "--package", "tribunal")
+    output("bench/tuned.sh")
     page = PAGE.format(
         machine=machine(),
         summary=table(bench("append", "cluster_steady", "summary"), "what"),
         scale=table(bench("scale"), "of"),
-        runs="\n".join(timed(*run) for run in RUNS.items()),
+        runs="\n".join(campaign(*run) for run in RUNS.items()),
         kafka=output("bench/served/run.py", TRIBUNAL),
         noida=output("bench/served/run.py", TRIBUNAL, "--noida", peer),
         noida_version=NOIDA,

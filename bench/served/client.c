@@ -70,12 +70,15 @@ static double read_back(const char *servers, const char *name, int partitions, l
         "receive.message.max.bytes", "1000000000", NULL});
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
     rd_kafka_queue_t *queue = rd_kafka_queue_new(client);
+    // Connections are made before the clock starts. The first answer counts: it may bring all records at once.
+    int64_t low, high;
+    for (int partition = 0; partition < partitions; partition++)
+        need(!rd_kafka_query_watermark_offsets(client, name, partition, &low, &high, PATIENCE_MS), "the leader cannot be reached");
+    double began = now();
     for (int partition = 0; partition < partitions; partition++) rd_kafka_consume_start_queue(topic, partition, 0, queue);
-    double began = 0;
     for (long read = 0; read < records; read++) {
         rd_kafka_message_t *record = rd_kafka_consume_queue(queue, PATIENCE_MS);
         need(record && !record->err, "not every record can be read");
-        if (read == 0) began = now();
         rd_kafka_message_destroy(record);
     }
     return now() - began;

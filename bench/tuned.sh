@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Builds target/tuned/tribunal, which gives the same results as the release build and runs campaigns faster.
+#
+# It builds twice: a command that counts which code some scenarios run through, then one that is optimised by those counts
+# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes twenty minutes on two cores. RUSTFLAGS is not used.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+if [ $# != 0 ]; then
+    sed -n '2,5s/^# *//p' "$0"
+    [ "$1" = --help ] && exit 0
+    exit 2
+fi
+
+# Scenarios with their seeds: records, restarts, groups, transactions, compaction. None of them is measured in docs/figures.md.
+scenarios="acks:1..8 rolling-restart:1..3 coordinator-crash:1 exactly-once:1 compaction:1"
+
+host=$(rustc --print host-tuple)
+merge="$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata"
+if [ ! -x "$merge" ]; then
+    echo "$merge is missing: install it with 'rustup component add llvm-tools'" >&2
+    exit 2
+fi
+
+out=$PWD/target/tuned
+counts=$out/counts.profdata
+
+# Its folder, a flag for every crate, flags for the last one. With a target, build scripts and macros get none of them.
+build() {
+    CARGO_ENCODED_RUSTFLAGS=$2 cargo rustc --release --locked --package tribunal --bin tribunal \
+        --target "$host" --target-dir "$out/$1" -- "${@:3}"
+}
+
+build counting "-Cprofile-generate=$out/raw"
+counting=$out/counting/$host/release/tribunal
+if [ "$counting" -nt "$counts" ]; then
+    rm -rf "$out/raw"
+    for scenario in $scenarios; do
+        # One thread: several would lose counts. Exit code 1 says that an expectation needs more seeds.
+        "$counting" run "${scenario%:*}" --seeds "${scenario#*:}" --jobs 1 --no-advice --no-report >/dev/null || [ $? = 1 ]
+    done
+    "$merge" merge --output "$counts" "$out/raw"
+fi
+
+build optimised "-Cprofile-use=$counts" -Clto=fat
+install "$out/optimised/$host/release/tribunal" "$out/tribunal"
+echo "target/tuned/tribunal is built"
