@@ -23,7 +23,7 @@ PAGE = """\
 # How fast Tribunal is
 
 `bench/figures.py` measures all of this and writes this page. Ratios say more than the figures themselves: on a virtual machine those
-differ by a fifth from one run to the next, and by half where much is written to files.
+differ by up to half from one run to the next.
 
 {machine}
 
