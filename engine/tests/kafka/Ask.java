@@ -145,6 +145,7 @@ public final class Ask {
         } catch (Messages.Unreadable wrong) {
             return new TextNode("an answer that no client reads");
         }
+        if (sent.api.forwardable) servers.catchUp();
         shown.learn(answer);
         with.path("save").fields().forEachRemaining(entry -> shown.saved.put(entry.getKey(), answer.at(entry.getValue().asText())));
         return shown.of(answer, with.path("anyNode").asBoolean());

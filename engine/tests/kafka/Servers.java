@@ -82,6 +82,30 @@ final class Servers {
         throw new IllegalStateException("waited in vain for " + what);
     }
 
+    /**
+     * Waits until every broker knows what the controller has done so far. The controller answers before they do, in Kafka and here.
+     * Brokers apply its log in order, so one that shows a later change has all earlier ones. That change is a quota of a user who
+     * never connects, and it is taken back.
+     */
+    void catchUp() throws Exception {
+        for (boolean removes : new boolean[] {false, true}) {
+            ask(1, ApiKeys.ALTER_CLIENT_QUOTAS, 1, "{'entries':[{'entity':[{'entityType':'user','entityName':'marker'}],"
+                    + "'ops':[{'key':'producer_byte_rate','value':1.0,'remove':" + removes + "}]}]}");
+            long until = System.nanoTime() + TRIES * PAUSE_MS * 1_000_000L;
+            for (int node : addresses.keySet()) {
+                while (node > 0 && showsMarker(node) == removes) {
+                    if (System.nanoTime() > until) throw new IllegalStateException("broker " + node + " does not follow the controller");
+                    Thread.sleep(1);
+                }
+            }
+        }
+    }
+
+    private boolean showsMarker(int node) throws Exception {
+        String marker = "{'components':[{'entityType':'user','matchType':0,'match':'marker'}],'strict':true}";
+        return !ask(node, ApiKeys.DESCRIBE_CLIENT_QUOTAS, 1, marker).path("entries").isEmpty();
+    }
+
     private boolean isReached(JsonNode what) throws Exception {
         if (what.has("group")) {
             String group = what.get("group").asText();
