@@ -83,3 +83,15 @@ def until(condition, seconds=20.0):
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s")
         time.sleep(0.02)
+
+
+def eventually(check, seconds=20.0):
+    """Repeats `check` until it raises nothing, and returns what it returns: brokers hear of a change after it is answered."""
+    deadline = time.monotonic() + seconds
+    while True:
+        try:
+            return check()
+        except Exception:
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(0.02)

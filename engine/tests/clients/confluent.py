@@ -5,7 +5,7 @@
 
 import sys
 
-from checks import CODECS, FIRST_TIMESTAMP, TIMESTAMP_STEP, Steps, equal, equal_records, record, until
+from checks import CODECS, FIRST_TIMESTAMP, TIMESTAMP_STEP, Steps, equal, equal_records, eventually, record, until
 from confluent_kafka import (
     Consumer,
     ElectionType,
@@ -155,8 +155,18 @@ class Client:
         consumer.close()
         return found
 
+    def leader_answers(self, topic):
+        # A new client each time: librdkafka remembers that a topic was unknown.
+        consumer = self.consumer()
+        try:
+            equal(consumer.get_watermark_offsets(TopicPartition(topic, 0), 2), (0, 0), "watermarks")
+        finally:
+            consumer.close()
+
     def round_trip(self, topic, **settings):
         self.create(topic)
+        # A leader that does not know of it yet refuses records: with acks=0 they are lost, else they may change places.
+        eventually(lambda: self.leader_answers(topic))
         self.produce(topic, COUNT, **settings)
         equal_records(self.consume(topic, 0, COUNT), COUNT)
 
@@ -198,9 +208,9 @@ def main():
     steps.run("a topic is created and listed", client.topics)
     steps.run("a topic is not created twice", client.topic_again)
     steps.run("the cluster is described", client.cluster)
-    steps.run("a topic is described", client.topic_described)
+    steps.run("a topic is described", eventually, client.topic_described)
     steps.run("the preferred leader is elected", client.elect)
-    steps.run("a topic's settings are described", client.describe)
+    steps.run("a topic's settings are described", eventually, client.describe)
     steps.run("a topic's settings are altered", client.alter)
     steps.run("a topic grows", client.grow)
     steps.run("a topic is deleted", client.delete)

@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 
-from checks import Steps, equal, until
+from checks import Steps, equal, eventually, until
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from kill9 import RECOVERY_SECONDS, Cluster, check_codes
@@ -182,7 +182,8 @@ def kafka_python(bootstrap):
     wanted = sorted(f"{record.value.decode()} by 1" for records in taken.values() for record in records)
     equal(sorted(values(bootstrap, "txn-python", len(wanted))), wanted, "committed records")
     for partition, offset in offsets.items():
-        equal(consumer.committed(partition), offset.offset, f"committed offset of {partition}")
+        # Offsets count once the transaction's marker has reached their coordinator.
+        eventually(lambda: equal(consumer.committed(partition), offset.offset, f"committed offset of {partition}"))
     producer.close()
     consumer.close()
 

@@ -10,6 +10,7 @@ import multiprocessing as mp
 import sys
 import time
 
+from checks import equal, eventually
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -97,17 +98,20 @@ def main():
     produce(RECORDS)
     assert drain(events, lambda: len(seen) == 2 * RECORDS, 60, owners, seen), len(seen)
     print("ok a killed member's partitions are taken over, all records processed")
-    time.sleep(1)
+    reader = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP})
+    committed = lambda: [p.offset for p in reader.committed([TopicPartition(TOPIC, p) for p in range(PARTITIONS)], timeout=20)]
+    everything = [2 * RECORDS // PARTITIONS] * PARTITIONS
+    # A member tells of a record before it commits it.
+    eventually(lambda: equal(committed(), everything, "committed"))
     for member in members.values():
         member.kill()
-    reader = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP})
-    committed = reader.committed([TopicPartition(TOPIC, p) for p in range(PARTITIONS)], timeout=20)
-    assert [p.offset for p in committed] == [2 * RECORDS // PARTITIONS] * PARTITIONS, committed
+    equal(committed(), everything, "committed, after the members died")
     print("ok everything is committed")
     listed = admin.list_consumer_groups().result(10)
     print("ok listed:", [(g.group_id, str(g.state)) for g in listed.valid])
-    time.sleep(8)
-    print("ok deleted:", {k: v.result(10) for k, v in admin.delete_consumer_groups([GROUP]).items()})
+    # It is refused until the sessions of the killed members have ended.
+    eventually(lambda: admin.delete_consumer_groups([GROUP])[GROUP].result(10), 30)
+    print("ok deleted:", GROUP)
 
 
 main()

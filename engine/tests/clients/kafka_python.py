@@ -5,7 +5,7 @@
 
 import sys
 
-from checks import CODECS, FIRST_TIMESTAMP, TIMESTAMP_STEP, Steps, equal, equal_records, record, until
+from checks import CODECS, FIRST_TIMESTAMP, TIMESTAMP_STEP, Steps, equal, equal_records, eventually, record, until
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, ConfigResourceType, NewPartitions, NewTopic
 from kafka.errors import TopicAlreadyExistsError
@@ -30,8 +30,7 @@ class Client:
     def topics(self):
         self.create("kp-topics", 3, {"min.insync.replicas": "2"})
         until(lambda: "kp-topics" in self.admin.list_topics())
-        (found,) = self.admin.describe_topics(["kp-topics"])
-        equal(len(found["partitions"]), 3, "partitions")
+        eventually(lambda: equal([len(it["partitions"]) for it in self.admin.describe_topics(["kp-topics"])], [3], "partitions"))
 
     def topic_again(self):
         try:
@@ -153,6 +152,10 @@ class Client:
 
     def round_trip(self, topic, **settings):
         self.create(topic)
+        # A leader that does not know of it yet refuses records: with acks=0 they are lost, else they may change places.
+        consumer, partition = self.consumer(topic)
+        eventually(lambda: consumer.end_offsets([partition])[partition])
+        consumer.close()
         self.produce(topic, COUNT, **settings)
         equal_records(self.consume(topic, 0, COUNT), COUNT)
 
@@ -186,9 +189,9 @@ def main():
     steps.run("brokers are listed", client.brokers)
     steps.run("a topic is created and listed", client.topics)
     steps.run("a topic is not created twice", client.topic_again)
-    steps.run("a topic's settings are described", client.describe)
+    steps.run("a topic's settings are described", eventually, client.describe)
     steps.run("a broker's settings are described", client.describe_broker)
-    steps.run("logs are described", client.log_dirs)
+    steps.run("logs are described", eventually, client.log_dirs)
     steps.run("a topic's settings are altered", client.alter)
     steps.run("a topic's settings are replaced", client.replaced_settings)
     steps.run("a broker's settings are altered", client.alter_broker)

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from checks import CODECS, Steps, equal, until
+from checks import CODECS, Steps, equal, eventually
 
 COUNT = 100
 WAIT = 20.0
@@ -57,6 +57,9 @@ class Client:
         return [json.loads(line) for line in read.splitlines()]
 
     def round_trip(self, topic, acks, codec, *more):
+        self.run("-L", "-t", topic)
+        # A leader that does not know the topic yet refuses records: with acks=0 they are lost, else they may change places.
+        eventually(lambda: equal(self.run("-Q", "-t", f"{topic}:0:-1").split()[-1], "0", "end offset"))
         before = int(time.time() * 1000)
         self.produce(topic, acks, codec, *more)
         found = self.consume(topic, 0, COUNT)

@@ -5,6 +5,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -20,6 +22,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -50,6 +53,23 @@ public final class Client {
         steps++;
     }
 
+    /** The same for what the controller has changed: it answers before the brokers know. */
+    private void checkSoon(String step, Object expected, Callable<Object> ask) throws Exception {
+        long end = System.nanoTime() + PATIENCE.toNanos();
+        Object found;
+        while (true) {
+            try {
+                found = ask.call();
+            } catch (ExecutionException refused) {
+                if (!(refused.getCause() instanceof UnknownTopicOrPartitionException)) throw refused;
+                found = refused.getCause();
+            }
+            if (expected.equals(found) || System.nanoTime() > end) break;
+            Thread.sleep(20);
+        }
+        check(step, expected, found);
+    }
+
     private Map<String, Object> with(Object... more) {
         Map<String, Object> all = new HashMap<>(settings);
         for (int i = 0; i < more.length; i += 2) all.put((String) more[i], more[i + 1]);
@@ -58,8 +78,7 @@ public final class Client {
 
     private void writes(Admin admin) throws Exception {
         admin.createTopics(List.of(new NewTopic("java-orders", 3, (short) 3), new NewTopic("java-bills", 2, (short) 3))).all().get();
-        var found = admin.describeTopics(List.of("java-orders")).allTopicNames().get().get("java-orders");
-        check("partitions", 3, found.partitions().size());
+        checkSoon("partitions", 3, () -> admin.describeTopics(List.of("java-orders")).allTopicNames().get().get("java-orders").partitions().size());
         for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
             try (var producer = new KafkaProducer<>(with("compression.type", codec, "linger.ms", 5), new StringSerializer(), new StringSerializer())) {
                 List<Future<RecordMetadata>> sent = new ArrayList<>();
@@ -108,7 +127,7 @@ public final class Client {
         var topic = new ConfigResource(ConfigResource.Type.TOPIC, "java-bills");
         var change = new AlterConfigOp(new ConfigEntry("retention.ms", "3600000"), AlterConfigOp.OpType.SET);
         admin.incrementalAlterConfigs(Map.of(topic, List.of(change))).all().get();
-        check("a setting", "3600000", admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms").value());
+        checkSoon("a setting", "3600000", () -> admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms").value());
         var deleted = admin.deleteRecords(Map.of(at("java-orders", 0), RecordsToDelete.beforeOffset(1))).lowWatermarks();
         check("deleted records", 1L, deleted.get(at("java-orders", 0)).get().lowWatermark());
         check("brokers", 3, admin.describeCluster().nodes().get().size());
@@ -116,6 +135,6 @@ public final class Client {
         check("log folders", 3, admin.describeLogDirs(List.of(1, 2, 3)).allDescriptions().get().size());
         admin.deleteConsumerGroups(List.of("java-classic", "java-consumer")).all().get();
         admin.deleteTopics(List.of("java-orders", "java-bills")).all().get();
-        check("topics", false, admin.listTopics().names().get().contains("java-orders"));
+        checkSoon("topics", false, () -> admin.listTopics().names().get().contains("java-orders"));
     }
 }

@@ -56,10 +56,17 @@ func transactions(brokers []string, version sarama.KafkaVersion) {
 	}
 	check(partition.Close())
 	check(consumer.Close())
-	offsets, err := admin.ListConsumerGroupOffsets(topic, map[string][]int32{topic: {0}})
-	check(err)
-	if block := offsets.GetBlock(topic, 0); block == nil || block.Offset != 1 {
-		log.Fatalf("%s: committed in the transaction is %v", version, block)
+	// The offset counts once the transaction's marker has reached its coordinator.
+	for end := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		offsets, err := admin.ListConsumerGroupOffsets(topic, map[string][]int32{topic: {0}})
+		check(err)
+		block := offsets.GetBlock(topic, 0)
+		if block != nil && block.Offset == 1 {
+			break
+		}
+		if time.Now().After(end) {
+			log.Fatalf("%s: committed in the transaction is %v", version, block)
+		}
 	}
 	check(admin.Close())
 	fmt.Println(version, "transactions")
