@@ -164,7 +164,8 @@ class Client:
             consumer.close()
 
     def round_trip(self, topic, **settings):
-        self.create(topic)
+        # The timestamps are years old: the next check of retention would take the records.
+        self.create(topic, **{"retention.ms": "-1"})
         # A leader that does not know of it yet refuses records: with acks=0 they are lost, else they may change places.
         eventually(lambda: self.leader_answers(topic))
         self.produce(topic, COUNT, **settings)

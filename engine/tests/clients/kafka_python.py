@@ -151,7 +151,8 @@ class Client:
         return found
 
     def round_trip(self, topic, **settings):
-        self.create(topic)
+        # The timestamps are years old: the next check of retention would take the records.
+        self.create(topic, config={"retention.ms": "-1"})
         # A leader that does not know of it yet refuses records: with acks=0 they are lost, else they may change places.
         consumer, partition = self.consumer(topic)
         eventually(lambda: consumer.end_offsets([partition])[partition])
