@@ -162,7 +162,7 @@ class Group:
         self.members = [Member(kind, kcat, cluster.bootstrap, self.topic, self.name) for _ in range(3)]
 
     def produce(self):
-        producer = Producer({"bootstrap.servers": self.cluster.bootstrap, "log_level": 2})
+        producer = Producer({"bootstrap.servers": self.cluster.bootstrap, "enable.idempotence": True, "log_level": 2})
         for index in range(RECORDS):
             producer.produce(self.topic, b"%d" % index, partition=index % PARTITIONS)
         equal(producer.flush(SECONDS), 0, "records not delivered")

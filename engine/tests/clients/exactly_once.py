@@ -124,7 +124,8 @@ class Copying:
 
     def goes_on(self):
         """Waits until something is copied that was written from now on."""
-        copied, producer = self.copied(), Producer({"bootstrap.servers": self.cluster.bootstrap, "log_level": 2})
+        copied = self.copied()
+        producer = Producer({"bootstrap.servers": self.cluster.bootstrap, "enable.idempotence": True, "log_level": 2})
         first = RECORDS // 2 + self.written
         for number in range(first, first + RECORDS // 8):
             producer.produce("txn-in", str(number), str(number))

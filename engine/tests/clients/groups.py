@@ -69,7 +69,7 @@ def drain(events, until, seconds, owners, seen):
 
 
 def produce(count):
-    producer = Producer({"bootstrap.servers": BOOTSTRAP})
+    producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True})
     for index in range(count):
         producer.produce(TOPIC, str(index), partition=index % PARTITIONS)
     producer.flush(30)

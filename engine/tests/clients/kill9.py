@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 
-from checks import Steps, until
+from checks import Steps, eventually, until
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -143,7 +143,8 @@ class Load(threading.Thread):
 def read_everything(bootstrap, partition):
     """(producer, number) of every record of a partition, by offset."""
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "none", "enable.auto.commit": False})
-    _, end = consumer.get_watermark_offsets(TopicPartition(TOPIC, partition), 30)
+    # A new leader answers OFFSET_NOT_AVAILABLE until it knows how much of its log is committed (KIP-207).
+    _, end = eventually(lambda: consumer.get_watermark_offsets(TopicPartition(TOPIC, partition), 30))
     consumer.assign([TopicPartition(TOPIC, partition, 0)])
     found = {}
 

@@ -49,10 +49,18 @@ func main() {
 	}
 }
 
-func ask(brokers []string, version sarama.KafkaVersion) {
-	topic := "sarama-" + version.String()
+// newConfig gives the leader of a new topic 20 seconds to appear; Sarama's defaults give it less than one.
+func newConfig(version sarama.KafkaVersion) *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = version
+	config.Producer.Retry.Max = 200 // 100 ms apart
+	config.Metadata.Retry.Max = 80  // 250 ms apart
+	return config
+}
+
+func ask(brokers []string, version sarama.KafkaVersion) {
+	topic := "sarama-" + version.String()
+	config := newConfig(version)
 	config.Producer.Return.Successes = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Producer.Compression = sarama.CompressionSnappy

@@ -12,8 +12,7 @@ import (
 // gets two.
 func transactions(brokers []string, version sarama.KafkaVersion) {
 	topic := "sarama-ledger-" + version.String()
-	config := sarama.NewConfig()
-	config.Version = version
+	config := newConfig(version)
 	config.Producer.Idempotent = true
 	config.Producer.Return.Successes = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
