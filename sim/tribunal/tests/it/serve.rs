@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -408,7 +409,7 @@ fn a_cluster_that_may_open_too_few_files_says_so() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_log_waits_for_a_file_descriptor_and_stays_online() {
-    let served = Served::start_with_files("-n 60", &["--port", "0", "--brokers", "1", "--judge"]);
+    let mut served = Served::start_with_files("-n 60", &["--port", "0", "--brokers", "1", "--judge"]);
     let to = &served.bootstrap[0];
     let mut known = connect(to);
     // Metadata 4 of a topic that is to be created: its first file cannot be opened.
@@ -425,7 +426,10 @@ fn a_log_waits_for_a_file_descriptor_and_stays_online() {
     });
     known.write_all(&request(3, 4, 2, &topic)).expect("sent");
     answer(&mut known);
-    client(async |platform| platform.clock().sleep(Duration::from_millis(700)).await);
+    let mut lines =
+        BufReader::new(served.child.stderr.as_mut().expect("a pipe")).lines().map_while(Result::ok);
+    let shortage =
+        lines.find(|line| line.contains(" yet: Too many open files")).expect("there is a shortage");
     drop(idle);
     let read = client(async |platform| {
         produce(&platform, &served.bootstrap, "orders", &values("one")).await;
@@ -434,8 +438,7 @@ fn a_log_waits_for_a_file_descriptor_and_stays_online() {
     assert_eq!(read, values("one"));
     let (code, said) = served.stop();
     assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains(" yet: Too many open files"), "there was a shortage: {said}");
-    assert!(said.contains("`ulimit -n`"), "and what helps: {said}");
+    assert!(shortage.contains("`ulimit -n`"), "it says what helps: {shortage}");
 }
 
 /// A new connection on which a request was answered.
@@ -593,9 +596,13 @@ fn lone_node(folder: &Path) -> (PathBuf, PathBuf) {
     (file, data)
 }
 
+/// A port that no other test gets, and that lies below those which the system gives to connections and to `--port 0`.
 fn free_port() -> u16 {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
-    listener.local_addr().expect("an address").port()
+    static TAKEN: AtomicU16 = AtomicU16::new(0);
+    // Two runs of the tests at the same time begin in different places.
+    let first = 20_000 + u16::try_from(std::process::id() % 100).expect("below 100") * 100;
+    let mut ports = std::iter::repeat_with(|| first + TAKEN.fetch_add(1, Ordering::Relaxed));
+    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("a free port")
 }
 
 #[test]
