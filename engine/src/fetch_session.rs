@@ -95,7 +95,7 @@ impl FetchSession {
                 self.changes.get_or_insert_with(&partition, || Some(asked));
             }
         }
-        let mut topics: Vec<FetchTopic> = Vec::new();
+        let mut topics: SortedMap<Topic, Vec<FetchPartition>> = SortedMap::new();
         let mut forgotten: SortedMap<Topic, Vec<PartitionIndex>> = SortedMap::new();
         while let Some((partition, asked)) = self.changes.pop_first() {
             let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
@@ -108,18 +108,20 @@ impl FetchSession {
             if let Some((before, _)) = before.filter(|(before, _)| Some(*before) != topic) {
                 forgotten.get_or_default(&(before, name.clone())).push(index);
             }
-            if let Some((id, fetch)) = asked {
-                match topics.binary_search_by(|topic| (topic.id, &topic.name).cmp(&(id, &name))) {
-                    Ok(known) => topics[known].partitions.push(fetch),
-                    Err(place) => topics.insert(place, FetchTopic { name, id, partitions: vec![fetch] }),
-                }
+            if let Some((topic, fetch)) = asked {
+                topics.get_or_default(&(topic, name)).push(fetch);
             }
         }
-        let mut request = FetchRequest { session_id: self.id, session_epoch: self.epoch, topics, ..request };
-        for ((id, name), partitions) in forgotten {
-            request.forgotten_topics.push(ForgottenTopic { name, id, partitions });
+        let topics = topics.into_iter().map(|((id, name), partitions)| FetchTopic { name, id, partitions });
+        let forgotten_topics =
+            forgotten.into_iter().map(|((id, name), partitions)| ForgottenTopic { name, id, partitions });
+        FetchRequest {
+            session_id: self.id,
+            session_epoch: self.epoch,
+            topics: topics.collect(),
+            forgotten_topics: forgotten_topics.collect(),
+            ..request
         }
-        request
     }
 
     /// Takes in what an answer says about the session.

@@ -26,6 +26,7 @@ use crate::message::{
 use crate::offset::Offset;
 use crate::record::{BatchWriter, RecordBatch};
 use crate::replica::Replica;
+use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 
 /// The first version that is told of a new leader (KIP-951).
@@ -42,15 +43,12 @@ pub(super) type ParkedProduces = Parked<Waiting>;
 pub(super) struct Waiting {
     context: RequestContext,
     acks: Acks,
-    partitions: Vec<PartitionOutcome>,
+    /// In the order of the request. Where records are `open`, it is what is said if their time is up.
+    answers: Vec<ProducedPartition>,
+    /// The records that are not acknowledged yet, and the place of their answer.
+    open: SortedMap<TopicPartition, (usize, Appended)>,
     /// Its time is up: it waits for this broker's own disk at most.
     is_late: bool,
-}
-
-#[derive(Debug)]
-enum PartitionOutcome {
-    Known(ProducedPartition),
-    Waits(Appended),
 }
 
 /// Records appended and not yet acknowledged.
@@ -68,17 +66,6 @@ impl Appended {
     /// The offset behind the records.
     pub(super) fn end(&self) -> Offset {
         self.last.next()
-    }
-}
-
-impl Waiting {
-    /// The partitions whose records are not acknowledged yet.
-    fn unknown(&self) -> Vec<TopicPartition> {
-        let unknown = self.partitions.iter().filter_map(|outcome| match outcome {
-            PartitionOutcome::Waits(appended) => Some(appended.partition.clone()),
-            PartitionOutcome::Known(_) => None,
-        });
-        unknown.collect()
     }
 }
 
@@ -113,7 +100,7 @@ impl Broker {
         (guards, mut errors): Permission,
         effects: &mut Effects,
     ) {
-        let mut partitions = Vec::with_capacity(request.partitions.len());
+        let (mut answers, mut open) = (Vec::with_capacity(request.partitions.len()), SortedMap::new());
         let guards = request.transactional_id.is_some().then_some(&guards);
         for part in last_of_each(request.partitions) {
             let partition = part.partition.clone();
@@ -121,18 +108,22 @@ impl Broker {
                 Some(error) => Err(error.into()),
                 None => self.append(now, (acks, context.api_version, guards), part, effects),
             };
-            partitions.push(match appended {
-                Ok(appended) => PartitionOutcome::Waits(appended),
-                Err(refusal) => PartitionOutcome::Known(self.refused(partition, refusal)),
+            answers.push(match appended {
+                Ok(appended) => {
+                    let partition = appended.partition.clone();
+                    open.insert(partition.clone(), (answers.len(), appended));
+                    refused(partition, ErrorCode::RequestTimedOut)
+                }
+                Err(refusal) => self.refused(partition, refusal),
             });
         }
         if acks == Acks::None {
-            return finish_unacknowledged(context, &partitions, effects);
+            return finish_unacknowledged(context, open.len() < answers.len(), effects);
         }
-        let waiting = Waiting { context, acks, partitions, is_late: false };
-        let (connection, unknown) = (waiting.context.connection, waiting.unknown());
-        let id = self.produces.park(connection, waiting, unknown, now.mono.after(request.timeout));
-        self.try_release(id, effects);
+        let (connection, partitions) = (context.connection, open.keys().cloned().collect());
+        let waiting = Waiting { context, acks, answers, open, is_late: false };
+        let id = self.produces.park(connection, waiting, partitions, now.mono.after(request.timeout));
+        self.judge_all(id, effects);
     }
 
     /// Checks one batch and appends it to its leader.
@@ -193,42 +184,43 @@ impl Broker {
         Ok(Appended { partition, epoch, base, last, log_append_time: Timestamp::NONE })
     }
 
-    /// Looks at every request that waits for this partition.
+    /// Looks at this partition in every request that waits for it. A request may have thousands of others.
     pub(super) fn release_produces(&mut self, partition: &TopicPartition, effects: &mut Effects) {
         for id in self.produces.waiting_on(partition) {
-            self.try_release(id, effects);
+            let Some(waiting) = self.produces.get_mut(id) else { continue };
+            if let Some((place, appended)) = waiting.open.get(partition)
+                && let Some(answer) = judge(self.replicas.get(partition), waiting.acks, appended, effects)
+            {
+                waiting.answers[*place] = answer;
+                waiting.open.remove(partition);
+            }
+            self.respond_if_settled(id, effects);
         }
     }
 
-    fn try_release(&mut self, id: ParkId, effects: &mut Effects) {
-        let Some(waiting) = self.produces.get_mut(id) else { return };
-        let acks = waiting.acks;
-        for outcome in &mut waiting.partitions {
-            let PartitionOutcome::Waits(appended) = outcome else { continue };
-            if let Some(known) = judge(self.replicas.get(&appended.partition), acks, appended, effects) {
-                *outcome = PartitionOutcome::Known(known);
-            }
-        }
-        let is_settled = |outcome: &PartitionOutcome| match outcome {
-            PartitionOutcome::Known(_) => true,
-            PartitionOutcome::Waits(appended) => {
-                let replica = self.replicas.get(&appended.partition);
-                waiting.is_late && !appended.waits_for_own_disk(replica, acks)
-            }
+    fn judge_all(&mut self, id: ParkId, effects: &mut Effects) {
+        let Some(Waiting { acks, answers, open, .. }) = self.produces.get_mut(id) else { return };
+        open.retain(|partition, (place, appended)| {
+            let Some(answer) = judge(self.replicas.get(partition), *acks, appended, effects) else {
+                return true;
+            };
+            answers[*place] = answer;
+            false
+        });
+        self.respond_if_settled(id, effects);
+    }
+
+    fn respond_if_settled(&mut self, id: ParkId, effects: &mut Effects) {
+        let Some(waiting) = self.produces.get(id) else { return };
+        let is_given_up = |(_, appended): &(usize, Appended)| {
+            waiting.is_late
+                && !appended.waits_for_own_disk(self.replicas.get(&appended.partition), waiting.acks)
         };
-        if waiting.partitions.iter().all(is_settled) {
-            self.respond_produce(id, effects);
+        if !waiting.open.values().all(is_given_up) {
+            return;
         }
-    }
-
-    /// Answers a parked request. The time of what is still waiting is up.
-    fn respond_produce(&mut self, id: ParkId, effects: &mut Effects) {
         let Some(waiting) = self.produces.take(id) else { return };
-        let known = |outcome| match outcome {
-            PartitionOutcome::Known(known) => known,
-            PartitionOutcome::Waits(appended) => refused(appended.partition, ErrorCode::RequestTimedOut),
-        };
-        let mut partitions: Vec<ProducedPartition> = waiting.partitions.into_iter().map(known).collect();
+        let mut partitions = waiting.answers;
         if waiting.context.api_version >= NEW_LEADERS {
             partitions.iter_mut().for_each(|produced| self.name_leader(produced));
         }
@@ -268,7 +260,7 @@ impl Broker {
             if let Some(waiting) = self.produces.get_mut(id) {
                 waiting.is_late = true;
             }
-            self.try_release(id, effects);
+            self.judge_all(id, effects);
         }
     }
 }
@@ -356,9 +348,9 @@ fn judge(
     })
 }
 
-/// acks=0 has no answer; an error closes the connection, which is all the producer can be told (q25).
-fn finish_unacknowledged(context: RequestContext, partitions: &[PartitionOutcome], effects: &mut Effects) {
-    if partitions.iter().any(|outcome| matches!(outcome, PartitionOutcome::Known(_))) {
+/// acks=0 has no answer; an error closes the connection, which is all the producer can be told.
+fn finish_unacknowledged(context: RequestContext, has_failed: bool, effects: &mut Effects) {
+    if has_failed {
         let reason = "acks=0 request failed";
         return effects.push(Effect::Close { connection: context.connection, reason });
     }
