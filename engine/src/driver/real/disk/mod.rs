@@ -579,15 +579,36 @@ fn open_file(path: &Path, create: bool) -> io::Result<Arc<File>> {
 }
 
 /// As much of a range as the file has.
-fn read_range(mut file: &File, position: u64, length: u64) -> io::Result<Bytes> {
+fn read_range(file: &File, position: u64, length: u64) -> io::Result<Bytes> {
     let there = file.metadata()?.len().saturating_sub(position).min(length);
-    if there == 0 {
-        return Ok(Bytes::new());
+    read_at(file, position, usize::try_from(there).map_err(io::Error::other)?).map(Bytes::from)
+}
+
+/// One system call, into memory that is not cleared first: `read_to_end` begins with 8 KiB and takes eight calls for a megabyte.
+#[cfg(target_os = "linux")]
+fn read_at(file: &File, position: u64, length: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(length);
+    while bytes.len() < length {
+        let next = position + bytes.len() as u64;
+        match rustix::io::pread(file, rustix::buffer::spare_capacity(&mut bytes), next) {
+            Ok(0) => break,
+            Ok(_) | Err(rustix::io::Errno::INTR) => {}
+            Err(error) => return Err(error.into()),
+        }
     }
-    let mut bytes = Vec::with_capacity(usize::try_from(there).map_err(io::Error::other)?);
-    file.seek(SeekFrom::Start(position))?;
-    file.take(there).read_to_end(&mut bytes)?;
-    Ok(bytes.into())
+    // The allocator may have given more room than was asked for.
+    bytes.truncate(length);
+    Ok(bytes)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn read_at(mut file: &File, position: u64, length: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(length);
+    if length > 0 {
+        file.seek(SeekFrom::Start(position))?;
+        file.take(length as u64).read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 /// Makes a directory below the root if it is not there. Never the root: if that is gone, somebody deleted the data of a
