@@ -126,8 +126,9 @@ fn elsewhere(artifact: &RunArtifact, (variant, verdict): (&Variant, &GuaranteeVe
     let alike =
         |one: &&GuaranteeVerdict| one.guarantee == verdict.guarantee && one.outcome == verdict.outcome;
     let others = artifact.variants.iter().filter(|one| one.label != variant.label);
-    let others: Vec<(&Variant, u64)> =
-        others.filter_map(|one| Some((one, one.verdicts.iter().find(alike)?.occurrences))).collect();
+    let others: Vec<(&Variant, u64)> = others
+        .filter_map(|one| Some((one, one.verdicts.iter().find(alike)?.with_outcome().occurrences)))
+        .collect();
     let Some((least, times)) = others.iter().min_by_key(|(_, times)| *times) else {
         let held =
             |one: &GuaranteeVerdict| one.guarantee == verdict.guarantee && one.outcome == Outcome::Held;
@@ -344,8 +345,8 @@ fn leading_verdict(artifact: &RunArtifact, outcome: Outcome) -> Option<(&Variant
                     // The jumps of a single reader say less than the number of records.
                     verdict.guarantee != FIRST_QUESTION
                         && !(verdict.guarantee == "no-skipped-records" && by_retention(verdict)),
-                    verdict.seeds_affected,
-                    verdict.occurrences,
+                    verdict.with_outcome().seeds,
+                    verdict.with_outcome().occurrences,
                 )
             };
             if best.is_none_or(|(_, leader)| rank(verdict) > rank(leader)) {

@@ -81,7 +81,7 @@ pub struct GuaranteeVerdict {
     pub guarantee: String,
     /// The worst outcome over the seeds.
     pub outcome: Outcome,
-    /// Seeds in which it was broken, or in which what is allowed happened.
+    /// Seeds in which it was broken, and those in which what is allowed happened, together.
     pub seeds_affected: u64,
     /// How often it happened, over all seeds: lost records, duplicates.
     pub occurrences: u64,

@@ -2,8 +2,8 @@
 
 use crate::sample;
 use tribunal_reports::artifact::{
-    AxisValue, Costs, ExpectationStatus, GroupFigures, LongestOutage, Outcome, Percentiles, Refusal,
-    RunArtifact, Slowed, Spread, TransactionFigures, Variant,
+    Affected, AxisValue, Costs, ExpectationStatus, GroupFigures, LongestOutage, Outcome, Percentiles,
+    Refusal, RunArtifact, Slowed, Spread, TransactionFigures, Variant,
 };
 use tribunal_reports::{format, headline};
 
@@ -320,4 +320,18 @@ fn what_retention_deletes_is_not_the_first_thing_that_went_wrong() {
     variant.verdicts.push(skipped);
     let sentence = headline(&artifact).sentence;
     assert!(sentence.contains("skipped by consumer groups"), "{sentence}");
+}
+
+#[test]
+fn the_variant_that_broke_most_leads_whatever_a_setting_allowed_in_other_seeds() {
+    let mut artifact = calm();
+    artifact.variants.truncate(2);
+    for (variant, (all, broken)) in artifact.variants.iter_mut().zip([(30, 1), (5, 4)]) {
+        loses(variant, 10 * all, all);
+        variant.verdicts[0].outcome = Outcome::Broken;
+        variant.verdicts[0].broken = Some(Affected { seeds: broken, occurrences: 10 * broken });
+    }
+    let said = headline(&artifact);
+    assert_eq!(said.sentence, "40 acknowledged records were lost with acks=1, in 4 of 40 seeds.");
+    assert!(said.cause.ends_with("with acks=0: 10 times."), "{}", said.cause);
 }
