@@ -1,8 +1,12 @@
 //! Logs read back from whole, torn, damaged and meaningless files.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use proptest::prelude::*;
 
 use super::*;
+use crate::storage::{Disk, DiskError, DiskOutcome};
 
 const SEGMENTS: [&str; 3] =
     ["00000000000000000000.log", "00000000000000000004.log", "00000000000000000008.log"];
@@ -40,6 +44,38 @@ fn a_whole_log_comes_back_as_it_was_and_durable() {
     assert_eq!(log.epochs(), bench.log.epochs());
     assert_eq!(log.progress().durable(), Offset(12));
     assert_eq!(bench.disk.files(DIRECTORY), before);
+}
+
+/// Notes which files are synced, in order.
+#[derive(Clone)]
+struct Watched(MemoryDisk, Rc<RefCell<Vec<String>>>);
+
+impl Disk for Watched {
+    async fn execute(&self, op: DiskOp) -> DiskOutcome {
+        if let DiskOp::Sync { file } = &op {
+            self.1.borrow_mut().push(file.name.to_string());
+        }
+        self.0.perform(op)
+    }
+
+    async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>, DiskError> {
+        self.0.list(directory).await
+    }
+
+    async fn directories(&self) -> Result<Vec<String>, DiskError> {
+        self.0.directories().await
+    }
+}
+
+#[test]
+fn after_a_crash_the_epochs_are_synced_before_the_batches_that_they_vouch_for() {
+    let bench = Bench::with_three_segments();
+    let disk = Watched(bench.disk.clone(), Rc::default());
+    block_on(PartitionLog::recover(&disk, partition(), bench.settings, Shutdown::Unclean))
+        .expect("nothing fails");
+    let synced = disk.1.take();
+    assert_eq!(synced.first().map(String::as_str), Some(EPOCH_CHECKPOINT), "{synced:?}");
+    assert!(synced.iter().any(|name| name == SEGMENTS[2]), "{synced:?}");
 }
 
 #[test]
