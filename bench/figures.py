@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Measures everything in docs/figures.md and writes that file anew. It takes an hour, in which the machine should do nothing else.
+With the names of parts it measures only those, and the others stay as they are.
 
 Needs what bench/served/run.py and bench/tuned.sh need, and pip, with which it installs noida-db into target/."""
 
@@ -15,19 +16,22 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+FIGURES = Path("docs/figures.md")
 TRIBUNAL = "target/release/tribunal"
 TUNED = "target/tuned/tribunal"
 NOIDA = "0.2.3"
 
-PAGE = """\
+HEAD = """\
 # How fast Tribunal is
 
 `bench/figures.py` measures all of this and writes this page. Ratios say more than the figures themselves: on a virtual machine those
 differ by up to half from one run to the next.
+"""
+
+BENCHES = """\
+## The log and the simulation
 
 {machine}
-
-## The log and the simulation
 
 From `cargo bench`; [develop.md](develop.md#speed) says what each bench does. The cluster is that of `scenarios/steady.toml`, with
 its recorder and checkers. Its peer is the same engine with the same load on stock `turmoil::Sim` with a tick of 1 ms. The more the
@@ -44,16 +48,24 @@ Whole runs of `scenarios/steady.toml`, from the boot to the last checker, always
 ```text
 {scale}
 ```
+"""
 
+CAMPAIGNS = """\
 ## Campaigns and large runs
+
+{machine}
 
 On all cores, with the release build and with that of [`bench/tuned.sh`](many-machines.md#a-faster-build). Both wrote the same results.
 
 | Command | What it runs | Seconds | Tuned | Ratio | Peak memory MiB |
 |---|---|--:|--:|--:|--:|
 {runs}
+"""
 
+SERVED = """\
 ## A served cluster beside Apache Kafka
+
+{machine}
 
 From `bench/served/run.py`; [benchmarks.md](benchmarks.md#a-served-cluster-beside-others) says how it measures. Topics have one
 partition, three replicas and `acks=all`, unless the row says otherwise. The ratio is Tribunal's figure to the other's.
@@ -119,23 +131,46 @@ def noida():
     return "target/noida/noida_db/noida-db"
 
 
-def main():
-    argparse.ArgumentParser(description=__doc__).parse_args()
-    os.chdir(ROOT)
-    peer = noida()
+def benches():
+    summary, scale = table(bench("append", "cluster_steady", "summary"), "what"), table(bench("scale"), "of")
+    return BENCHES.format(machine=machine(), summary=summary, scale=scale)
+
+
+def campaigns():
     output("cargo", "build", "--release", "--package", "tribunal")
     output("bench/tuned.sh")
-    page = PAGE.format(
-        machine=machine(),
-        summary=table(bench("append", "cluster_steady", "summary"), "what"),
-        scale=table(bench("scale"), "of"),
-        runs="\n".join(campaign(*run) for run in RUNS.items()),
-        kafka=output("bench/served/run.py", TRIBUNAL),
-        noida=output("bench/served/run.py", TRIBUNAL, "--noida", peer),
-        noida_version=NOIDA,
-    )
-    Path("docs/figures.md").write_text(page)
-    print("docs/figures.md is written")
+    return CAMPAIGNS.format(machine=machine(), runs="\n".join(campaign(*run) for run in RUNS.items()))
+
+
+def served():
+    peer, command = noida(), ["bench/served/run.py", TRIBUNAL]
+    output("cargo", "build", "--release", "--package", "tribunal")
+    return SERVED.format(machine=machine(), kafka=output(*command), noida=output(*command, "--noida", peer), noida_version=NOIDA)
+
+
+# In the order of the page: the text of each part, and what measures it.
+PARTS = {"benches": (BENCHES, benches), "campaigns": (CAMPAIGNS, campaigns), "served": (SERVED, served)}
+
+
+def written(page):
+    """The parts of the page, by name."""
+    starts = [page.find(text.splitlines()[0]) for text, _ in PARTS.values()]
+    if -1 in starts:
+        sys.exit(f"{FIGURES} lacks the heading of a part; measure all parts")
+    return {name: page[start:end].rstrip() + "\n" for name, start, end in zip(PARTS, starts, starts[1:] + [None])}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    chosen = parser.parse_args().parts
+    if unknown := [name for name in chosen if name not in PARTS]:
+        parser.error(f"there is no part {unknown[0]}; choose from {', '.join(PARTS)}")
+    os.chdir(ROOT)
+    parts = written(FIGURES.read_text()) if chosen else {}
+    parts |= {name: PARTS[name][1]() for name in chosen or PARTS}
+    FIGURES.write_text("\n".join([HEAD, *parts.values()]))
+    print(f"{FIGURES} is written")
 
 
 if __name__ == "__main__":

@@ -5,16 +5,20 @@
 //! `flush.messages=1`. The floor writes and syncs the same bytes with calls of the operating system.
 //! `group_commit`: eight batches come while a sync is under way, and share the next one. The floor writes eight and syncs once.
 //! `fetch`: a megabyte of such batches is found in the log and read from the page cache. The floor reads as many bytes of the file.
+//!
+//! A disk can be twice as fast in one second as in the next. So the two take short turns, and `summary` compares their medians.
 
+use std::cell::RefCell;
 use std::fs::{self, File};
 use std::hint::black_box;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bytes::Bytes;
-use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use tribunal_bench::batch;
+use criterion::{Bencher, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use tribunal_bench::{TURNS, batch};
 use tribunal_engine::driver::real::FileDisk;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
@@ -83,18 +87,33 @@ fn accept(
     }
 }
 
+/// Measures the two in turns. An iteration of either moves so many bytes.
+fn take_turns(
+    criterion: &mut Criterion,
+    (name, bytes): (&str, u64),
+    floor: impl Fn(&mut Bencher<'_>),
+    ours: impl Fn(&mut Bencher<'_>),
+) {
+    let mut group = criterion.benchmark_group(name);
+    group.throughput(Throughput::Bytes(bytes)).sample_size(10).nresamples(10_000);
+    group.warm_up_time(Duration::from_millis(300)).measurement_time(Duration::from_secs(1));
+    for turn in 1..=TURNS {
+        group.bench_function(BenchmarkId::new("floor", turn), &floor);
+        group.bench_function(BenchmarkId::new("tribunal", turn), &ours);
+    }
+    group.finish();
+}
+
 fn memory(criterion: &mut Criterion) {
     let bytes = records();
-    let mut group = criterion.benchmark_group("append/memory");
-    group.throughput(Throughput::Bytes(bytes.len() as u64));
-    group.bench_function("floor", |bencher| {
+    let floor = |bencher: &mut Bencher<'_>| {
         let mut memory = Memory::new();
         bencher.iter(|| {
             memory.write(black_box(&bytes));
             crc32c::crc32c(black_box(&bytes))
         });
-    });
-    group.bench_function("tribunal", |bencher| {
+    };
+    let ours = |bencher: &mut Bencher<'_>| {
         let (mut memory, mut log) = (Memory::new(), empty());
         bencher.iter(|| {
             accept(&mut log, &bytes, false, |op| {
@@ -105,8 +124,8 @@ fn memory(criterion: &mut Criterion) {
             });
         });
         assert_eq!(log.progress().submitted(), log.end_offset(), "all is written");
-    });
-    group.finish();
+    };
+    take_turns(criterion, ("append/memory", bytes.len() as u64), floor, ours);
 }
 
 /// An empty folder on the disk that has the build.
@@ -119,16 +138,14 @@ fn folder() -> PathBuf {
 
 fn durable(criterion: &mut Criterion) {
     let bytes = records();
-    let mut group = criterion.benchmark_group("append/durable");
-    group.sample_size(20).throughput(Throughput::Bytes(bytes.len() as u64));
-    group.bench_function("floor", |bencher| {
+    let floor = |bencher: &mut Bencher<'_>| {
         let mut file = File::create(folder().join("log")).expect("a file");
         bencher.iter(|| {
             file.write_all(black_box(&bytes)).expect("written");
             file.sync_data().expect("synced");
         });
-    });
-    group.bench_function("tribunal", |bencher| {
+    };
+    let ours = |bencher: &mut Bencher<'_>| {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let disk = FileDisk::new(&folder(), |trouble| panic!("{trouble}"));
         let mut log = empty();
@@ -138,24 +155,22 @@ fn durable(criterion: &mut Criterion) {
             });
         });
         assert_eq!(log.progress().durable(), log.end_offset(), "all is durable");
-    });
-    group.finish();
+    };
+    take_turns(criterion, ("append/durable", bytes.len() as u64), floor, ours);
     let _ = fs::remove_dir_all(folder());
 }
 
 fn group_commit(criterion: &mut Criterion) {
     const BATCHES: u32 = 8;
     let bytes = records();
-    let mut group = criterion.benchmark_group("append/group_commit");
-    group.sample_size(20).throughput(Throughput::Bytes(u64::from(BATCHES) * bytes.len() as u64));
-    group.bench_function("floor", |bencher| {
+    let floor = |bencher: &mut Bencher<'_>| {
         let mut file = File::create(folder().join("log")).expect("a file");
         bencher.iter(|| {
             (0..BATCHES).for_each(|_| file.write_all(black_box(&bytes)).expect("written"));
             file.sync_data().expect("synced");
         });
-    });
-    group.bench_function("tribunal", |bencher| {
+    };
+    let ours = |bencher: &mut Bencher<'_>| {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let disk = FileDisk::new(&folder(), |trouble| panic!("{trouble}"));
         let (mut log, mut waiting) = (empty(), LogIo::default());
@@ -171,8 +186,8 @@ fn group_commit(criterion: &mut Criterion) {
             }
             assert!(log.progress().durable() >= before, "the round before is durable");
         });
-    });
-    group.finish();
+    };
+    take_turns(criterion, ("append/group_commit", u64::from(BATCHES) * bytes.len() as u64), floor, ours);
     let _ = fs::remove_dir_all(folder());
 }
 
@@ -185,25 +200,23 @@ fn fetch(criterion: &mut Criterion) {
     let perform = |op| runtime.block_on(disk.execute(op)).expect("the disk is well");
     (0..BATCHES).for_each(|_| accept(&mut log, &bytes, false, perform));
     let length = BATCHES_OF_FETCH * bytes.len();
-    let mut firsts = (0..BATCHES).step_by(BATCHES_OF_FETCH).cycle();
-    let mut first = || firsts.next().expect("they come round");
-    let mut group = criterion.benchmark_group("fetch");
-    group.throughput(Throughput::Bytes(length as u64));
-    group.bench_function("floor", |bencher| {
+    let firsts = RefCell::new((0..BATCHES).step_by(BATCHES_OF_FETCH).cycle());
+    let first = || firsts.borrow_mut().next().expect("they come round");
+    let floor = |bencher: &mut Bencher<'_>| {
         let file = File::open(folder.join("orders-0/00000000000000000000.log")).expect("the segment");
         let mut read = vec![0; length];
         bencher
             .iter(|| file.read_exact_at(&mut read, u64::from(first()) * bytes.len() as u64).expect("read"));
-    });
-    group.bench_function("tribunal", |bencher| {
+    };
+    let ours = |bencher: &mut Bencher<'_>| {
         bencher.iter(|| {
             let from = Offset(i64::from(first()) * 100);
             let plan = log.read(from, length, log.end_offset()).expect("in the log").expect("written");
             let DiskDone::Read(read) = perform(plan.op) else { panic!("a read gives bytes") };
             assert_eq!(plan.trim.apply(read).expect("whole batches").len(), length);
         });
-    });
-    group.finish();
+    };
+    take_turns(criterion, ("fetch", length as u64), floor, ours);
     let _ = fs::remove_dir_all(folder);
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use std::{env, fs};
 
 use serde_json::Value;
-use tribunal_bench::table;
+use tribunal_bench::{TURNS, table};
 
 /// What is compared, in which unit, and criterion's names of the floor, the peer and ours.
 struct Row {
@@ -89,6 +89,14 @@ fn began() -> Option<SystemTime> {
     SystemTime::now().checked_sub(Duration::try_from_secs_f64(uptime - start / 100.0).ok()?)
 }
 
+/// What was measured under that name, or the median of its turns.
+fn median(name: &str, unit: Unit, began: Option<SystemTime>) -> Option<f64> {
+    let mut turns: Vec<f64> =
+        (1..=TURNS).filter_map(|turn| speed(&format!("{name}/{turn}"), unit, began)).collect();
+    turns.sort_by(f64::total_cmp);
+    turns.get(turns.len() / 2).copied().or_else(|| speed(name, unit, began))
+}
+
 /// What was measured under that name, in the unit; `None` if it was not since `began`.
 fn speed(name: &str, unit: Unit, began: Option<SystemTime>) -> Option<f64> {
     let folder = results().join(name).join("new");
@@ -121,8 +129,8 @@ fn main() {
     let mut rows = vec![head.map(str::to_owned).to_vec()];
     let mut missing = false;
     for Row { what, unit, floor, peer, ours } in ROWS {
-        let ours = speed(ours, unit, began);
-        let [floor, peer] = [floor, peer].map(|other| other.map(|name| speed(name, unit, began)));
+        let ours = median(ours, unit, began);
+        let [floor, peer] = [floor, peer].map(|other| other.map(|name| median(name, unit, began)));
         missing |= [floor, peer, Some(ours)].contains(&Some(None));
         let told = |speed: Option<Option<f64>>| match speed {
             None => String::new(),

@@ -3,7 +3,7 @@
 //     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
 //
 // RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record. -2 is as
-// fast as possible with a prepared request, to one partition with acks=all.
+// fast as possible with prepared requests, to one partition with acks=all.
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,18 +84,34 @@ static double read_back(const char *servers, const char *name, int partitions, l
     return now() - began;
 }
 
-// Seconds to write so many records with a prepared request.
-static double write_prepared(rd_kafka_t *client, rd_kafka_topic_t *topic, int bytes, long records) {
+// A connection of our own to the leader of the first partition.
+static int line_to_leader(rd_kafka_t *client, rd_kafka_topic_t *topic) {
     const rd_kafka_metadata_t *known;
     need(!rd_kafka_metadata(client, 0, topic, &known, PATIENCE_MS), "there is no metadata");
-    int port = 0, each = PREPARED_BYTES / bytes;
+    int line = -1;
     for (int index = 0; index < known->broker_cnt; index++)
-        if (known->brokers[index].id == known->topics[0].partitions[0].leader) port = known->brokers[index].port;
+        if (known->brokers[index].id == known->topics[0].partitions[0].leader) line = line_to(known->brokers[index].port);
+    need(line >= 0, "the leader cannot be reached");
+    return line;
+}
+
+// Seconds to write so many records with a prepared request.
+static double write_prepared(int line, const char *name, int bytes, long records) {
+    int each = PREPARED_BYTES / bytes;
     need(records % each == 0, "the records do not fill whole requests");
-    const char *name = rd_kafka_topic_name(topic);
     char *frame = calloc(each + 32, bytes + 16), *end = put_request(frame, name, each, bytes);
     double began = now();
-    need(repeat(port, name, frame, end - frame, records / each), "a prepared request was not acknowledged");
+    need(repeat(line, name, frame, end - frame, records / each), "a prepared request was not acknowledged");
+    return now() - began;
+}
+
+// Seconds to fetch so many records without unpacking them.
+static double read_prepared(int line, const char *name, int bytes, long records) {
+    // noida-db answers with all that it has. The memory for that is taken before the clock starts.
+    long room = (records + 32) * (bytes + 16);
+    char *answer = memset(malloc(room), 1, room);
+    double began = now();
+    need(fetch_all(line, name, records, answer, room), "not every record can be fetched");
     return now() - began;
 }
 
@@ -129,8 +145,14 @@ int main(int count, char **given) {
         if (next % 1000 == 0) rd_kafka_poll(client, 0);
     }
     need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
-    double writing = rate == PREPARED ? write_prepared(client, topic, bytes, records) : now() - began;
-    double reading = read_back(given[1], given[2], partitions, records + partitions);
+    double writing = now() - began, reading;
+    if (rate == PREPARED) {
+        int line = line_to_leader(client, topic);
+        writing = write_prepared(line, given[2], bytes, records);
+        reading = read_prepared(line, given[2], bytes, records + partitions);
+    } else {
+        reading = read_back(given[1], given[2], partitions, records + partitions);
+    }
 
     qsort(times, records, sizeof *times, ascending);
     printf("{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}\n", records / writing, records / reading,

@@ -1,5 +1,5 @@
-// A producer that costs next to nothing: one Produce request is built once and sent again and again. With small records librdkafka
-// needs more processor time than three brokers, and is the limit itself.
+// A client that costs next to nothing: one Produce request is built once and sent again and again, and of what is fetched only the heads
+// of the batches are read. With small records librdkafka needs more processor time than three brokers, and is the limit itself.
 #include <arpa/inet.h>
 #include <string.h>
 #include <time.h>
@@ -58,16 +58,54 @@ static char *put_request(char *frame, const char *topic, int records, int bytes)
     return end;
 }
 
-// Sends a request so many times to a port of this machine. False unless each is acknowledged.
-static int repeat(int port, const char *topic, const char *frame, long length, long times) {
+// A connection to a port of this machine, or -1.
+static int line_to(int port) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    int line = socket(AF_INET, SOCK_STREAM, 0), error_at = 22 + strlen(topic), answer_length = error_at + 22;
-    if (connect(line, (struct sockaddr *)&address, sizeof address)) return 0;
+    int line = socket(AF_INET, SOCK_STREAM, 0);
+    return connect(line, (struct sockaddr *)&address, sizeof address) ? -1 : line;
+}
+
+// Sends a request so many times. False unless each is acknowledged.
+static int repeat(int line, const char *topic, const char *frame, long length, long times) {
+    int error_at = 22 + strlen(topic), answer_length = error_at + 22;
     for (long sent = 0, answered = 0; answered < times; answered++) {
         for (; sent < times && sent < answered + IN_FLIGHT; sent++)
             if (write(line, frame, length) != length) return 0;
         char answer[answer_length];
         if (recv(line, answer, answer_length, MSG_WAITALL) != answer_length || answer[error_at] || answer[error_at + 1]) return 0;
     }
-    return !close(line);
+    return 1;
+}
+
+static int64_t get(const char *at, int bytes) {
+    uint64_t number = 0;
+    while (bytes--) number = number << 8 | (unsigned char)*at++;
+    return number;
+}
+
+// Fetch v4 of partition 0 with the limits that consumers have by default, into zeroed memory.
+static char *put_fetch(char *frame, const char *topic, int64_t offset) {
+    char *at = put(put(frame + 4, 1, 2), 4, 2) + 6;  // no correlation id, an empty client id
+    at = put(put(put(put(at, -1, 4), 500, 4), 1, 4), 50 << 20, 4) + 1;  // no replica, wait, least and most bytes, read_uncommitted
+    at = stpcpy(put(put(at, 1, 4), strlen(topic), 2), topic);
+    at = put(put(put(at, 1, 4) + 4, offset, 8), 1 << 20, 4);
+    put(frame, at - frame - 4, 4);
+    return at;
+}
+
+// Fetches so many records from the start; `answer` has `room` bytes. False unless each fetch brings some.
+static int fetch_all(int line, const char *topic, long records, char *answer, long room) {
+    char frame[512] = {0};
+    int error_at = 22 + strlen(topic), records_at = error_at + 26;
+    for (int64_t offset = 0, before; offset < records;) {
+        long length = put_fetch(frame, topic, before = offset) - frame;
+        if (write(line, frame, length) != length || recv(line, answer, 4, MSG_WAITALL) != 4) return 0;
+        length = get(answer, 4);
+        if (length < records_at || length > room || recv(line, answer, length, MSG_WAITALL) != length || get(answer + error_at, 2)) return 0;
+        // Kafka's answers may end in the middle of a batch.
+        for (long at = records_at, next; at + 27 <= length && (next = at + 12 + get(answer + at + 8, 4)) <= length; at = next)
+            offset = get(answer + at, 8) + get(answer + at + 23, 4) + 1;
+        if (offset <= before) return 0;
+    }
+    return 1;
 }

@@ -33,9 +33,7 @@ class Case(NamedTuple):
         return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
-        if self.rate == PREPARED:
-            return ["written/s"]
-        return ["written/s", "read/s", "CPU µs/record"] if self.rate == FLOOD else ["p50 ms", "p99 ms", "p99.9 ms"]
+        return ["written/s", "read/s", "CPU µs/record"] if self.rate in [FLOOD, PREPARED] else ["p50 ms", "p99 ms", "p99.9 ms"]
 
     def __str__(self):
         others = {

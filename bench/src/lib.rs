@@ -14,3 +14,6 @@ pub mod table;
 /// The allocator of the command, so that the figures are those of the command. Both schedulers get it.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// How often a floor and Tribunal are measured, one after the other.
+pub const TURNS: usize = 5;
