@@ -177,7 +177,11 @@ impl Firing {
         };
         let deadline = cluster.now().after(STOP_MAX);
         cluster.run_while(deadline, |cluster| hits.iter().any(|host| World::is_up(cluster, host)));
-        hits.iter().for_each(|host| cluster.crash(host));
+        for host in &hits {
+            if World::is_up(cluster, host) {
+                cluster.crash(host);
+            }
+        }
         self.look(cluster, holds);
         self.end_now(cluster, holds);
     }

@@ -167,6 +167,9 @@ impl Schedule {
         // Nothing hinders them any more.
         for firing in &mut self.firings {
             firing.stop_and_end(cluster, &mut self.holds);
+        }
+        // The operator may need a broker that a later fault was still stopping.
+        for firing in &mut self.firings {
             firing.operate_to_the_end(cluster, &mut self.holds);
         }
         cluster.recorder().watch(false);
