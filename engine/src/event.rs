@@ -99,6 +99,9 @@ pub enum Event {
     BecameFollower { partition: TopicPartition, epoch: LeaderEpoch, leader: Option<NodeId>, end: Offset },
     /// A log was read back at boot; it ends at `end`.
     Recovered { partition: TopicPartition, end: Offset },
+    /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
+    /// the process ended before a cut was on disk.
+    RecoveredEpoch { partition: TopicPartition, epoch: LeaderEpoch, end: Offset },
     /// A replica was removed with its log, which ended at `end`: it moved away, or the topic was deleted.
     ReplicaRemoved { partition: TopicPartition, end: Offset },
     /// A log that the cluster does not know (any more) was set aside, and nothing of it deleted: the replica is gone, and
@@ -337,6 +340,9 @@ impl fmt::Display for Event {
                 write!(f, "follower {partition} epoch={epoch} leader={} end={end}", Leader(*leader))
             }
             Event::Recovered { partition, end } => write!(f, "recovered {partition} end={end}"),
+            Event::RecoveredEpoch { partition, epoch, end } => {
+                write!(f, "last-epoch {partition} epoch={epoch} end={end}")
+            }
             Event::ReplicaSetAside { partition, end, directory } => {
                 write!(f, "set-aside {partition} end={end} as {directory}")
             }

@@ -33,6 +33,13 @@ impl HighWatermarks {
         self.0.of(partition, topic)
     }
 
+    /// A replica was removed with its log: if it comes back, nothing is missing. Its entry stays, so that the next look finds a
+    /// difference and writes the file.
+    pub(super) fn begin_anew(&mut self, partition: &TopicPartition, topic: TopicId) {
+        let noted = self.of(partition, topic);
+        self.0.extend(noted.into_iter().map(|_| (partition.clone(), (topic, Offset::ZERO))));
+    }
+
     /// Whether no log was noted.
     #[must_use]
     pub fn is_empty(&self) -> bool {

@@ -478,7 +478,11 @@ impl Broker {
             self.forget_recovery_point(topic, &mut log, &mut io);
         }
         log.belongs_to(topic);
-        effects.note(Event::Recovered { partition: partition.clone(), end: log.end_offset() });
+        let end = log.end_offset();
+        if let Some(epoch) = log.epoch_of_last_record() {
+            effects.note(Event::RecoveredEpoch { partition: partition.clone(), epoch, end });
+        }
+        effects.note(Event::Recovered { partition: partition.clone(), end });
         let settings = ReplicaSettings {
             broker: self.settings.node,
             lag_time_max: self.settings.config.replica_lag_time_max,
@@ -486,9 +490,8 @@ impl Broker {
         };
         let mut replica = Replica::new(settings, topic, config, log);
         if let Some(noted) = self.high_watermarks.of(partition, topic) {
-            let to = replica.log().end_offset();
-            if to < noted {
-                effects.note(Event::LogShrank { partition: partition.clone(), from: noted, to });
+            if end < noted {
+                effects.note(Event::LogShrank { partition: partition.clone(), from: noted, to: end });
                 self.leaderless.committed.insert(partition.clone(), noted);
             }
             replica.note_committed(noted);
@@ -511,6 +514,7 @@ impl Broker {
                 let end = replica.log().end_offset();
                 effects.note(Event::ReplicaRemoved { partition: partition.clone(), end });
                 self.remove_directory(replica.log().directory().clone(), effects);
+                self.high_watermarks.begin_anew(partition, replica.topic_id());
             }
             Gone::Absent => self.set_aside(replica.log(), effects),
         }

@@ -499,7 +499,8 @@ impl ClusterView {
                     | Event::MetadataCommitted { .. }
                     | Event::OffsetCommitted { .. }
             );
-            if frequent {
+            // `Recovered` follows, and says what a person wants to know.
+            if frequent || matches!(event, Event::RecoveredEpoch { .. }) {
                 return;
             }
         } else {
@@ -613,6 +614,7 @@ impl ClusterView {
             Event::ReplicaRemoved { .. } | Event::ReplicaSetAside { .. } => {
                 drop(partition.replicas.remove(&node));
             }
+            Event::RecoveredEpoch { epoch, end, .. } => undo_cuts(partition, at, node, (*epoch, *end)),
             Event::Recovered { end, .. } => {
                 let replica = partition.replicas.entry(node).or_insert_with(ReplicaView::new);
                 replica.up = true;
@@ -671,6 +673,35 @@ fn cut(partition: &mut PartitionView, at: Instant, broker: NodeId, to: Offset, w
     }
 }
 
+/// A log came back that ends at `end` with a batch of `epoch`. If its process ended before a cut was on disk, it has the batches
+/// again that it had before that cut, and none that came after it.
+fn undo_cuts(
+    partition: &mut PartitionView,
+    at: Instant,
+    broker: NodeId,
+    (epoch, end): (LeaderEpoch, Offset),
+) {
+    let Some(replica) = partition.replicas.get(&broker) else { return };
+    let own =
+        partition.appends.iter().rev().filter(|append| append.broker == broker).map(|append| append.batch);
+    // From the last batch backwards: each followed the newest one that was appended before it and lies before it.
+    let mut back: Vec<BatchId> = Vec::new();
+    for batch in own.skip_while(|batch| (batch.epoch, batch.last.next()) != (epoch, end)) {
+        if back.last().is_some_and(|next| batch.last >= next.base) {
+            continue;
+        }
+        if replica.batch_at(batch.base) == Some(&batch) || batch.last < replica.log_start {
+            break;
+        }
+        back.push(batch);
+    }
+    let Some(first) = back.last() else { return };
+    cut(partition, at, broker, first.base, LOST_AT_RESTART);
+    if let Some(replica) = partition.replicas.get_mut(&broker) {
+        replica.log.extend(back.into_iter().rev());
+    }
+}
+
 /// Whether an event is about a replica of one of the brokers' own topics. A disk that fails is about its machine.
 #[must_use]
 pub fn is_internal(event: &Event) -> bool {
@@ -685,6 +716,7 @@ pub fn partition_of(event: &Event) -> Option<&TopicPartition> {
         Event::BecameLeader { partition, .. }
         | Event::BecameFollower { partition, .. }
         | Event::Recovered { partition, .. }
+        | Event::RecoveredEpoch { partition, .. }
         | Event::ReplicaRemoved { partition, .. }
         | Event::ReplicaSetAside { partition, .. }
         | Event::Appended { partition, .. }
@@ -765,5 +797,25 @@ mod tests {
         assert_eq!(end_and_mark(&sample), (Offset(30), Offset(30)));
         sample.power_cycle(2, 10);
         assert_eq!(end_and_mark(&sample), (Offset(10), Offset(10)), "its new start was not on the disk");
+    }
+
+    #[test]
+    fn a_cut_that_was_not_on_disk_is_undone_with_what_followed_it() {
+        // Offsets 0 to 2 in epoch 0; cut to 1; offset 1 in epoch 1. Then the log comes back with this last epoch and end.
+        let comes_back = |epoch: i32, end: i64| {
+            let mut sample = Sample::new();
+            (0..3).for_each(|offset| sample.append(2, offset, offset, 0, false));
+            sample.truncate(2, 1);
+            sample.append(2, 1, 1, 1, false);
+            let partition = sample.partition.clone();
+            sample.event(2, Event::RecoveredEpoch { partition, epoch: LeaderEpoch(epoch), end: Offset(end) });
+            sample.power_cycle(2, end);
+            let log = &sample.view.partitions[&sample.partition].replicas[&NodeId(2)].log;
+            log.iter().map(|batch| (batch.base.0, batch.epoch.0)).collect::<Vec<_>>()
+        };
+        assert_eq!(comes_back(1, 2), [(0, 0), (1, 1)]);
+        assert_eq!(comes_back(0, 1), [(0, 0)]);
+        assert_eq!(comes_back(0, 2), [(0, 0), (1, 0)]);
+        assert_eq!(comes_back(0, 3), [(0, 0), (1, 0), (2, 0)]);
     }
 }
