@@ -99,9 +99,6 @@ pub enum Event {
     BecameFollower { partition: TopicPartition, epoch: LeaderEpoch, leader: Option<NodeId>, end: Offset },
     /// A log was read back at boot; it ends at `end`.
     Recovered { partition: TopicPartition, end: Offset },
-    /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
-    /// the process ended before a cut was on disk.
-    RecoveredEpoch { partition: TopicPartition, epoch: LeaderEpoch, end: Offset },
     /// A replica was removed with its log, which ended at `end`: it moved away, or the topic was deleted.
     ReplicaRemoved { partition: TopicPartition, end: Offset },
     /// A log that the cluster does not know (any more) was set aside, and nothing of it deleted: the replica is gone, and
@@ -279,6 +276,10 @@ pub enum Event {
     StorageFailed { partition: TopicPartition },
     /// A connection was closed by us. The client is what it calls itself, if it has said so.
     ConnectionClosed { client_id: Option<String>, reason: String },
+    /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
+    /// the process ended before a cut was on disk.
+    RecoveredEpoch { partition: TopicPartition, epoch: LeaderEpoch, end: Offset },
+    // New events go here: the place of each is part of the hash of a run.
 }
 
 struct Isr<'a>(&'a [NodeId]);
