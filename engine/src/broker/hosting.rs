@@ -283,7 +283,10 @@ impl Broker {
         let Some(hosted) = hosted.filter(|hosted| hosted.epoch == slot.epoch) else { return };
         let Some(loading) = &mut hosted.loading else { return };
         loading.reading = false;
-        let Ok(DiskDone::Read(bytes)) = outcome else { return };
+        let Ok(DiskDone::Read(bytes)) = outcome else {
+            // Nothing would make it read again, and its clients would wait for ever: another broker has to lead.
+            return self.fail_replica(now, &partition, effects);
+        };
         let mut skipped = Vec::new();
         match slot.trim.apply(bytes).and_then(|bytes| replay(&mut hosted.shard, bytes, &mut skipped)) {
             Ok(Some(next)) => loading.next = next,

@@ -414,7 +414,7 @@ impl Broker {
         }
     }
 
-    /// The log of a partition cannot be written, or is not there any more.
+    /// The log of a partition cannot be written, is not there any more, or cannot be read by its coordinator.
     fn fail_replica(&mut self, now: Now, partition: &TopicPartition, effects: &mut Effects) {
         let Some(replica) = self.replicas.get_mut(partition) else { return };
         let before = Marks::of(replica);
