@@ -107,7 +107,10 @@ impl Controller {
 /// Why a change that writes the leader of `before` does so. `unclean`: the topic allows unclean elections.
 pub(super) fn reason(before: &PartitionImage, change: &PartitionChange, unclean: bool) -> ElectionReason {
     let leader = change.leader.flatten();
-    if leader.is_some() && change.recovering == Some(true) {
+    // A change says nothing of what stays as it is: the leader before may not have recovered either.
+    let recovers = change.recovering.unwrap_or(before.recovering);
+    let is_trusted = |leader: NodeId| before.isr.contains(&leader) || before.elr.contains(&leader);
+    if leader.is_some_and(|leader| change.recovering == Some(true) || recovers && !is_trusted(leader)) {
         // While somebody is eligible nobody else leads, be it the last known leader, unless the topic allows that.
         let passed_over = unclean && !before.elr.is_empty();
         let last_known =
