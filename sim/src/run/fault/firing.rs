@@ -145,10 +145,10 @@ impl Firing {
         }
     }
 
-    /// Lets the operator finish, but not for ever.
-    pub(super) fn operate_to_the_end(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
+    /// Lets the operator finish, but not for ever. A throttled reassignment may need all the time that the scenario gives to `settle`.
+    pub(super) fn operate_to_the_end(&mut self, cluster: &mut Cluster, holds: &mut Holds, settle: Duration) {
         let State::Operating { progress, .. } = &self.state else { return };
-        let (progress, deadline) = (progress.clone(), cluster.now().after(STOP_MAX));
+        let (progress, deadline) = (progress.clone(), cluster.now().after(STOP_MAX.max(settle)));
         cluster.run_while(deadline, |_| !progress.is_done());
         self.maybe_operated(cluster, holds);
     }

@@ -24,6 +24,8 @@ pub struct Schedule {
     firings: Vec<Firing>,
     holds: Holds,
     load_began: Instant,
+    /// How long the cluster has to settle when the load is over.
+    settle: Duration,
 }
 
 /// A fault and when it fires next.
@@ -58,7 +60,13 @@ impl Schedule {
             Armed { plan: plan.clone(), rng, due, watches, fired: 0 }
         };
         let faults = plan.faults.iter().map(arm).collect();
-        Schedule { faults, firings: Vec::new(), holds: Holds::default(), load_began }
+        Schedule {
+            faults,
+            firings: Vec::new(),
+            holds: Holds::default(),
+            load_began,
+            settle: plan.settle_max(),
+        }
     }
 
     /// True while a fault waits for a state of the cluster.
@@ -170,7 +178,7 @@ impl Schedule {
         }
         // The operator may need a broker that a later fault was still stopping.
         for firing in &mut self.firings {
-            firing.operate_to_the_end(cluster, &mut self.holds);
+            firing.operate_to_the_end(cluster, &mut self.holds, self.settle);
         }
         cluster.recorder().watch(false);
     }
