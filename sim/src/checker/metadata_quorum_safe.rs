@@ -16,7 +16,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 
 use super::found::Found;
-use super::{Checker, Finding, FinishedRun, Violation};
+use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::evidence::view::{ClusterView, Happening, What};
 use crate::scenario::Guarantee;
 
@@ -93,6 +93,11 @@ impl Checker for MetadataQuorumSafe {
 
     fn finish(&mut self, _run: &FinishedRun<'_>) -> Finding {
         self.found.finding(self.guarantee(), self.checked, "elections and commits")
+    }
+
+    fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
+        // Of several controllers none may lead without the metadata, however many disks are lost.
+        run.quorum_lost().filter(|_| run.view.voters.len() == 1)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

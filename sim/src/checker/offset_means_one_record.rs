@@ -66,7 +66,8 @@ struct Disagreement {
 }
 
 /// How many offsets were seen more than once, and every disagreement about one.
-fn disagreements(history: &History) -> (u64, Vec<Disagreement>) {
+fn disagreements(run: &FinishedRun<'_>) -> (u64, Vec<Disagreement>) {
+    let history = run.history;
     let (mut checked, doubtful) = sift(history);
     let mut kept: BTreeMap<&TopicPartition, Vec<Sighting<'_>>> = BTreeMap::new();
     for (partition, sighting) in sightings(history).chain(final_sightings(history)) {
@@ -80,7 +81,7 @@ fn disagreements(history: &History) -> (u64, Vec<Disagreement>) {
         for group in sightings.chunk_by(|a, b| a.offset == b.offset) {
             if group.len() > 1 {
                 checked += 1;
-                compare(partition, group, &mut disagreements);
+                compare(run, partition, group, &mut disagreements);
             }
         }
     }
@@ -141,7 +142,12 @@ fn final_sightings(history: &History) -> impl Iterator<Item = (&TopicPartition, 
     })
 }
 
-fn compare(partition: &TopicPartition, group: &[Sighting<'_>], disagreements: &mut Vec<Disagreement>) {
+fn compare(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    group: &[Sighting<'_>],
+    disagreements: &mut Vec<Disagreement>,
+) {
     let (acks, reads): (Vec<Sighting<'_>>, Vec<Sighting<'_>>) =
         group.iter().partition(|sighting| sighting.witness == Witness::Acknowledgement);
     let mut distinct: Vec<Sighting<'_>> = Vec::new();
@@ -179,7 +185,13 @@ fn compare(partition: &TopicPartition, group: &[Sighting<'_>], disagreements: &m
     let later = |ack: &&Sighting<'_>| {
         last_read.is_none_or(|read| read.witness != Witness::FinalReader && read.at < ack.at)
     };
-    let Some(measure) = acks.iter().max_by_key(|ack| ack.at).filter(later).or(last_read) else { return };
+    // But a deposed leader may acknowledge an offset long after its successor has.
+    let counts = |ack: &Sighting<'_>| {
+        !ack.record.is_some_and(|it| record::never_counted(run, partition, ack.offset, it))
+    };
+    let newest = acks.iter().max_by_key(|ack| (counts(ack), ack.at));
+    let newest = newest.filter(|ack| later(ack) && (last_read.is_none() || counts(ack)));
+    let Some(measure) = newest.or(last_read) else { return };
     if let Some(read) = last_read.filter(|read| read.record != measure.record) {
         report(false, read, measure);
     }
@@ -204,7 +216,7 @@ impl Checker for OffsetMeansOneRecord {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, disagreements) = disagreements(run.history);
+        let (checked, disagreements) = disagreements(run);
         let mut found = Found::default();
         for Disagreement { partition, offset, at, acknowledged, text } in disagreements {
             found.add(|| Violation {

@@ -60,7 +60,7 @@ impl FinishedRun<'_> {
     }
 
     /// The brokers that ever were in sync for an internal partition.
-    fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
+    pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
         let in_sync = self.view.internal_moves.iter().filter_map(|happening| match &happening.what {
             What::Event(
                 Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },

@@ -87,7 +87,8 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// Whether an acknowledged record was ever committed: the high watermark of the leader that acknowledged it passed
-    /// it before that leader lost the record or its leadership.
+    /// it before that broker lost the record. If it followed by then, its leader must have had the record: the broker may have
+    /// given it up without a cut, with its whole replica or below a new log start.
     pub(in crate::checker) fn was_committed(
         &self,
         partition: &TopicPartition,
@@ -101,7 +102,27 @@ impl<'a> FinishedRun<'a> {
         let moves = &state.high_watermarks;
         let from = moves.partition_point(|moved| moved.at < since);
         let mut later = moves.iter().skip(from).take_while(|moved| cut.is_none_or(|cut| moved.at < cut.at));
-        later.any(|moved| moved.broker == given.broker && moved.to > offset)
+        let Some(passed) = later.find(|moved| moved.broker == given.broker && moved.to > offset) else {
+            return false;
+        };
+        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
+        let epoch = self.epoch_of_batch(partition, offset, given);
+        state
+            .appends
+            .iter()
+            .any(|append| append.broker == leader && holds(&append.batch, offset, Some(epoch)))
+    }
+
+    /// The leader that a replica followed at a time.
+    fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
+        let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(broker) && it.at <= at);
+        own.find_map(|happening| match &happening.what {
+            What::Event(Event::BecameFollower { partition, leader, .. }) if partition == wanted => {
+                Some(*leader)
+            }
+            What::Event(Event::BecameLeader { partition, .. }) if partition == wanted => Some(None),
+            _ => None,
+        })?
     }
 
     /// Where and when a reader first saw a record.
@@ -214,11 +235,13 @@ impl<'a> FinishedRun<'a> {
         offset: Offset,
         epoch: Option<LeaderEpoch>,
     ) -> Option<LostCopies> {
-        let lost_it = |lost: &[BatchId]| {
-            let first = lost.partition_point(|batch| batch.last < offset);
-            lost.get(first).is_some_and(|batch| holds(batch, offset, epoch))
+        // A replica that copied a compacted log has a gap there: the batch behind the gap stands for it.
+        let batch_of = |cut: &Cut| {
+            let batch = *cut.lost.get(cut.lost.partition_point(|batch| batch.last < offset))?;
+            let is_gap = cut.to <= offset && offset < batch.base.min(state.compacted_before);
+            (is_gap || holds(&batch, offset, epoch)).then_some(batch)
         };
-        let cuts = state.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART && lost_it(&cut.lost));
+        let cuts = state.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART && batch_of(cut).is_some());
         let cuts = cuts.filter(|cut| {
             self.power_failed_before(partition, cut.broker, cut.at)
                 || self.rotted(partition, cut.broker, cut.at)
@@ -226,8 +249,8 @@ impl<'a> FinishedRun<'a> {
         });
         let missing: Vec<(&Cut, Instant, Instant)> = cuts
             .map(|cut| {
-                let first = cut.lost.partition_point(|batch| batch.last < offset);
-                let epoch = cut.lost.get(first).map(|batch| batch.epoch);
+                let (offset, epoch) =
+                    batch_of(cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
                 let later = state.appends.partition_point(|append| append.at <= cut.at);
                 let mut copied =
                     state.appends.iter().skip(later).filter(|append| append.broker == cut.broker);
@@ -334,6 +357,19 @@ impl<'a> FinishedRun<'a> {
                 "Kafka does not wait for the disk: a record is safe only while one in-sync replica that has it keeps its power, and here none did.",
             )
         })
+    }
+
+    /// The same for a batch behind `offset` on which the record there depends, and which begins at `furthest` or before.
+    pub(in crate::checker) fn copies_lost_behind(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        furthest: Offset,
+    ) -> Option<Excuse> {
+        let cuts = self.partition(partition)?.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
+        let firsts = cuts.filter_map(|cut| cut.lost.iter().find(|batch| batch.base > offset));
+        let mut firsts = firsts.filter(|batch| batch.base <= furthest);
+        firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
     }
 
     /// Excuses the loss of a record by a cluster without eligible leader replicas, as those made before Kafka 4.1 are.

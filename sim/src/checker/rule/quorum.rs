@@ -8,7 +8,8 @@ use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
-    /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them.
+    /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them; or the only
+    /// one has, and leads without the metadata.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
         let replacements = self.faults.iter().filter(|fault| {
             let action = fault.began.and(fault.planned(self.plan)).map(|(_, strike)| &strike.action);
@@ -19,6 +20,10 @@ impl FinishedRun<'_> {
         let lost = voters.keys().filter(|id| {
             ["broker", "controller"].iter().any(|role| replaced.contains(&&format!("{role} {id}")))
         });
+        if voters.len() == 1 {
+            let why = "The only controller lost its disk, and with it all metadata: it begins anew, and knows no topic.";
+            return (lost.count() == 1).then(|| Excuse::new("controllers=1", why));
+        }
         let is_led = voters.values().any(|voter| voter.up && voter.role == QuorumRole::Leader);
         (lost.count() > voters.len() / 2 && !is_led).then(|| {
             Excuse::new(

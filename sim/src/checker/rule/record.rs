@@ -66,7 +66,25 @@ fn acknowledged_and_gone(
         return Some(unclean());
     }
     let epoch = run.epoch_of_batch(partition, offset, given);
-    run.too_many_copies_lost(partition, offset, Some(epoch))
+    run.too_many_copies_lost(partition, offset, Some(epoch)).or_else(|| {
+        // It may have made way for a later record of its key, and that one was lost.
+        let compacted_before = run.partition(partition)?.compacted_before;
+        run.copies_lost_behind(partition, offset, compacted_before.plus(-1))
+    })
+}
+
+/// Whether a record was acknowledged at this offset by a leader alone, which gave it up before it was committed.
+pub(in crate::checker) fn never_counted(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    record: RecordId,
+) -> bool {
+    let acks = run.history.producers.get(record.producer as usize).map(|producer| producer.acks);
+    let Some(send) = run.history.send(record).filter(|_| acks == Some(Acks::Leader)) else { return false };
+    run.acknowledgements(partition, offset, send).any(|given| {
+        !run.was_committed(partition, offset, given) && leader_gave_up(run, partition, offset, given)
+    })
 }
 
 fn nobody_waited() -> Excuse {

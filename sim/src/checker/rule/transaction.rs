@@ -5,15 +5,18 @@ use std::time::Duration;
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
+use super::coordinator::brokers_struck;
 use super::{Excuse, record};
 use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
 use crate::evidence::history::{RecordId, Send, Transaction};
+use crate::evidence::view::What;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
 
@@ -47,17 +50,50 @@ pub(in crate::checker) fn decided_by_a_late_request(
 /// Whether what the coordinator had decided, or its markers, may have been lost.
 pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {
     let one = run.history.transactions.get(torn.transaction)?;
-    run.given_up(&torn.place.0, torn.place.1)
+    let (partition, offset) = (&torn.place.0, torn.place.1);
+    // Its marker lies before what its producer wrote in later transactions.
+    let later = run.history.sends.get(one.producer as usize).into_iter().flatten();
+    let later = later.filter(|send| send.record.sequence >= one.records.end).filter_map(Send::acknowledged);
+    let next = later.filter_map(|(to, at)| at.filter(|at| to == partition && *at > offset)).min();
+    run.given_up(partition, offset)
+        .or_else(|| run.copies_lost_behind(partition, offset, next.unwrap_or(Offset(i64::MAX))))
         .or_else(|| super::group::offsets_topic_lost_power(run, one.began, run.end))
-        .or_else(|| {
-            let home =
-                partition_of_group(&one.id, run.plan.cluster.config.transaction.state_log_num_partitions);
-            run.coordinator_lost_files(
-                &TopicPartition::new(TopicName::TRANSACTION_STATE, home.0),
-                one.began,
-                run.end,
+        .or_else(|| state_lost(run, &one.id, one.began))
+}
+
+/// Whether the coordinator may have forgotten the transaction that is open at an offset, so that nobody ends it.
+pub(in crate::checker) fn forgotten(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    let mut appends = run.partition(partition)?.appends.iter();
+    let written = appends.find(|append| append.batch.base <= offset && offset <= append.batch.last)?.at;
+    let mut open = run
+        .history
+        .transactions
+        .iter()
+        .filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
+    open.find_map(|one| state_lost(run, &one.id, one.began))
+}
+
+/// Whether what the coordinator of a transactional id has stored since a time may have been lost.
+fn state_lost(run: &FinishedRun<'_>, id: &str, since: Instant) -> Option<Excuse> {
+    let config = &run.plan.cluster.config;
+    let home = partition_of_group(id, config.transaction.state_log_num_partitions);
+    let log = TopicPartition::new(TopicName::TRANSACTION_STATE, home.0);
+    run.coordinator_lost_files(&log, since, run.end).or_else(|| {
+        let holders = run.holders(&log);
+        let least = usize::try_from(config.transaction.state_log_min_isr).ok()?.min(holders.len()).max(1);
+        let dark = brokers_struck(run, since, run.end, |what| *what == What::PowerLost);
+        let is_lost = config.topic_defaults.log.flush_messages != 1 && dark.intersection(&holders).count() >= least;
+        is_lost.then(|| {
+            Excuse::new(
+                "log.flush.interval.messages (default)",
+                "As many brokers as the log of transactions needs lost their power before it was on their disks: the coordinator forgot the transaction.",
             )
         })
+    })
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

@@ -255,11 +255,16 @@ pub struct PartitionView {
 
 impl PartitionView {
     /// Whether a replica had cut a record by `until` to follow a leader that did not have it: from then on its offset is
-    /// another record's.
+    /// another record's. Not if it has the record again: the cut was undone, or a later leader had it.
     pub(crate) fn was_truncated(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {
         let covers = |batch: &BatchId| batch.epoch == epoch && batch.base <= offset && offset <= batch.last;
         let mut truncations = self.cuts.iter().filter(|cut| cut.why != LOST_AT_RESTART && cut.at <= until);
-        truncations.any(|cut| cut.to <= offset && cut.lost.iter().any(covers))
+        let is_back = |cut: &Cut| {
+            let later = self.appends.iter().skip(self.appends.partition_point(|append| append.at < cut.at));
+            let mut later = later.take_while(|append| append.at <= until);
+            later.any(|append| append.broker == cut.broker && covers(&append.batch))
+        };
+        truncations.any(|cut| cut.to <= offset && cut.lost.iter().any(covers) && !is_back(cut))
     }
 
     /// A partition nothing is known of.
@@ -317,10 +322,11 @@ impl PartitionView {
         Some(replica.end().since(furthest.unwrap_or(Offset::ZERO)).max(0))
     }
 
-    /// Records cut from replicas so far.
+    /// Records that replicas have cut so far to follow a leader.
     #[must_use]
     pub fn truncated(&self) -> i64 {
-        self.cuts.iter().flat_map(|cut| &cut.lost).map(|batch| batch.last.since(batch.base) + 1).sum()
+        let truncations = self.cuts.iter().filter(|cut| cut.why != LOST_AT_RESTART);
+        truncations.flat_map(|cut| &cut.lost).map(|batch| batch.last.since(batch.base) + 1).sum()
     }
 
     /// The broker's side of an acknowledgement of `offset` that a client got at `completed`: the last one given
@@ -697,8 +703,10 @@ fn undo_cuts(
     }
     let Some(first) = back.last() else { return };
     cut(partition, at, broker, first.base, LOST_AT_RESTART);
+    back.reverse();
+    partition.appends.extend(back.iter().map(|batch| Append { at, broker, batch: *batch }));
     if let Some(replica) = partition.replicas.get_mut(&broker) {
-        replica.log.extend(back.into_iter().rev());
+        replica.log.extend(back);
     }
 }
 
