@@ -95,9 +95,9 @@ impl Checker for MetadataQuorumSafe {
         self.found.finding(self.guarantee(), self.checked, "elections and commits")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
+    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Of several controllers none may lead without the metadata, however many disks are lost.
-        run.quorum_lost().filter(|_| run.view.voters.len() == 1)
+        run.quorum_lost_by(violation.at?).filter(|_| run.view.voters.len() == 1)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -148,6 +148,9 @@ fn compare(
     group: &[Sighting<'_>],
     disagreements: &mut Vec<Disagreement>,
 ) {
+    if group.windows(2).all(|pair| pair[0].record == pair[1].record) {
+        return;
+    }
     let (acks, reads): (Vec<Sighting<'_>>, Vec<Sighting<'_>>) =
         group.iter().partition(|sighting| sighting.witness == Witness::Acknowledgement);
     let mut distinct: Vec<Sighting<'_>> = Vec::new();

@@ -359,17 +359,29 @@ impl<'a> FinishedRun<'a> {
         })
     }
 
-    /// The same for a batch behind `offset` on which the record there depends, and which begins at `furthest` or before.
+    /// The same for a batch behind `offset` on which the record there depends. `furthest` says where such a batch
+    /// could begin at the time of its loss.
     pub(in crate::checker) fn copies_lost_behind(
         &self,
         partition: &TopicPartition,
         offset: Offset,
-        furthest: Offset,
+        furthest: impl Fn(Instant) -> Offset,
     ) -> Option<Excuse> {
         let cuts = self.partition(partition)?.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
-        let firsts = cuts.filter_map(|cut| cut.lost.iter().find(|batch| batch.base > offset));
-        let mut firsts = firsts.filter(|batch| batch.base <= furthest);
+        let mut firsts = cuts.filter_map(|cut| {
+            cut.lost.iter().find(|batch| batch.base > offset).filter(|batch| batch.base <= furthest(cut.at))
+        });
         firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
+    }
+
+    /// The last offset that a compaction had reached at a time.
+    pub(in crate::checker) fn compacted_until(&self, wanted: &TopicPartition, at: Instant) -> Offset {
+        let earlier = self.view.happenings.iter().take_while(|happening| happening.at <= at);
+        let ends = earlier.filter_map(|happening| match &happening.what {
+            What::Event(Event::Compacted { partition, to, .. }) if partition == wanted => Some(*to),
+            _ => None,
+        });
+        ends.max().unwrap_or(Offset::ZERO).plus(-1)
     }
 
     /// Excuses the loss of a record by a cluster without eligible leader replicas, as those made before Kafka 4.1 are.

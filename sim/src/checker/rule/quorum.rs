@@ -1,6 +1,7 @@
 //! A quorum survives the loss of fewer than half of its disks.
 
 use tribunal_engine::event::QuorumRole;
+use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use super::Excuse;
@@ -11,8 +12,17 @@ impl FinishedRun<'_> {
     /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them; or the only
     /// one has, and leads without the metadata.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
+        self.quorum_lost_by(self.end)
+    }
+
+    /// The same, by the faults that had begun at a time.
+    pub(in crate::checker) fn quorum_lost_by(&self, at: Instant) -> Option<Excuse> {
         let replacements = self.faults.iter().filter(|fault| {
-            let action = fault.began.and(fault.planned(self.plan)).map(|(_, strike)| &strike.action);
+            let action = fault
+                .began
+                .filter(|began| *began <= at)
+                .and(fault.planned(self.plan))
+                .map(|(_, strike)| &strike.action);
             matches!(action, Some(Action::LoseFiles(loss)) if loss.kind == FileLossKind::Disk)
         });
         let replaced: Vec<&String> = replacements.flat_map(|fault| &fault.targets).collect();

@@ -68,8 +68,7 @@ fn acknowledged_and_gone(
     let epoch = run.epoch_of_batch(partition, offset, given);
     run.too_many_copies_lost(partition, offset, Some(epoch)).or_else(|| {
         // It may have made way for a later record of its key, and that one was lost.
-        let compacted_before = run.partition(partition)?.compacted_before;
-        run.copies_lost_behind(partition, offset, compacted_before.plus(-1))
+        run.copies_lost_behind(partition, offset, |at| run.compacted_until(partition, at))
     })
 }
 

@@ -56,9 +56,9 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     let later = later.filter(|send| send.record.sequence >= one.records.end).filter_map(Send::acknowledged);
     let next = later.filter_map(|(to, at)| at.filter(|at| to == partition && *at > offset)).min();
     run.given_up(partition, offset)
-        .or_else(|| run.copies_lost_behind(partition, offset, next.unwrap_or(Offset(i64::MAX))))
+        .or_else(|| run.copies_lost_behind(partition, offset, |_| next.unwrap_or(Offset(i64::MAX))))
         .or_else(|| super::group::offsets_topic_lost_power(run, one.began, run.end))
-        .or_else(|| state_lost(run, &one.id, one.began))
+        .or_else(|| state_lost(run, &one.id, (one.began, run.end)))
 }
 
 /// Whether the coordinator may have forgotten the transaction that is open at an offset, so that nobody ends it.
@@ -67,25 +67,29 @@ pub(in crate::checker) fn forgotten(
     partition: &TopicPartition,
     offset: Offset,
 ) -> Option<Excuse> {
-    let mut appends = run.partition(partition)?.appends.iter();
-    let written = appends.find(|append| append.batch.base <= offset && offset <= append.batch.last)?.at;
-    let mut open = run
-        .history
-        .transactions
-        .iter()
-        .filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
-    open.find_map(|one| state_lost(run, &one.id, one.began))
+    let appends = &run.partition(partition)?.appends;
+    let batch =
+        appends.iter().rfind(|append| append.batch.base <= offset && offset <= append.batch.last)?.batch;
+    let written = appends.iter().find(|append| append.batch == batch)?.at;
+    let cleanup = run.plan.cluster.config.transaction.abort_timed_out_interval;
+    let open = run.history.transactions.iter();
+    let mut open = open.filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
+    open.find_map(|one| {
+        // By then a coordinator that knew of it had aborted it.
+        let until = one.began.after(run.producer(one.producer)?.config.transaction_timeout + cleanup);
+        state_lost(run, &one.id, (written, until))
+    })
 }
 
-/// Whether what the coordinator of a transactional id has stored since a time may have been lost.
-fn state_lost(run: &FinishedRun<'_>, id: &str, since: Instant) -> Option<Excuse> {
+/// Whether what the coordinator of a transactional id has stored may have been lost between two times.
+fn state_lost(run: &FinishedRun<'_>, id: &str, (since, until): (Instant, Instant)) -> Option<Excuse> {
     let config = &run.plan.cluster.config;
     let home = partition_of_group(id, config.transaction.state_log_num_partitions);
     let log = TopicPartition::new(TopicName::TRANSACTION_STATE, home.0);
-    run.coordinator_lost_files(&log, since, run.end).or_else(|| {
+    run.coordinator_lost_files(&log, since, until).or_else(|| {
         let holders = run.holders(&log);
         let least = usize::try_from(config.transaction.state_log_min_isr).ok()?.min(holders.len()).max(1);
-        let dark = brokers_struck(run, since, run.end, |what| *what == What::PowerLost);
+        let dark = brokers_struck(run, since, until, |what| *what == What::PowerLost);
         let is_lost = config.topic_defaults.log.flush_messages != 1 && dark.intersection(&holders).count() >= least;
         is_lost.then(|| {
             Excuse::new(
