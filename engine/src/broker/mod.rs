@@ -266,6 +266,12 @@ impl Broker {
         self.metadata_fetch.published && self.image.is_active(self.settings.node)
     }
 
+    /// Whether a controller has answered its registration of this boot.
+    #[must_use]
+    pub fn has_registered(&self) -> bool {
+        self.lifecycle.broker_epoch().is_some()
+    }
+
     fn on_request(
         &mut self,
         now: Now,

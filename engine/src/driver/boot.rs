@@ -77,8 +77,8 @@ pub async fn start_broker<P: Platform>(
     if settings.variant.quorum_memory.notes_committed() {
         committed = read_committed_metadata(platform.disk()).await?;
     }
-    if let Some(left) = left.filter(|_| is_strict) {
-        let changed = changed(&left, &logs);
+    if let Some(left) = left.as_ref().filter(|_| is_strict) {
+        let changed = changed(left, &logs);
         if !changed.is_empty() {
             previous_epoch = BrokerEpoch::NONE;
             let there = logs.extract_if(.., |log| changed.contains(log.partition()));
@@ -87,7 +87,7 @@ pub async fn start_broker<P: Platform>(
             logs.extend(
                 recover_logs(&platform, &there, defaults, Shutdown::Unclean, &all, &*observer).await?,
             );
-            tell_lost(&left, &logs, platform.clock().now(), &*observer);
+            tell_lost(left, &logs, platform.clock().now(), &*observer);
         }
         let had = |partition: &TopicPartition| {
             let ClosedLog { end, whole, .. } = left.logs.get(partition)?;
@@ -109,11 +109,19 @@ pub async fn start_broker<P: Platform>(
         .with_lost_logs(lost)
         .with_committed_metadata(committed)
         .with_recovery_points(points);
-    let broker = Node::new(platform, broker, Listener::Broker, name, frame_bytes_max, observer)
+    let ended = Node::new(platform.clone(), broker, Listener::Broker, name, frame_bytes_max, observer)
         .with_connection_limits(limits)
         .run_to_end(endpoints, shutdown)
-        .await?;
-    broker.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
+        .await;
+    // A broker that never registered has not touched its logs: its last stop is still a clean one, as in Kafka, which takes
+    // the mark only after the registration.
+    if !ended.as_ref().is_ok_and(Broker::has_registered)
+        && let Some(left) = left.filter(|left| left.broker_epoch == previous_epoch)
+    {
+        // If the disk refuses, the next start is an unclean one, and no more.
+        let _ = platform.disk().execute(left.leave()).await;
+    }
+    ended?.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
 }
 
 /// Recovers the metadata log and runs the controller until `shutdown` was requested and it has stopped. In combined
