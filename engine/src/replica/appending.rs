@@ -22,7 +22,7 @@ impl Replica {
     /// INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_TXN_STATE.
     pub fn append(
         &mut self,
-        now: Now,
+        _now: Now,
         batch: RecordBatch,
         io: &mut LogIo,
         effects: &mut Effects,
@@ -35,7 +35,7 @@ impl Replica {
             effects.note(Event::Deduplicated { partition: self.partition().clone(), base, last });
             return Ok((base, last));
         }
-        Ok(self.append_checked(now, batch, epoch, io, effects))
+        Ok(self.append_checked(batch, epoch, io, effects))
     }
 
     /// Appends what a coordinator writes in the name of a producer: it has no sequence numbers to go by.
@@ -44,7 +44,7 @@ impl Replica {
     /// NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, INVALID_PRODUCER_EPOCH.
     pub fn append_for_producer(
         &mut self,
-        now: Now,
+        _now: Now,
         batch: RecordBatch,
         io: &mut LogIo,
         effects: &mut Effects,
@@ -54,7 +54,7 @@ impl Replica {
         producers
             .check_epoch(batch.producer_id(), batch.producer_epoch())
             .map_err(|wrong| wrong.error_code())?;
-        Ok(self.append_checked(now, batch, epoch, io, effects))
+        Ok(self.append_checked(batch, epoch, io, effects))
     }
 
     /// Ends the transaction of a producer in this partition, or says again that it has ended. Where an epoch is one
@@ -81,7 +81,7 @@ impl Replica {
             .check_end(producer, producer_epoch, coordinator_epoch, is_strict)
             .map_err(|wrong| wrong.error_code())?;
         let batch = marker.batch(producer, producer_epoch, now.wall);
-        Ok(self.append_checked(now, batch, epoch, io, effects))
+        Ok(self.append_checked(batch, epoch, io, effects))
     }
 
     fn leader_that_appends(&self) -> Result<LeaderEpoch, ErrorCode> {
@@ -91,7 +91,6 @@ impl Replica {
 
     fn append_checked(
         &mut self,
-        now: Now,
         batch: RecordBatch,
         epoch: LeaderEpoch,
         io: &mut LogIo,
@@ -99,7 +98,7 @@ impl Replica {
     ) -> (Offset, Offset) {
         let id = self.log.append_as_leader(batch, epoch, io);
         effects.note(Event::Appended { partition: self.partition().clone(), batch: id, as_leader: true });
-        self.maybe_advance_high_watermark(now, effects);
+        // The high watermark moves when the write has ended: only there the broker tells those who wait for it.
         (id.base, id.last)
     }
 }
