@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""Draws harsh scenarios, runs them, and lists those in which a promise is broken.
+
+No scenario has a known bug in it, so each line of the list is a bug of the engine or a wrong verdict.
+Scenario N is the same file as long as this script is the same.
+"""
+
+import argparse
+import json
+import os
+import random
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+# Elections, cleaning and timeouts that take minutes by default must happen several times in a short run.
+HASTY = {
+    "broker.session.timeout.ms": 600,
+    "broker.heartbeat.interval.ms": 200,
+    "replica.lag.time.max.ms": 1000,
+    "replica.fetch.backoff.ms": 200,
+    "replica.high.watermark.checkpoint.interval.ms": 500,
+    "log.initial.task.delay.ms": 100,
+    "log.retention.check.interval.ms": 300,
+    "log.cleaner.backoff.ms": 200,
+    "offsets.topic.num.partitions": 2,
+    "transaction.state.log.num.partitions": 2,
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": 1000,
+    "group.initial.rebalance.delay.ms": 100,
+    "group.min.session.timeout.ms": 1000,
+}
+LEADER, FOLLOWER, FOLLOWERS = "leader(orders/0)", "any-follower(orders/0)", "followers(orders/0)"
+
+
+def topic(draw):
+    replicas = draw.choice([1, 2, 2, 3, 3, 3])
+    config = {"min.insync.replicas": draw.randint(1, min(replicas, 2))}
+    config |= draw.choice(
+        [
+            {},
+            {},
+            {"segment.ms": 500, "retention.ms": draw.choice([2000, 5000])},
+            {"segment.ms": 400, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.05},
+            {"segment.ms": 400, "cleanup.policy": "compact,delete", "retention.bytes": 4000},
+        ]
+    )
+    config |= draw.choice([{}, {}, {"flush.messages": 1}, {"flush.messages": 20}])
+    config |= draw.choice([{}, {}, {}, {"unclean.leader.election.enable": True}])
+    return {"partitions": draw.choice([1, 1, 2]), "replication": replicas, "config": config}
+
+
+def producers(draw):
+    def one(config, **more):
+        config |= {"request.timeout.ms": draw.choice([500, 1000, 30000])}
+        config |= draw.choice([{}, {}, {"linger.ms": 50, "compression.type": "lz4"}, {"max.in.flight.requests.per.connection": 1}])
+        if config["request.timeout.ms"] <= 1000:
+            config |= draw.choice([{}, {"delivery.timeout.ms": 2000}])
+        return {"topic": "orders", "rate": f"{draw.choice([10, 30])}/s", "keys": draw.choice([5, 40]), "config": config, **more}
+
+    kinds = {
+        "all": one({"acks": "all"}),
+        "one": one({"acks": "1"}),
+        "none": one({"acks": "0"}),
+        "plain": one({"acks": "all", "enable.idempotence": False}),
+        "atomic": one({"transaction.timeout.ms": 3000}, transaction={"records": "1..5", "abort": "20%"}),
+    }
+    return dict(draw.sample(list(kinds.items()), draw.randint(1, 3)))
+
+
+def consumers(draw):
+    reset = {"auto.offset.reset": draw.choice(["earliest", "earliest", "latest"])}
+    classic = {"session.timeout.ms": 2000, "heartbeat.interval.ms": 300}
+    cooperative = classic | {"partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}
+    protocol = draw.choice([classic, cooperative, {"group.protocol": "consumer"}])
+    protocol |= draw.choice([{}, {}, {"group.instance.id": "till"}, {"max.poll.interval.ms": 3000}])
+    group = {"topics": ["orders"], "members": 2, "config": reset | protocol}
+    results = {"topic": "invoices", "config": {"transaction.timeout.ms": 3000}}
+    return draw.choice(
+        [
+            {},
+            {"audit": {"topics": ["orders"], "config": reset}},
+            {"audit": {"topics": ["orders"], "config": reset | {"isolation.level": "read_committed"}}},
+            {"billing": group | {"commit": draw.choice(["after-processing", "before-processing", "auto", "auto-async"])}},
+            {"billing": group | {"commit": "after-processing", "to": "invoices", "work": "1ms..10ms"}},
+            {"billing": group | {"commit": "transaction", "to": results}},
+        ]
+    )
+
+
+def fault(draw, brokers, replicas, clients):
+    """One fault: what it does, then when."""
+    coordinators = ["coordinator(billing)"] * ("any(consumer billing)" in clients)
+    coordinators += ["transaction-coordinator(atomic)"] * ("producer atomic" in clients)
+    broker = draw.choice([LEADER, LEADER, "any(all-brokers)"] + [FOLLOWER] * (replicas > 1) + coordinators)
+    many = draw.choice([broker, broker, "all-brokers", "isr(orders/0)", "controller"])
+    others = draw.choice(["rest", "all-controllers"] + [FOLLOWER, [FOLLOWERS, "controller"]] * (replicas > 1))
+    lasts = {"for": draw.choice(["50ms..300ms", "300ms..1500ms", "1s..3s"])}
+    disk = lasts | {"target": f"disk({broker})"}
+    what = draw.choice(
+        [
+            lasts | {"action": "crash", "target": many},
+            lasts | {"action": "power-loss", "target": many},
+            lasts | {"action": "power-loss", "target": broker},
+            lasts | {"action": draw.choice(["restart", "pause"]), "target": broker},
+            lasts | {"action": draw.choice(["crash", "pause", "restart"]), "target": draw.choice(clients)},
+            lasts | {"action": "partition", "side-a": LEADER, "side-b": others},
+            lasts | {"action": "partition", "side-a": LEADER, "side-b": others, "cut": "one-way"},
+            lasts | {"action": "stall-connections", "target": f"link({broker}, {draw.choice(clients)})"},
+            lasts | {"action": draw.choice(["delete-files", "cut-file", "replace-disk"]), "target": broker},
+            disk | {"action": draw.choice(["disk-full", "disk-stall", "disk-read-error", "fsync-error"])},
+            disk | {"action": "disk-slow", "latency": "200ms"},
+            lasts | {"action": "slow-link", "target": f"link({broker}, {draw.choice([*clients, 'controller'])})", "latency": "400ms"},
+            {"action": "move-leader", "partition": "orders/0"},
+            {"action": "reassign", "partition": "orders/0", "replicas": draw.sample(range(1, brokers + 1), replicas)},
+        ]
+    )
+    once = [{"at": "1s..9s"}, {"when": "truncated(orders/0) >= 1"}, {"when": "time >= 2s and isr(orders/0) == 1"}]
+    again = [] if what["action"] == "reassign" else [{"every": "1s..3s"}, {"every": "2s..5s"}] * 2
+    return draw.choice(once + again) | what | {"optional": True}
+
+
+def scenario(number):
+    draw = random.Random(number)
+    brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
+    clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
+    cluster = {
+        "brokers": brokers,
+        "mode": draw.choice(["dedicated", "dedicated", "combined"]),
+        "protocol": draw.choice(["safe"] * 3 + ["longest-log-leads", "no-eligible-leader-replicas", "transactions-without-epochs"]),
+        "disk": {
+            "fsync": draw.choice(["1ms", "20ms"]),
+            "on-power-loss": draw.choice(["unsynced-suffix", "torn-last-batch", "random-subset"]),
+        },
+        "config": HASTY | {"min.insync.replicas": draw.choice([1, 2])},
+    }
+    faults = {f"f{index}": fault(draw, brokers, orders["replication"], clients) for index in range(draw.randint(2, 5))}
+    topics = {"orders": orders}
+    if "to" in readers.get("billing", {}):
+        topics["invoices"] = {"partitions": 1, "replication": 3}
+    tables = {"topic": topics, "producer": writers, "consumer": readers, "fault": faults}
+    text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": "10s"}) + table("cluster", cluster)
+    return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
+
+
+def table(name, keys):
+    return f"\n[{name}]\n" + "".join(f"{key} = {toml(value)}\n" for key, value in keys.items())
+
+
+def toml(value):
+    if isinstance(value, dict):
+        return "{ " + ", ".join(f'"{key}" = {toml(inner)}' for key, inner in value.items()) + " }"
+    return json.dumps(value)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("tribunal", help="the program")
+    parser.add_argument("first", type=int, help="number of the first scenario")
+    parser.add_argument("last", type=int, help="number of the last one")
+    parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
+    parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
+    asked = parser.parse_args()
+    asked.out.mkdir(parents=True, exist_ok=True)
+
+    def run(number):
+        file = asked.out / f"{number}.toml"
+        file.write_text(scenario(number))
+        options = ["--seeds", asked.seeds, "--jobs", "1", "--no-advice", "--out", asked.out / str(number)]
+        return file, subprocess.run([asked.tribunal, "run", file, *options], capture_output=True, text=True)
+
+    failed = 0
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        for file, ended in pool.map(run, range(asked.first, asked.last + 1)):
+            # 3 is a run that was too short to decide.
+            if ended.returncode not in (0, 3):
+                failed += 1
+                headline = ended.stdout.split("\n\n")[1:2] or [ended.stderr]
+                print(f"{file}: exit code {ended.returncode}\n{headline[0]}", flush=True)
+    print(f"{failed} of {asked.last + 1 - asked.first} scenarios failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
