@@ -8,7 +8,8 @@
 //! record may be there or not. The record may lie at any offset of its partition (that it lies where the
 //! acknowledgement says is `offset-means-one-record`). Records of a partition that could not be read to its end
 //! are neither found nor lost and do not count as checked, nor do records that were acknowledged when the final read had
-//! begun. A record of a compacted topic whose key was written again later has made way for that one
+//! begun, or that a leader still had above its high watermark then.
+//! A record of a compacted topic whose key was written again later has made way for that one
 //! (`cleanup.policy=compact`), and one whose transaction was not committed goes for itself. It takes no older record of its key
 //! along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after everybody who reads the
 //! partition has it.
@@ -110,6 +111,22 @@ fn is_overwritten(latest: &BTreeMap<(&TopicPartition, u64), Offset>, lost: &Lost
     last.is_some_and(|last| lost.offset.is_none_or(|offset| offset < *last))
 }
 
+/// Whether the leader has a record, or with acks=0 may have it, above what the final read could see: the cluster had not recovered.
+fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
+    let Some(state) = run.partition(lost.partition) else { return false };
+    let Some(((_, leader), began)) = state.legitimate_leader().zip(run.history.final_read_began) else {
+        return false;
+    };
+    let then = state.readable.iter().rfind(|(at, _)| *at <= began);
+    let hidden = then.map_or(Offset::ZERO, |(_, end)| *end)..leader.end();
+    let Some(offset) = lost.offset else { return !hidden.is_empty() };
+    let there = leader.batch_at(offset).filter(|_| hidden.contains(&offset));
+    there.is_some_and(|batch| {
+        let mut given = run.acknowledgements(lost.partition, offset, lost.send);
+        given.any(|given| run.epoch_of_batch(lost.partition, offset, given) == batch.epoch)
+    })
+}
+
 fn was_read_and_deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
     let deleted = lost.offset.and_then(|offset| run.retention(lost.partition, offset, lost.send));
     deleted.is_some() && run.all_have_read(lost.partition, lost.send.record)
@@ -125,7 +142,8 @@ impl Checker for NoAckedRecordLost {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, mut lost) = lost(run.history);
+        let (mut checked, mut lost) = lost(run.history);
+        checked -= lost.extract_if(.., |lost| is_not_readable_yet(run, lost)).count() as u64;
         lost.retain(|lost| !was_read_and_deleted(run, lost));
         let mut found = Found::default();
         for lost in lost {

@@ -14,6 +14,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -21,6 +22,7 @@ use tribunal_engine::time::Instant;
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId};
+use crate::evidence::view::holds;
 use crate::scenario::Guarantee;
 
 /// The checker.
@@ -56,6 +58,7 @@ impl Checker for NoSkippedRecords {
                     .iter()
                     .filter(|(_, record)| record.as_ref().is_none_or(was_there))
                     .map(|(offset, _)| *offset)
+                    .filter(|offset| was_another(run, partition, step, *offset) != Some(true))
                     .collect();
                 if !skipped.is_empty()
                     && !walk.was_reset(before, step)
@@ -94,6 +97,19 @@ impl Checker for NoSkippedRecords {
     }
 }
 
+/// Whether the log from which a reader got `step` had another batch at `offset` than the log has at the end.
+fn was_another(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    step: &Step,
+    offset: Offset,
+) -> Option<bool> {
+    let state = run.partition(partition)?;
+    let written = state.appends.iter().find(|append| holds(&append.batch, step.offset, Some(step.epoch)))?;
+    let then = state.held(written.broker, offset, written.at)?;
+    Some(then.batch.epoch != state.legitimate_leader()?.1.batch_at(offset)?.epoch)
+}
+
 /// A record among these that retention took, and the setting.
 fn deleted(
     run: &FinishedRun<'_>,
@@ -114,6 +130,7 @@ struct Step {
     /// Which uninterrupted stretch of reading it belongs to.
     stretch: u32,
     offset: Offset,
+    epoch: LeaderEpoch,
 }
 
 /// Everything one client was given.
@@ -155,7 +172,13 @@ impl Walk<'_> {
 }
 
 fn of_reader(reader: &Reader) -> Walk<'_> {
-    let step = |read: &Read| Step { at: read.at, partition: read.partition, stretch: 0, offset: read.offset };
+    let step = |read: &Read| Step {
+        at: read.at,
+        partition: read.partition,
+        stretch: 0,
+        offset: read.offset,
+        epoch: read.leader_epoch,
+    };
     Walk {
         name: &reader.name,
         partitions: &reader.partitions,
@@ -171,6 +194,7 @@ fn of_member(life: &MemberLife) -> Walk<'_> {
         partition: delivery.partition,
         stretch: delivery.ownership,
         offset: delivery.offset,
+        epoch: delivery.leader_epoch,
     };
     Walk {
         name: &life.name,

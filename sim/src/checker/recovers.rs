@@ -11,7 +11,7 @@
 //! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
 
 use super::found::Found;
-use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation};
+use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation, rule};
 use crate::evidence::history::SendOutcome;
 use crate::scenario::Guarantee;
 
@@ -48,7 +48,8 @@ impl Checker for Recovers {
         }
         for what in pending {
             found.add(|| {
-                let partition = run.view.partitions.keys().find(|partition| {
+                let mut partitions = run.view.partitions.keys().chain(run.view.internal_without_leader());
+                let partition = partitions.find(|partition| {
                     what.strip_prefix(&partition.to_string()).is_some_and(|rest| rest.starts_with(':'))
                 });
                 let text = format!("still pending when the run ended: {what}");
@@ -58,9 +59,17 @@ impl Checker for Recovers {
         found.finding(self.guarantee(), partitions, "partitions")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
-        // Every fault has been healed and every process runs again: only rot and lost disks stay.
-        run.quorum_lost().or_else(|| run.any_rot())
+    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+        // Every fault has been healed and every process runs again: only rot and what was lost stay.
+        let about = violation.partition.as_ref();
+        let mut groups = run.plan.consumers.iter().filter(|_| about.is_none());
+        run.quorum_lost()
+            .or_else(|| run.any_rot())
+            .or_else(|| {
+                run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
+            })
+            // A member that waits for the offsets of its group does not join it again.
+            .or_else(|| groups.find_map(|table| rule::group::waits_for_a_lost_end(run, table)))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -17,8 +17,9 @@ use tribunal_engine::time::{Instant, Timestamp};
 use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, What};
+use crate::judge::promise::{Verdict, judge};
 use crate::run::{FaultRecord, RunOutcome};
-use crate::scenario::{self, Plan};
+use crate::scenario::{self, Guarantee, Plan};
 
 /// A scenario with one producer table; `changes` replaces parts of the text.
 pub(crate) fn plan(changes: &[(&str, &str)]) -> Plan {
@@ -161,6 +162,15 @@ impl Sample {
             trace_hash: 0,
             event_count: 0,
             abandoned: None,
+        }
+    }
+
+    /// The setting that allows all violations of a guarantee; otherwise the verdict: `Held`, `Broken`.
+    pub(crate) fn judged(&self, guarantee: Guarantee) -> String {
+        let run = self.outcome();
+        match judge(&self.plan, &run, run.finding(guarantee).expect("every guarantee has a finding")) {
+            Verdict::Allowed { setting, .. } => setting,
+            other => format!("{other:?}"),
         }
     }
 

@@ -250,7 +250,8 @@ fn members_return(cluster: &Cluster, load: &Load) -> bool {
 /// no group rebalancing.
 fn unrest(view: &ClusterView) -> impl Iterator<Item = String> {
     let partitions = view.partitions.iter().flat_map(|(name, partition)| pending_of(name, partition));
-    partitions.chain(view.groups.values().filter_map(GroupView::unrest))
+    let internal = view.internal_without_leader().map(|name| format!("{name}: no leader"));
+    partitions.chain(internal).chain(view.groups.values().filter_map(GroupView::unrest))
 }
 
 fn pending(cluster: &Cluster) -> Vec<String> {

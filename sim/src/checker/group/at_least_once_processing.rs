@@ -21,7 +21,7 @@ use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, History, PositionReset, Progress, RecordId};
+use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId, Send};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -53,7 +53,7 @@ impl Checker for AtLeastOnceProcessing {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, missed) = unprocessed(run.plan, run.history, run.view);
+        let (checked, missed) = unprocessed(run);
         let mut found = Found::default();
         for one in &missed {
             found.add(|| violation(one));
@@ -96,7 +96,9 @@ impl Checker for AtLeastOnceProcessing {
 }
 
 /// How many records groups have passed, and those that nobody processed, by group, partition and offset.
-fn unprocessed(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec<Unprocessed>) {
+fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
+    let FinishedRun { plan, history, view, .. } = *run;
+    let uncommitted = history.uncommitted();
     let mut checked = 0;
     let mut missed = Vec::new();
     for group in groups(plan, history, view) {
@@ -104,7 +106,10 @@ fn unprocessed(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec<
             let log = history.found(partition, group.table.config.read_committed);
             let passed = Passed::of(&group, partition, view);
             let range = passed.start..passed.end;
-            let deleted = deleted(history, view, partition);
+            let mut deleted = deleted(run, partition);
+            if group.table.config.read_committed {
+                deleted.retain(|(_, record)| record.is_none_or(|record| !uncommitted.contains_key(&record)));
+            }
             let mut reached: Option<Progress> = None;
             for (offset, record) in deleted.iter().chain(&log).filter(|(offset, _)| range.contains(offset)) {
                 checked += 1;
@@ -126,20 +131,27 @@ fn unprocessed(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec<
     (checked, missed)
 }
 
-/// Acknowledged records that lay before the start of the log at the end: retention took them. In a compacted partition
-/// a record that is not there has made way for a later one.
+/// Acknowledged records that lay before the start of the log at the end: retention took them, unless they were lost and a later
+/// leader gave their place to another. In a compacted partition a record that is not there has made way for a later one.
 pub(in crate::checker) fn deleted(
-    history: &History,
-    view: &ClusterView,
+    run: &FinishedRun<'_>,
     partition: &TopicPartition,
 ) -> Vec<(Offset, Option<RecordId>)> {
-    let start = view.partitions.get(partition).map_or(Offset::ZERO, |state| state.log_start);
-    if start == Offset::ZERO || history.compacted.contains(partition) {
-        return Vec::new();
-    }
-    let there = history.final_reads.get(partition).and_then(|log| log.first()).map_or(start, |first| first.0);
+    let history = run.history;
+    let state = run.partition(partition).filter(|_| !history.compacted.contains(partition));
+    let Some(state) = state.filter(|state| state.log_start > Offset::ZERO) else { return Vec::new() };
+    let there = history.final_reads.get(partition).and_then(|log| log.first());
+    let start = there.map_or(state.log_start, |first| first.0.min(state.log_start));
+    let epochs = state.epochs();
+    let was_replaced = |offset: Offset, send: &Send| {
+        let mut writers = epochs.iter().rev().filter(|(_, written)| written.contains(&offset));
+        writers.next().zip(writers.next()).is_some_and(|((last, _), _)| {
+            run.acknowledgements(partition, offset, send)
+                .any(|given| run.epoch_of_batch(partition, offset, given) < *last)
+        })
+    };
     let before = history.load_sends().filter_map(|(_, send)| match send.acknowledged()? {
-        (at, Some(offset)) if at == partition && offset < start.min(there) => {
+        (at, Some(offset)) if at == partition && offset < start && !was_replaced(offset, send) => {
             Some((offset, Some(send.record)))
         }
         _ => None,

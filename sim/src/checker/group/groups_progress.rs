@@ -78,8 +78,10 @@ impl Checker for GroupsProgress {
         let Case::Standstill(standstill) = &violation.case else { return None };
         let table = run.plan.consumers.iter().find(|table| table.name == standstill.group)?;
         standstill.reason.excuse(run, table).or_else(|| {
-            let group = table.group.as_ref().filter(|_| standstill.reason == Reason::Unknown)?;
-            rule::group::waits_for_a_lost_end(run, &group.id, (standstill.from, standstill.until))
+            let table = Some(table).filter(|_| standstill.reason == Reason::Unknown)?;
+            let lasts = standstill.until == run.end;
+            rule::group::waits_for_an_operator(run, table, standstill.until)
+                .or_else(|| rule::group::waits_for_a_lost_end(run, table).filter(|_| lasts))
                 .or_else(|| run.quorum_lost())
         })
     }

@@ -70,11 +70,13 @@ impl Group<'_> {
         member.max_poll_interval + session + broker.broker_session_timeout + SLACK
     }
 
-    /// How long a member waits for the answer to its JoinGroup.
+    /// How long a member waits for the answer to its JoinGroup; with KIP-848 there is none, only heartbeats.
     pub(crate) fn join_timeout(&self) -> Duration {
         let config = &self.table.config;
-        let rebalance = config.membership.as_ref().map_or(Duration::ZERO, |member| member.max_poll_interval);
-        config.request_timeout.max(rebalance + JOIN_GROUP_TIMEOUT_LAPSE)
+        let classic =
+            config.membership.as_ref().filter(|member| member.group_protocol == GroupProtocol::Classic);
+        let rebalance = classic.map(|member| member.max_poll_interval + JOIN_GROUP_TIMEOUT_LAPSE);
+        config.request_timeout.max(rebalance.unwrap_or_default())
     }
 }
 

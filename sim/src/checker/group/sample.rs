@@ -52,7 +52,9 @@ impl GroupSample {
             ("partitions = 1", "partitions = 2"),
         ]);
         sample.view.groups = ClusterView::of(&sample.plan).groups;
-        GroupSample { sample, members: Vec::new(), teller: NodeId(1) }
+        let mut sample = GroupSample { sample, members: Vec::new(), teller: NodeId(1) };
+        sample.elects_coordinator(0, &[1, 2, 3], ElectionReason::Created);
+        sample
     }
 
     pub(crate) fn finish(&self, checker: impl Checker) -> Finding {
@@ -203,9 +205,15 @@ impl GroupSample {
 
     /// The controller lets a broker lead the partition of the group that may not have all of it.
     pub(crate) fn gambles_on_coordinator(&mut self, when: u64, broker: i32, reason: ElectionReason) {
+        self.elects_coordinator(when, &[broker], reason);
+    }
+
+    /// The first of this ISR leads the partition of the group.
+    fn elects_coordinator(&mut self, when: u64, isr: &[i32], reason: ElectionReason) {
         let home = self.sample.view.groups[GROUP].home.expect("a group of the scenario");
         let partition = TopicPartition::new("__consumer_offsets", home.0);
-        let (leader, isr) = (Some(NodeId(broker)), vec![NodeId(broker)]);
+        let isr: Vec<NodeId> = isr.iter().copied().map(NodeId).collect();
+        let leader = isr.first().copied();
         self.event(when, Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason });
     }
 

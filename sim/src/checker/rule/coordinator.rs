@@ -1,53 +1,147 @@
-//! Files of the logs in which coordinators keep groups and transactions may be lost like those of any topic.
+//! The logs in which coordinators keep groups and transactions may lose records like those of any topic.
 //!
 //! Single batches of these logs are not recorded, so the excuse is proved by the brokers that held the log, and by the time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::event::Event;
+use tribunal_engine::broker::partition_of_group;
+use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
+use super::copies::unclean;
 use super::{Excuse, TOO_SOON};
-use crate::evidence::view::What;
+use crate::evidence::view::{Gamble, What};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
-impl FinishedRun<'_> {
-    /// Excuses that something is gone at `until` that was stored in this log at `from`: as many copies as it needs were lost, or a
-    /// broker that had lost its copy was taken as the leader when nobody could be trusted (KIP-966).
-    pub(super) fn coordinator_lost_files(
+/// A coordinator's log during the time in which it may have lost something.
+struct Log<'a> {
+    /// When that was stored.
+    from: Instant,
+    /// When it was gone.
+    until: Instant,
+    /// The brokers that had a copy.
+    holders: BTreeSet<NodeId>,
+    /// The leaders that it got in that time though they may have lacked records.
+    gambles: Vec<&'a Gamble>,
+    /// The setting that says how many copies there are, and its value.
+    copies: (&'static str, usize),
+    /// The same for how many have a record before it counts.
+    least: (&'static str, usize),
+}
+
+impl<'a> FinishedRun<'a> {
+    /// The log in which the coordinator of a group keeps it.
+    pub(super) fn log_of_group(&self, group: &str) -> TopicPartition {
+        let home = partition_of_group(group, self.plan.cluster.config.group.offsets_topic_num_partitions);
+        TopicPartition::new(TopicName::CONSUMER_OFFSETS, home.0)
+    }
+
+    /// The same for a `transactional.id`.
+    pub(super) fn log_of_transactions(&self, id: &str) -> TopicPartition {
+        let home = partition_of_group(id, self.plan.cluster.config.transaction.state_log_num_partitions);
+        TopicPartition::new(TopicName::TRANSACTION_STATE, home.0)
+    }
+
+    /// Excuses that something is gone at `until` that was stored in this log at `from`.
+    pub(super) fn coordinator_lost(
         &self,
         log: &TopicPartition,
         from: Instant,
         until: Instant,
     ) -> Option<Excuse> {
+        let log = self.log(log, from, until);
+        let is_unclean = log.gambles.iter().any(|gamble| gamble.why == ElectionReason::Unclean);
+        is_unclean.then(unclean).or_else(|| self.lost_power(&log)).or_else(|| self.lost_its_files(&log))
+    }
+
+    fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
         let config = &self.plan.cluster.config;
-        let (copies_name, least_name, least) = match log.topic.as_str() {
+        let count = |value: i64| usize::try_from(value).unwrap_or(usize::MAX);
+        let (copies, least) = match name.topic.as_str() {
             TopicName::CONSUMER_OFFSETS => (
-                "offsets.topic.replication.factor",
-                "min.insync.replicas",
-                config.topic_defaults.min_insync_replicas,
+                (
+                    "offsets.topic.replication.factor",
+                    count(config.group.offsets_topic_replication_factor.into()),
+                ),
+                ("min.insync.replicas", config.topic_defaults.min_insync_replicas),
             ),
             _ => (
-                "transaction.state.log.replication.factor",
-                "transaction.state.log.min.isr",
-                usize::try_from(config.transaction.state_log_min_isr).ok()?,
+                (
+                    "transaction.state.log.replication.factor",
+                    count(config.transaction.state_log_replication_factor.into()),
+                ),
+                ("transaction.state.log.min.isr", count(config.transaction.state_log_min_isr.into())),
             ),
         };
-        let holders = self.holders(log);
-        let least = least.min(holders.len());
+        let then = |gamble: &&Gamble| gamble.partition == *name && from <= gamble.at && gamble.at <= until;
+        let gambles = self.view.internal_gambles.iter().filter(then).collect();
+        Log {
+            from,
+            until,
+            holders: self.holders(name),
+            gambles,
+            copies,
+            least: (least.0, least.1.min(copies.1)),
+        }
+    }
+
+    /// As many brokers as a record needs lost their power. Or as many stopped uncleanly, so that the controller trusted none of
+    /// them, and the last known leader, which it took then, had lost its power (KIP-966).
+    fn lost_power(&self, log: &Log<'_>) -> Option<Excuse> {
+        if self.plan.cluster.config.topic_defaults.log.flush_messages == 1 {
+            return None;
+        }
+        let struck =
+            |until: Instant, by: fn(&What) -> bool| &brokers_struck(self, log.from, until, by) & &log.holders;
+        let dark = |until: Instant| struck(until, |what| *what == What::PowerLost);
+        let ((copies_name, copies), (least_name, least)) = (log.copies, log.least);
+        let brokers = usize::from(self.plan.cluster.brokers);
+        let setting = match copies == least && copies < brokers {
+            true => format!("{copies_name}={copies}"),
+            false => format!("{least_name}={least}"),
+        };
+        let lost = dark(log.until).len();
+        if lost >= copies && (copies > least || copies >= brokers) {
+            return Some(Excuse::new(
+                "log.flush.interval.messages (default)",
+                "Every broker with a copy lost its power before what a coordinator had stored was on a disk: Kafka does not wait for the disk.",
+            ));
+        }
+        if lost >= least {
+            return Some(Excuse::new(
+                setting,
+                "As many brokers as a coordinator's log needs lost their power before it was on their disks: Kafka does not wait for the disk.",
+            ));
+        }
+        let was_taken = log.gambles.iter().any(|gamble| {
+            let stopped = struck(gamble.at, |what| matches!(what, What::Crashed | What::PowerLost));
+            dark(gamble.at).contains(&gamble.leader) && stopped.len() >= least
+        });
+        was_taken.then(|| {
+            Excuse::new(
+                setting,
+                "As many brokers as a coordinator's log needs stopped uncleanly: Kafka trusts none of them then and takes its last known leader (KIP-966), which had lost records with its power.",
+            )
+        })
+    }
+
+    /// As many copies as a record needs were lost with their files, or a broker that had lost its copy was taken as the leader
+    /// when nobody could be trusted (KIP-966).
+    fn lost_its_files(&self, log: &Log<'_>) -> Option<Excuse> {
+        let Log { from, until, ref holders, copies: (copies_name, _), least: (least_name, least), .. } = *log;
         let wiped: BTreeMap<NodeId, (Instant, FileLossKind)> =
             holders.iter().filter_map(|broker| Some((*broker, self.wiped(*broker, from, until)?))).collect();
         let (first, fault) = wiped.values().next()?;
         let dark = brokers_struck(self, from, until, |what| *what == What::PowerLost);
         let lost =
             holders.iter().filter(|broker| wiped.contains_key(broker) || dark.contains(broker)).count();
-        let led = self.view.internal_gambles.iter().any(|gamble| {
-            let is_after = wiped.get(&gamble.leader).is_some_and(|(at, _)| *at <= gamble.at);
-            gamble.partition == *log && is_after && gamble.at <= until
-        });
+        let led = log
+            .gambles
+            .iter()
+            .any(|gamble| wiped.get(&gamble.leader).is_some_and(|(at, _)| *at <= gamble.at));
         if wiped.len() < holders.len() {
             let why = "As many brokers as a coordinator's log needs stopped uncleanly, and its next leader had lost its files.";
             return (lost >= least || led).then(|| Excuse::new(format!("{least_name}={least}"), why));
@@ -60,7 +154,7 @@ impl FinishedRun<'_> {
     }
 
     /// The brokers that ever were in sync for an internal partition.
-    pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
+    fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
         let in_sync = self.view.internal_moves.iter().filter_map(|happening| match &happening.what {
             What::Event(
                 Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },

@@ -1,10 +1,10 @@
 //! What really happened to a partition, as far as promises depend on it: unclean elections, and copies of records that
 //! went with the power of their machines, rotted on their disks, or were in files that are gone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::event::{BatchId, ElectionReason, Event};
+use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -12,11 +12,10 @@ use tribunal_engine::variant::EligibleLeaders;
 
 use super::super::{FinishedRun, Violation};
 use super::{Excuse, TOO_SOON};
-use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{Acknowledgement, Append, Cut, LOST_AT_RESTART, PartitionView, What};
+use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
-use crate::scenario::plan::{Action, Writer};
+use crate::scenario::plan::Action;
 
 /// A record whose copies went with the power of their machines, rotted on their disks, or were in files that are gone.
 #[derive(Default)]
@@ -31,121 +30,7 @@ struct LostCopies {
     in_turn: bool,
 }
 
-/// Whether a batch holds that offset (of that epoch, if it is known).
-fn holds(batch: &BatchId, offset: Offset, epoch: Option<LeaderEpoch>) -> bool {
-    batch.base <= offset && offset <= batch.last && epoch.is_none_or(|epoch| batch.epoch == epoch)
-}
-
-impl<'a> FinishedRun<'a> {
-    /// The kind of client a producer is.
-    pub(crate) fn producer(&self, index: u32) -> Option<Writer<'a>> {
-        let table = self.history.producers.get(index as usize)?.table.as_ref()?;
-        self.plan.writers().find(|writer| writer.name == table)
-    }
-
-    /// What is known of a partition.
-    pub(in crate::checker) fn partition(&self, partition: &TopicPartition) -> Option<&'a PartitionView> {
-        self.view.partitions.get(partition)
-    }
-
-    /// The broker's side of the acknowledgement of a record: what was given for its offset while the producer waited,
-    /// the last first. There are several if a deposed leader went on: which of them the producer got is not known.
-    pub(in crate::checker) fn acknowledgements(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        send: &Send,
-    ) -> impl Iterator<Item = &'a Acknowledgement> {
-        let (invoked, completed) = (send.invoked, send.completed);
-        let state = self.partition(partition).into_iter();
-        let given = state.flat_map(move |state| state.acknowledgements_until(offset, completed));
-        given.take_while(move |given| given.at >= invoked)
-    }
-
-    /// The leader epoch in which what was acknowledged was written: that of the acknowledgement, or an earlier one
-    /// if the leader recognised a retry.
-    pub(in crate::checker) fn epoch_of_batch(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        given: &Acknowledgement,
-    ) -> LeaderEpoch {
-        self.append_of(partition, offset, given).map_or(given.epoch, |append| append.batch.epoch)
-    }
-
-    /// When the leader that acknowledged took what it acknowledged into its log.
-    pub(super) fn append_of(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        given: &Acknowledgement,
-    ) -> Option<&'a Append> {
-        let appends = &self.partition(partition)?.appends;
-        let until = appends.partition_point(|append| append.at <= given.at);
-        let mut own = appends.get(..until)?.iter().rev().filter(|append| append.broker == given.broker);
-        own.find(|append| holds(&append.batch, offset, None))
-    }
-
-    /// Whether an acknowledged record was ever committed: the high watermark of the leader that acknowledged it passed
-    /// it before that broker lost the record. If it followed by then, its leader must have had the record: the broker may have
-    /// given it up without a cut, with its whole replica or below a new log start.
-    pub(in crate::checker) fn was_committed(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        given: &Acknowledgement,
-    ) -> bool {
-        let Some(state) = self.partition(partition) else { return false };
-        let since = self.append_of(partition, offset, given).map_or(given.at, |append| append.at);
-        let cut =
-            state.cuts.iter().find(|cut| cut.broker == given.broker && cut.at >= since && cut.to <= offset);
-        let moves = &state.high_watermarks;
-        let from = moves.partition_point(|moved| moved.at < since);
-        let mut later = moves.iter().skip(from).take_while(|moved| cut.is_none_or(|cut| moved.at < cut.at));
-        let Some(passed) = later.find(|moved| moved.broker == given.broker && moved.to > offset) else {
-            return false;
-        };
-        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
-        let epoch = self.epoch_of_batch(partition, offset, given);
-        state
-            .appends
-            .iter()
-            .any(|append| append.broker == leader && holds(&append.batch, offset, Some(epoch)))
-    }
-
-    /// The leader that a replica followed at a time.
-    fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
-        let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(broker) && it.at <= at);
-        own.find_map(|happening| match &happening.what {
-            What::Event(Event::BecameFollower { partition, leader, .. }) if partition == wanted => {
-                Some(*leader)
-            }
-            What::Event(Event::BecameLeader { partition, .. }) if partition == wanted => Some(None),
-            _ => None,
-        })?
-    }
-
-    /// Where and when a reader first saw a record.
-    pub(in crate::checker) fn sighting(
-        &self,
-        partition: &TopicPartition,
-        record: RecordId,
-    ) -> Option<(Offset, Instant)> {
-        let all = self.known.sightings.get_or_init(|| {
-            let mut all: BTreeMap<&TopicPartition, BTreeMap<RecordId, (Offset, Instant)>> = BTreeMap::new();
-            for reader in &self.history.readers {
-                for read in &reader.reads {
-                    let name = reader.partitions.get(read.partition as usize);
-                    if let Some((name, record)) = name.zip(read.record) {
-                        all.entry(name).or_default().entry(record).or_insert((read.offset, read.at));
-                    }
-                }
-            }
-            all
-        });
-        all.get(partition)?.get(&record).copied()
-    }
-
+impl FinishedRun<'_> {
     /// The unclean elections of the partition, the last first: their epochs and times.
     fn unclean_elections(&self, wanted: &TopicPartition) -> impl Iterator<Item = (LeaderEpoch, Instant)> {
         self.view.happenings.iter().rev().filter_map(move |happening| match &happening.what {
@@ -215,7 +100,12 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// The fault by which a replica had lost files of the partition when it was read back at `at`.
-    fn lost_files(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> Option<FileLossKind> {
+    pub(super) fn lost_files(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<FileLossKind> {
         let name = format!("broker {broker}");
         self.faults.iter().find_map(|fault| {
             let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
@@ -235,17 +125,24 @@ impl<'a> FinishedRun<'a> {
         offset: Offset,
         epoch: Option<LeaderEpoch>,
     ) -> Option<LostCopies> {
-        // A replica that copied a compacted log has a gap there: the batch behind the gap stands for it.
+        // A replica that copied a compacted log has a gap there. The batch behind it stands for the place, but for no record.
         let batch_of = |cut: &Cut| {
             let batch = *cut.lost.get(cut.lost.partition_point(|batch| batch.last < offset))?;
-            let is_gap = cut.to <= offset && offset < batch.base.min(state.compacted_before);
+            let is_gap =
+                epoch.is_none() && cut.to <= offset && offset < batch.base.min(state.compacted_before);
             (is_gap || holds(&batch, offset, epoch)).then_some(batch)
         };
         let cuts = state.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART && batch_of(cut).is_some());
+        // Who was only copying it anew has not promised to have it: a crash of its process may take it then.
+        let mut had_lost_it = BTreeSet::new();
         let cuts = cuts.filter(|cut| {
-            self.power_failed_before(partition, cut.broker, cut.at)
+            if self.power_failed_before(partition, cut.broker, cut.at)
                 || self.rotted(partition, cut.broker, cut.at)
                 || self.lost_files(partition, cut.broker, cut.at).is_some()
+            {
+                had_lost_it.insert(cut.broker);
+            }
+            had_lost_it.contains(&cut.broker)
         });
         let missing: Vec<(&Cut, Instant, Instant)> = cuts
             .map(|cut| {
@@ -300,7 +197,7 @@ impl<'a> FinishedRun<'a> {
     /// Excuses the loss of a committed record: as many copies as `min.insync.replicas` went with the power of their
     /// machines or rotted. Fewer are never too many: a replica that has left the ISR is still eligible to lead while
     /// the ISR is below the minimum (KIP-966).
-    pub(in crate::checker) fn too_many_copies_lost(
+    pub(super) fn too_many_copies_lost(
         &self,
         partition: &TopicPartition,
         offset: Offset,
@@ -359,29 +256,24 @@ impl<'a> FinishedRun<'a> {
         })
     }
 
-    /// The same for a batch behind `offset` on which the record there depends. `furthest` says where such a batch
-    /// could begin at the time of its loss.
-    pub(in crate::checker) fn copies_lost_behind(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        furthest: impl Fn(Instant) -> Offset,
-    ) -> Option<Excuse> {
+    /// The same for a batch behind `offset` that a compaction had seen.
+    pub(super) fn compacted_copies_lost(&self, partition: &TopicPartition, offset: Offset) -> Option<Excuse> {
         let cuts = self.partition(partition)?.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
         let mut firsts = cuts.filter_map(|cut| {
-            cut.lost.iter().find(|batch| batch.base > offset).filter(|batch| batch.base <= furthest(cut.at))
+            let first = cut.lost.iter().find(|batch| batch.base > offset);
+            first.filter(|batch| batch.base < self.compacted_before(partition, cut.at))
         });
         firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
     }
 
-    /// The last offset that a compaction had reached at a time.
-    pub(in crate::checker) fn compacted_until(&self, wanted: &TopicPartition, at: Instant) -> Offset {
+    /// How far compaction had come at a time.
+    fn compacted_before(&self, wanted: &TopicPartition, at: Instant) -> Offset {
         let earlier = self.view.happenings.iter().take_while(|happening| happening.at <= at);
         let ends = earlier.filter_map(|happening| match &happening.what {
             What::Event(Event::Compacted { partition, to, .. }) if partition == wanted => Some(*to),
             _ => None,
         });
-        ends.max().unwrap_or(Offset::ZERO).plus(-1)
+        ends.max().unwrap_or(Offset::ZERO)
     }
 
     /// Excuses the loss of a record by a cluster without eligible leader replicas, as those made before Kafka 4.1 are.
@@ -493,8 +385,12 @@ impl<'a> FinishedRun<'a> {
         offset: Offset,
         since: Instant,
     ) -> Option<Excuse> {
-        let unclean = self.unclean_election(partition).filter(|(_, at)| *at >= since).map(|_| unclean());
-        unclean.or_else(|| self.too_many_copies_lost(partition, offset, None))
+        self.unclean_since(partition, since).or_else(|| self.too_many_copies_lost(partition, offset, None))
+    }
+
+    /// Excuses that something is gone which was in the log at a time, by an unclean election.
+    pub(super) fn unclean_since(&self, partition: &TopicPartition, since: Instant) -> Option<Excuse> {
+        self.unclean_election(partition).filter(|(_, at)| *at >= since).map(|_| unclean())
     }
 
     /// Excuses that committed records are gone: by an unclean election, or with the power of too many machines.

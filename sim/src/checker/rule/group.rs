@@ -6,21 +6,17 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
-use tribunal_engine::event::ElectionReason;
-use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Violation};
-use super::Excuse;
-use super::coordinator::brokers_struck;
-use super::copies::unclean;
+use super::{Excuse, record};
 use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
-use crate::evidence::view::{AcceptedCommit, Gamble, What};
+use crate::evidence::view::AcceptedCommit;
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
 
 /// Whether a group may have passed a record without processing it.
@@ -38,10 +34,12 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
     // What was still there when the group went over it was not skipped because it was deleted later.
     let was_gone = |send: &Send| {
         let deletion = run.deletion_of(&one.partition, one.offset, send);
-        jump.zip(deletion).is_none_or(|(jump, deletion)| deletion.at <= jump.at)
+        let passed = jump.map(|jump| jump.at).or(one.passed);
+        passed.zip(deletion).is_none_or(|(passed, deletion)| deletion.at <= passed)
     };
-    let sent = sent.filter(|send| was_gone(send));
-    if let Some(deleted) = sent.and_then(|send| run.retention(&one.partition, one.offset, send)) {
+    if let Some(deleted) =
+        sent.filter(|send| was_gone(send)).and_then(|send| run.retention(&one.partition, one.offset, send))
+    {
         return Some(deleted);
     }
     match table.group.as_ref()?.commit {
@@ -64,7 +62,8 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         | CommitWhen::InTransaction
         | CommitWhen::Never => {}
     }
-    run.given_up(&one.partition, one.offset).or_else(|| {
+    let never_written = || record::taken_for_a_retry(run, sent?, &one.partition, one.offset);
+    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(|| {
         // The position itself was deleted, and the group went on at the end.
         let deleted = jump?.from? < run.partition(&one.partition)?.log_start;
         (deleted && table.config.auto_offset_reset == OffsetReset::Latest).then(|| {
@@ -129,52 +128,53 @@ pub(in crate::checker) fn lost_what_it_stored(
     stored: &Stored,
     until: Option<Instant>,
 ) -> Option<Excuse> {
-    let (from, until) = (stored.since, until.unwrap_or(Instant::from_nanos(u64::MAX)));
-    group_elected_uncleanly(run, &stored.group, from, until)
-        .or_else(|| offsets_topic_lost_power(run, from, until))
-        .or_else(|| last_coordinator_lost_power(run, &stored.group, from, until))
-        .or_else(|| {
-            let home = run.view.groups.get(&stored.group)?.home?;
-            run.coordinator_lost_files(&TopicPartition::new(TopicName::CONSUMER_OFFSETS, home.0), from, until)
-        })
+    run.coordinator_lost(&run.log_of_group(&stored.group), stored.since, until.unwrap_or(run.end))
 }
 
-/// Whether a coordinator may have lost how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and no
-/// member is told where to begin. So members own partitions all the time and are given nothing.
-pub(in crate::checker) fn waits_for_a_lost_end(
-    run: &FinishedRun<'_>,
-    group: &str,
-    (from, until): (Instant, Instant),
-) -> Option<Excuse> {
-    let table = table_of(run, group)?;
-    if table.group.as_ref()?.commit != CommitWhen::InTransaction {
-        return None;
-    }
-    let lives = || run.history.members.iter().filter(|life| life.group == group);
-    let within = |at: Instant| from < at && at < until;
-    let owns = lives()
-        .flat_map(|life| &life.ownerships)
-        .any(|one| one.from < until && one.until.is_none_or(|ended| ended > from));
-    let is_given = lives().any(|life| {
-        life.deliveries.iter().any(|one| within(one.at)) || life.resets.iter().any(|one| within(one.at))
-    });
-    if !owns || is_given {
-        return None;
-    }
-    let home = run.view.groups.get(group).and_then(|group| group.home);
+/// The logs without which a group cannot commit.
+fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
+    let mut logs: BTreeSet<_> = table.group.iter().map(|group| run.log_of_group(&group.id)).collect();
+    logs.extend(transactions_of(run, table).map(|one| run.log_of_transactions(&one.id)));
+    logs
+}
+
+fn transactions_of<'a>(
+    run: &'a FinishedRun<'_>,
+    table: &'a ConsumerPlan,
+) -> impl Iterator<Item = &'a Transaction> {
     let writes =
         |one: &&Transaction| run.producer(one.producer).is_some_and(|writer| writer.name == table.name);
-    let logs = run.plan.cluster.config.transaction.state_log_num_partitions;
-    let own = run.history.transactions.iter().filter(writes);
-    let of_its: BTreeSet<PartitionIndex> = own.map(|one| partition_of_group(&one.id, logs)).collect();
-    let holds_its_state = |partition: &TopicPartition| match partition.topic.as_str() {
-        TopicName::CONSUMER_OFFSETS => Some(partition.partition) == home,
-        TopicName::TRANSACTION_STATE => of_its.contains(&partition.partition),
-        _ => false,
+    run.history.transactions.iter().filter(writes)
+}
+
+/// Whether a group may stand still until then, because a partition that it needs awaits an operator.
+pub(in crate::checker) fn waits_for_an_operator(
+    run: &FinishedRun<'_>,
+    table: &ConsumerPlan,
+    until: Instant,
+) -> Option<Excuse> {
+    let logs = logs_of(run, table);
+    let writes_to = |topic: &TopicName| table.output.as_ref().is_some_and(|output| output.topic == *topic);
+    let is_needed = |one: &TopicPartition| {
+        logs.contains(one) || table.topics.contains(&one.topic) || writes_to(&one.topic)
     };
-    let gambles = run.view.internal_gambles.iter().filter(|gamble| gamble.at <= until);
-    let mut unclean_ones = gambles.filter(|gamble| gamble.why == ElectionReason::Unclean);
-    unclean_ones.any(|gamble| holds_its_state(&gamble.partition)).then(unclean)
+    run.awaits_operator(is_needed, until)
+}
+
+/// Whether a coordinator may have lost how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
+/// nobody is told where the group has come to, neither a member nor the operator at the end.
+pub(in crate::checker) fn waits_for_a_lost_end(
+    run: &FinishedRun<'_>,
+    table: &ConsumerPlan,
+) -> Option<Excuse> {
+    let group = table.group.as_ref().filter(|group| group.commit == CommitWhen::InTransaction)?;
+    if run.history.committed_at_end.contains_key(&group.id) {
+        return None;
+    }
+    let since = transactions_of(run, table).next()?.began;
+    let lost = logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, run.end))?;
+    let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
+    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
 
 /// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request
@@ -215,7 +215,13 @@ fn taken(run: &FinishedRun<'_>, lost: &LostCommit) -> Instant {
             && commit.offset == lost.committed
             && commit.at <= lost.acknowledged
     });
-    this.map_or(lost.acknowledged, |commit| commit.at)
+    // Offsets in a transaction that were lost before its end were never told of.
+    let sent = || {
+        let lives = run.history.members.iter().filter(|life| life.group == lost.group);
+        let mut commits = lives.flat_map(|life| &life.commits);
+        commits.find(|one| (one.offset, one.answered) == (lost.committed, Some(lost.acknowledged)))
+    };
+    this.map(|commit| commit.at).or_else(|| Some(sent()?.sent)).unwrap_or(lost.acknowledged)
 }
 
 fn table_of<'a>(run: &FinishedRun<'a>, group: &str) -> Option<&'a ConsumerPlan> {
@@ -255,101 +261,11 @@ fn expired_while_empty(
     })
 }
 
-/// The leaders that the partition with the group's commits got though they may have lacked some.
-fn gambles<'a>(
-    run: &FinishedRun<'a>,
-    group: &str,
-    from: Instant,
-    until: Instant,
-) -> impl Iterator<Item = &'a Gamble> {
-    let view = run.view;
-    let home = view.groups.get(group).and_then(|group| group.home);
-    let here = move |gamble: &&Gamble| Some(gamble.partition.partition) == home;
-    view.internal_gambles.iter().filter(here).filter(move |gamble| from <= gamble.at && gamble.at <= until)
-}
-
-fn group_elected_uncleanly(
-    run: &FinishedRun<'_>,
-    group: &str,
-    from: Instant,
-    until: Instant,
-) -> Option<Excuse> {
-    let mut gambles = gambles(run, group, from, until);
-    gambles.any(|gamble| gamble.why == ElectionReason::Unclean).then(unclean)
-}
-
-/// As many brokers lost their power as may take with them what a coordinator has stored, a commit for example. Which of them held it is not looked up: any of
-/// them may have been the ones in sync.
-pub(super) fn offsets_topic_lost_power(
-    run: &FinishedRun<'_>,
-    from: Instant,
-    until: Instant,
-) -> Option<Excuse> {
-    let min = copies_needed(run)?;
-    let dark = brokers_struck(run, from, until, |what| *what == What::PowerLost);
-    if dark.len() >= min && dark.len() >= usize::from(run.plan.cluster.brokers) {
-        return Some(Excuse::new(
-            "log.flush.interval.messages (default)",
-            "Every broker lost its power before what a coordinator had stored was on a disk: Kafka does not wait for the disk.",
-        ));
-    }
-    (dark.len() >= min).then(|| {
-        Excuse::new(
-            kept_on(run, min),
-            "As many brokers as a commit needs lost their power before it was on their disks: Kafka does not wait for the disk.",
-        )
-    })
-}
-
-/// As many brokers as a commit needs stopped uncleanly, so that the controller trusted none of them, and the last known
-/// leader, which it took then, had lost its copy with its power (KIP-966).
-fn last_coordinator_lost_power(
-    run: &FinishedRun<'_>,
-    group: &str,
-    from: Instant,
-    until: Instant,
-) -> Option<Excuse> {
-    let min = copies_needed(run)?;
-    let mut gambles = gambles(run, group, from, until);
-    let lost = gambles.any(|gamble| {
-        let dark = brokers_struck(run, from, gamble.at, |what| *what == What::PowerLost);
-        let stopped =
-            brokers_struck(run, from, gamble.at, |what| matches!(what, What::Crashed | What::PowerLost));
-        dark.contains(&gamble.leader) && stopped.len() >= min
-    });
-    lost.then(|| {
-        Excuse::new(
-            kept_on(run, min),
-            "As many brokers as a commit needs stopped uncleanly: Kafka trusts none of them then and takes the last known leader of the group's log (KIP-966), which had lost the commit with its power.",
-        )
-    })
-}
-
-/// On how many brokers a commit is before it is acknowledged; `None` if it is on their disks then.
-fn copies_needed(run: &FinishedRun<'_>) -> Option<usize> {
-    let config = &run.plan.cluster.config.topic_defaults;
-    (config.log.flush_messages != 1).then_some(config.min_insync_replicas.min(copies(run)))
-}
-
-/// How many copies of the commits there are.
-fn copies(run: &FinishedRun<'_>) -> usize {
-    usize::try_from(run.plan.cluster.config.group.offsets_topic_replication_factor).unwrap_or(usize::MAX)
-}
-
-/// The setting that keeps commits on so few brokers.
-fn kept_on(run: &FinishedRun<'_>, needed: usize) -> String {
-    match copies(run) {
-        copies if copies == needed && copies < usize::from(run.plan.cluster.brokers) => {
-            format!("offsets.topic.replication.factor={copies}")
-        }
-        _ => format!("min.insync.replicas={needed}"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::event::{ElectionReason, Event};
-    use tribunal_engine::id::TopicPartition;
+    use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
 
@@ -574,5 +490,43 @@ mod tests {
         };
         assert_eq!(allowed_by(&elected(What::Crashed)), "min.insync.replicas=2");
         assert_eq!(elected(What::Paused), Verdict::Broken, "the other was eligible");
+    }
+
+    #[test]
+    fn only_what_happens_to_the_log_of_the_group_may_take_a_commit() {
+        assert_eq!(
+            lost(1, |sample| sample.happens(59, 4, What::PowerLost)),
+            Verdict::Broken,
+            "broker 4 has no copy"
+        );
+        let elsewhere = lost(2, |sample| {
+            let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+            let (partition, reason) =
+                (TopicPartition::new("__transaction_state", home.0), ElectionReason::Unclean);
+            let (leader, epoch, isr) = (Some(NodeId(2)), LeaderEpoch(1), vec![NodeId(2)]);
+            sample.happens(
+                59,
+                100,
+                What::Event(Event::LeaderElected { partition, leader, epoch, isr, reason }),
+            );
+        });
+        assert_eq!(elsewhere, Verdict::Broken);
+    }
+
+    #[test]
+    fn what_is_deleted_after_a_group_went_over_it_was_skipped_all_the_same() {
+        let mut sample = GroupSample::new();
+        for topic in &mut sample.sample.plan.topics {
+            topic.config.log.retention_millis = 1;
+        }
+        let producer = sample.sample.producer(Acks::All);
+        sample.sample.acked(producer, 0);
+        let life = sample.life("billing-0", "a");
+        sample.processes(life, 0, 1..3);
+        let partition = TopicPartition::new("orders", 0);
+        sample.happens(5_000, 1, What::Event(Event::LogStart { partition, log_start: Offset(1) }));
+        sample.log_of(0, 3);
+        sample.sample.history.final_reads.values_mut().for_each(|log| _ = log.remove(0));
+        assert_eq!(judged(&sample, Guarantee::AtLeastOnceProcessing), Verdict::Broken);
     }
 }

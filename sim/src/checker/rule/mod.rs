@@ -16,10 +16,13 @@ use crate::evidence::history::RecordId;
 mod coordinator;
 mod copies;
 pub(super) mod group;
+mod marker;
+mod operator;
 mod quorum;
 mod readership;
 pub(super) mod record;
 mod retention;
+mod trail;
 pub(super) mod transaction;
 
 /// Follows the name of a fault in [`Excuse::setting`] if its moment allows the violation, and no setting.

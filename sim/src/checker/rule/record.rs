@@ -5,6 +5,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
@@ -13,7 +14,7 @@ use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{Acknowledgement, What};
+use crate::evidence::view::{Acknowledgement, What, holds};
 use crate::scenario::Plan;
 use crate::scenario::plan::Writer;
 
@@ -41,7 +42,10 @@ pub(in crate::checker) fn gone(
     // An acknowledgement that no broker gave cannot be excused by any setting.
     let offset = offset?;
     let mut given = run.acknowledgements(partition, offset, send);
-    let excuse = given.find_map(|given| acknowledged_and_gone(run, acks, partition, offset, given))?;
+    let excuse = given.find_map(|given| acknowledged_and_gone(run, acks, partition, offset, given));
+    let excuse = excuse
+        .or_else(|| compacted_away(run, send, partition, offset))
+        .or_else(|| taken_for_a_retry(run, send, partition, offset))?;
     // The minimum protects writes with acks=all only: a larger one alone would have saved nothing.
     let is_minimum = acks == Acks::Leader && excuse.setting.starts_with("min.insync.replicas=");
     Some(if is_minimum {
@@ -66,21 +70,81 @@ fn acknowledged_and_gone(
         return Some(unclean());
     }
     let epoch = run.epoch_of_batch(partition, offset, given);
-    run.too_many_copies_lost(partition, offset, Some(epoch)).or_else(|| {
-        // It may have made way for a later record of its key, and that one was lost.
-        run.copies_lost_behind(partition, offset, |at| run.compacted_until(partition, at))
-    })
+    run.too_many_copies_lost(partition, offset, Some(epoch))
 }
 
-/// Whether a record was acknowledged at this offset by a leader alone, which gave it up before it was committed.
+/// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
+/// gone; or a marker is, so that this record or that one counts as aborted.
+fn compacted_away(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    let key =
+        send.key.filter(|_| run.partition(partition).is_some_and(|state| offset < state.compacted_before))?;
+    let aborted = |one: &Send| run.marker_of_record_lost(one.record, partition, one.acknowledged()?.1?);
+    let follows = |other: &&Send| match other.acknowledged() {
+        Some((to, Some(at))) => to == partition && at > offset,
+        // Where it went, and whether, is not known.
+        _ => other.completed.is_none_or(|completed| completed >= send.invoked),
+    };
+    let mut later = run
+        .history
+        .sends
+        .iter()
+        .flatten()
+        .rev()
+        .filter(|other| other.key == Some(key))
+        .filter(follows)
+        .peekable();
+    let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
+    lost.or_else(|| later.chain([send]).find_map(aborted))
+}
+
+/// Whether a record may have been acknowledged with the place of an older one: a coordinator that has lost the newest epochs of a
+/// `transactional.id` gives them out again, and in each the numbers of records begin anew.
+pub(in crate::checker) fn taken_for_a_retry(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    let id = &run.history.transactions.get(run.history.transaction_of(send.record)?)?.id;
+    let written = older_batch(run, send, partition, offset)?;
+    let older = run.history.transactions.iter().rfind(|one| one.id == *id && one.began <= written)?;
+    let lost = run.coordinator_lost(&run.log_of_transactions(id), older.began, send.invoked)?;
+    let so = "The producer got an epoch that it had had before, and the leader took a new batch for the retry of an old one.";
+    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+}
+
+/// When the batch was written with whose place a record was acknowledged, if that was before the record was sent.
+fn older_batch(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Instant> {
+    let given = run.acknowledgements(partition, offset, send).next()?;
+    let epoch = run.epoch_of_batch(partition, offset, given);
+    let first =
+        run.partition(partition)?.appends.iter().find(|append| holds(&append.batch, offset, Some(epoch)))?;
+    Some(first.at).filter(|written| *written < send.invoked)
+}
+
+/// Whether a record was acknowledged at an offset that it never had in the committed log: a leader alone gave it up before it was
+/// committed, or took it for the retry of another.
 pub(in crate::checker) fn never_counted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
     offset: Offset,
     record: RecordId,
 ) -> bool {
+    let Some(send) = run.history.send(record) else { return false };
     let acks = run.history.producers.get(record.producer as usize).map(|producer| producer.acks);
-    let Some(send) = run.history.send(record).filter(|_| acks == Some(Acks::Leader)) else { return false };
+    if acks != Some(Acks::Leader) {
+        return older_batch(run, send, partition, offset).is_some();
+    }
     run.acknowledgements(partition, offset, send).any(|given| {
         !run.was_committed(partition, offset, given) && leader_gave_up(run, partition, offset, given)
     })
@@ -201,4 +265,96 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
 
 fn repeats(config: &ProducerConfig) -> bool {
     config.retries > 0
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::ElectionReason;
+    use tribunal_engine::id::{NodeId, ProducerId};
+
+    use super::*;
+    use crate::checker::sample::Sample;
+    use crate::evidence::history::{Transaction, TransactionEnd};
+    use crate::scenario::Guarantee;
+
+    const ALL: [i32; 3] = [1, 2, 3];
+    const NOT_FLUSHED: &str = "log.flush.interval.messages (default)";
+
+    /// Every replica takes a record of producer 0, and it is acknowledged.
+    fn write(sample: &mut Sample, offset: i64, key: u64) {
+        let invoked = sample.tick();
+        ALL.iter().for_each(|broker| sample.append(*broker, offset, offset, 0, *broker == 1));
+        sample.acknowledge(1, offset, 0, Acks::All, &ALL);
+        sample.acked(0, offset);
+        let send = sample.history.sends[0].last_mut().expect("it was sent");
+        (send.invoked, send.key) = (invoked, Some(key));
+    }
+
+    fn led() -> Sample {
+        let mut sample = Sample::new();
+        sample.producer(Acks::All);
+        sample.elect(1, 0, &ALL);
+        sample
+    }
+
+    #[test]
+    fn a_compacted_record_may_be_gone_only_with_a_later_one_of_its_key() {
+        let verdict = |later_key: u64| {
+            let mut sample = led();
+            write(&mut sample, 0, 1);
+            write(&mut sample, 1, later_key);
+            let (partition, from, to) = (sample.partition.clone(), Offset(0), Offset(2));
+            sample.event(1, Event::Compacted { partition, from, to, bytes_before: 2, bytes_after: 1 });
+            ALL.iter().for_each(|broker| sample.power_cycle(*broker, 1));
+            sample.log_is(&[]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(1), NOT_FLUSHED);
+        assert_eq!(verdict(2), "Broken");
+    }
+
+    #[test]
+    fn a_record_may_be_taken_for_a_retry_only_if_the_coordinator_lost_its_epochs() {
+        let verdict = |dark: &[i32]| {
+            let mut sample = led();
+            sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
+            let (partition, isr) = (TopicPartition::new("__transaction_state", 0), ALL.map(NodeId).to_vec());
+            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(0), ElectionReason::Created);
+            sample.event(100, Event::LeaderElected { partition, leader, epoch, isr, reason });
+            let begin = |sample: &mut Sample, record: u64| {
+                let (id, owner, began) = ("shop".to_owned(), (ProducerId(7), 3), sample.tick());
+                let (records, end) = (record..record + 1, TransactionEnd::Committed);
+                let one =
+                    Transaction { id, owner, producer: 0, records, began, asked: None, ended: None, end };
+                sample.history.transactions.push(one);
+            };
+            begin(&mut sample, 0);
+            write(&mut sample, 0, 1);
+            dark.iter().for_each(|broker| sample.power_cycle(*broker, 1));
+            begin(&mut sample, 1);
+            sample.acknowledge(1, 0, 0, Acks::All, &ALL);
+            sample.acked(0, 0);
+            sample.log_is(&[(0, 0, 0)]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(&ALL), NOT_FLUSHED);
+        assert_eq!(verdict(&[1, 2]), "transaction.state.log.min.isr=2");
+        assert_eq!(verdict(&[1]), "Broken");
+    }
+
+    #[test]
+    fn what_the_leader_has_above_its_high_watermark_is_not_lost() {
+        let verdict = |high_watermark: i64| {
+            let mut sample = led();
+            write(&mut sample, 0, 1);
+            write(&mut sample, 1, 2);
+            sample.high_watermark(1, high_watermark);
+            sample.history.final_read_began = Some(sample.tick());
+            sample.log_is(&[(0, 0, 0)]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(1), "Held");
+        assert_eq!(verdict(2), "Broken");
+    }
 }

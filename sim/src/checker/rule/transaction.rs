@@ -2,21 +2,18 @@
 
 use std::time::Duration;
 
-use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
-use super::coordinator::brokers_struck;
 use super::{Excuse, record};
 use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::{RecordId, Send, Transaction};
-use crate::evidence::view::What;
+use crate::evidence::history::{RecordId, Send};
+use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
 
@@ -50,53 +47,28 @@ pub(in crate::checker) fn decided_by_a_late_request(
 /// Whether what the coordinator had decided, or its markers, may have been lost.
 pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {
     let one = run.history.transactions.get(torn.transaction)?;
-    let (partition, offset) = (&torn.place.0, torn.place.1);
-    // Its marker lies before what its producer wrote in later transactions.
-    let later = run.history.sends.get(one.producer as usize).into_iter().flatten();
-    let later = later.filter(|send| send.record.sequence >= one.records.end).filter_map(Send::acknowledged);
-    let next = later.filter_map(|(to, at)| at.filter(|at| to == partition && *at > offset)).min();
-    run.given_up(partition, offset)
-        .or_else(|| run.copies_lost_behind(partition, offset, |_| next.unwrap_or(Offset(i64::MAX))))
-        .or_else(|| super::group::offsets_topic_lost_power(run, one.began, run.end))
-        .or_else(|| state_lost(run, &one.id, (one.began, run.end)))
+    let mut places = [&torn.place].into_iter().chain(&torn.counted);
+    places
+        .find_map(|(partition, offset)| {
+            run.given_up(partition, *offset).or_else(|| run.marker_lost(one, partition, *offset))
+        })
+        .or_else(|| run.coordinator_lost(&run.log_of_transactions(&one.id), one.began, run.end))
 }
 
-/// Whether the coordinator may have forgotten the transaction that is open at an offset, so that nobody ends it.
-pub(in crate::checker) fn forgotten(
+/// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it.
+pub(in crate::checker) fn lost_end(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
     offset: Offset,
 ) -> Option<Excuse> {
     let appends = &run.partition(partition)?.appends;
-    let batch =
-        appends.iter().rfind(|append| append.batch.base <= offset && offset <= append.batch.last)?.batch;
+    let batch = appends.iter().rfind(|append| holds(&append.batch, offset, None))?.batch;
     let written = appends.iter().find(|append| append.batch == batch)?.at;
-    let cleanup = run.plan.cluster.config.transaction.abort_timed_out_interval;
     let open = run.history.transactions.iter();
     let mut open = open.filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
     open.find_map(|one| {
-        // By then a coordinator that knew of it had aborted it.
-        let until = one.began.after(run.producer(one.producer)?.config.transaction_timeout + cleanup);
-        state_lost(run, &one.id, (written, until))
-    })
-}
-
-/// Whether what the coordinator of a transactional id has stored may have been lost between two times.
-fn state_lost(run: &FinishedRun<'_>, id: &str, (since, until): (Instant, Instant)) -> Option<Excuse> {
-    let config = &run.plan.cluster.config;
-    let home = partition_of_group(id, config.transaction.state_log_num_partitions);
-    let log = TopicPartition::new(TopicName::TRANSACTION_STATE, home.0);
-    run.coordinator_lost_files(&log, since, until).or_else(|| {
-        let holders = run.holders(&log);
-        let least = usize::try_from(config.transaction.state_log_min_isr).ok()?.min(holders.len()).max(1);
-        let dark = brokers_struck(run, since, until, |what| *what == What::PowerLost);
-        let is_lost = config.topic_defaults.log.flush_messages != 1 && dark.intersection(&holders).count() >= least;
-        is_lost.then(|| {
-            Excuse::new(
-                "log.flush.interval.messages (default)",
-                "As many brokers as the log of transactions needs lost their power before it was on their disks: the coordinator forgot the transaction.",
-            )
-        })
+        let forgotten = || run.coordinator_lost(&run.log_of_transactions(&one.id), one.began, run.end);
+        run.marker_lost(one, partition, offset).or_else(forgotten)
     })
 }
 
@@ -116,6 +88,10 @@ pub(in crate::checker) fn left_open_unverified(plan: &Plan) -> Option<Excuse> {
 pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Excuse> {
     let table = run.plan.consumers.iter().find(|table| table.name == one.table)?;
     let (group, output) = (table.group.as_ref()?, table.output.as_ref()?);
+    let (partition, offset) = (&one.place.0, one.place.1);
+    let input_lost = || {
+        run.given_up(partition, offset).or_else(|| run.marker_of_record_lost(one.record?, partition, offset))
+    };
     if one.is_aborted {
         let reads_all = (!table.config.read_committed).then(|| {
             Excuse::new(
@@ -123,17 +99,13 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
                 "The group reads records of transactions that are aborted, too, and writes results for them.",
             )
         });
-        return reads_all.or_else(|| run.given_up(&one.place.0, one.place.1));
+        return reads_all.or_else(input_lost);
     }
     // A transaction that ended otherwise than its producer knows counts where it should not, or does not where it should.
     let ended_otherwise = (group.commit == Commit::InTransaction).then(|| {
         let own =
             run.history.derived.iter().filter(|(_, from)| **from == one.place).map(|(record, _)| record);
-        let holds = |transaction: &Transaction, record: &RecordId| {
-            transaction.producer == record.producer && transaction.records.contains(&record.sequence)
-        };
-        let transactions = &run.history.transactions;
-        let mut theirs = own.filter_map(|record| transactions.iter().position(|one| holds(one, record)));
+        let mut theirs = own.filter_map(|record| run.history.transaction_of(*record));
         theirs.find_map(|transaction| decided_by_a_late_request(run, transaction))
     });
     if let Some(excuse) = ended_otherwise.flatten() {
@@ -167,10 +139,9 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             let mut given = life.deliveries.iter().filter(|given| given.offset == one.place.1);
             given.any(|given| life.partition(given.partition) == Some(&one.place.0))
         });
-        let (partition, offset) = one.place.clone();
         let skipped = Unprocessed {
             group: group.id.clone(),
-            partition,
+            partition: partition.clone(),
             offset,
             record: one.record,
             was_given,
@@ -191,7 +162,9 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     let lost = sends.find_map(|send: &Send| {
         let (partition, offset): (&TopicPartition, Option<Offset>) = send.acknowledged()?;
         let deleted = offset.and_then(|offset| run.retention(partition, offset, send));
-        deleted.or_else(|| record::gone(run, output.config.acks, send, partition, offset))
+        deleted
+            .or_else(|| record::gone(run, output.config.acks, send, partition, offset))
+            .or_else(|| run.marker_of_record_lost(send.record, partition, offset?))
     });
-    lost.or_else(|| run.given_up(&one.place.0, one.place.1))
+    lost.or_else(input_lost)
 }

@@ -57,7 +57,7 @@ impl Checker for ExactlyOnceProcessing {
             let table = group.table;
             for (partition, committed) in committed(run, table) {
                 let start = Passed::of(&group, partition, run.view).start;
-                let deleted = deleted(run.history, run.view, partition);
+                let deleted = deleted(run, partition);
                 let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);
                 there.extend(deleted);

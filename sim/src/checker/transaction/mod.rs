@@ -32,6 +32,8 @@ pub struct Torn {
     pub is_missing: bool,
     /// Its transaction, as an index into the history.
     pub transaction: usize,
+    /// Where another record of it counts, if only that shows how it ended.
+    pub counted: Option<(TopicPartition, Offset)>,
 }
 
 /// Whether readers of committed records see an acknowledged record. `None` if that cannot be known: nobody looked, the log was cut

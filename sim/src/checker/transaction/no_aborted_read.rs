@@ -108,6 +108,7 @@ impl Checker for NoAbortedRead {
                         reads_all: !committed,
                         is_missing: false,
                         transaction: number,
+                        counted: None,
                     }),
                     ..Violation::saying(text)
                 }
@@ -124,7 +125,7 @@ impl Checker for NoAbortedRead {
                 "By default consumers read records of transactions that are open or aborted, too.",
             ));
         }
-        run.given_up(&torn.place.0, torn.place.1)
+        transaction::lost_decision(run, torn)
             .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
     }
 

@@ -39,12 +39,9 @@ impl Checker for TransactionsAtomic {
                 Some((send, partition, offset, true))
             }));
             checked += u64::from(!known.is_empty());
-            let wanted = match one.end {
-                TransactionEnd::Committed => true,
-                TransactionEnd::Open | TransactionEnd::Aborted(_) => false,
-                // One that is there shows that it was committed.
-                TransactionEnd::Unknown => known.iter().any(|(.., is_there)| *is_there),
-            };
+            // If its producer heard nothing, a record that is there shows that it was committed.
+            let counted = known.iter().find(|(.., is_there)| *is_there && one.end == TransactionEnd::Unknown);
+            let wanted = one.end == TransactionEnd::Committed || counted.is_some();
             for (send, partition, offset, _) in known.iter().filter(|(.., is_there)| *is_there != wanted) {
                 found.add(|| {
                     let text = format!(
@@ -58,7 +55,9 @@ impl Checker for TransactionsAtomic {
                         told(one)
                     );
                     let place = ((*partition).clone(), *offset);
-                    let torn = Torn { place, reads_all: false, is_missing: wanted, transaction: number };
+                    let counted = counted.map(|(_, partition, offset, _)| ((*partition).clone(), *offset));
+                    let torn =
+                        Torn { place, reads_all: false, is_missing: wanted, transaction: number, counted };
                     Violation {
                         at: one.ended.or(one.asked),
                         partition: Some((*partition).clone()),
@@ -75,13 +74,14 @@ impl Checker for TransactionsAtomic {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Torn(torn) = &violation.case else { return None };
-        let lost = transaction::lost_decision(run, torn);
-        if !torn.is_missing || lost.is_some() {
-            return lost.or_else(|| transaction::decided_by_a_late_request(run, torn.transaction));
-        }
         let send = run.history.send(violation.record?)?;
         let acks = run.history.producers.get(send.record.producer as usize)?.acks;
-        record::gone(run, acks, send, &torn.place.0, Some(torn.place.1))
+        let (partition, offset) = (&torn.place.0, torn.place.1);
+        transaction::lost_decision(run, torn)
+            .or_else(|| match torn.is_missing {
+                true => record::gone(run, acks, send, partition, Some(offset)),
+                false => record::taken_for_a_retry(run, send, partition, offset),
+            })
             .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
     }
 

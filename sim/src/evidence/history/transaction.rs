@@ -77,15 +77,31 @@ impl History {
         records.collect()
     }
 
-    /// What somebody finds in a partition who reads it when all is over.
+    /// The place in [`History::transactions`] of the transaction that a record belongs to.
+    pub(crate) fn transaction_of(&self, record: RecordId) -> Option<usize> {
+        let has_it =
+            |one: &Transaction| one.producer == record.producer && one.records.contains(&record.sequence);
+        self.transactions.iter().rposition(has_it)
+    }
+
+    /// What somebody finds in a partition who reads it when all is over. A reader of committed records cannot be asked to have read
+    /// one that was aborted: if it shows by then, its marker was lost, which is a matter of `transactions-atomic`.
     #[must_use]
     pub fn found(&self, partition: &TopicPartition, read_committed: bool) -> Vec<(Offset, Option<RecordId>)> {
         let all = self.final_reads.get(partition).into_iter().flatten().copied();
-        match self.committed_read.as_ref().filter(|_| read_committed) {
-            None => all.collect(),
-            Some(committed) => {
-                all.filter(|(offset, _)| committed.shows(partition, *offset) == Some(true)).collect()
-            }
+        if !read_committed {
+            return all.collect();
         }
+        let uncommitted = self.uncommitted();
+        let counts = |(offset, record): &(Offset, Option<RecordId>)| {
+            let is_aborted = record.and_then(|record| uncommitted.get(&record));
+            match &self.committed_read {
+                Some(committed) => {
+                    is_aborted != Some(&true) && committed.shows(partition, *offset) == Some(true)
+                }
+                None => is_aborted.is_none(),
+            }
+        };
+        all.filter(counts).collect()
     }
 }

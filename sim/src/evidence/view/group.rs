@@ -1,7 +1,7 @@
 //! A consumer group as its coordinators tell of it.
 //!
 //! Coordinators report what they decide. What is durable adds up over failovers. Once a new coordinator has loaded the log,
-//! the unsaved state of the old one is ignored, and so are its later events.
+//! the unsaved state of the old one is ignored, and so are its later events, until a coordinator finds them in the log.
 
 use std::collections::BTreeMap;
 
@@ -40,6 +40,8 @@ pub struct GroupView {
     pub arrivals: Vec<Arrival>,
     /// Everybody who left, by time.
     pub departures: Vec<Departure>,
+    /// Members that only a deposed coordinator has counted out. They have left if that gets into the log after all.
+    perhaps_left: BTreeMap<String, LeaveReason>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
     pub commits: Vec<AcceptedCommit>,
     /// Offsets that were dropped because they were too old.
@@ -224,8 +226,12 @@ impl GroupView {
     fn restore(&mut self, at: Instant, coordinator: Option<NodeId>, members: &[(String, Option<String>)]) {
         (self.coordinator, self.loaded) = (coordinator, Some(at));
         let before = std::mem::replace(&mut self.members, members.iter().cloned().collect());
+        let mut have_left = Vec::new();
         for member in before.keys().filter(|member| !self.members.contains_key(*member)) {
-            remove_last(&mut self.arrivals, |arrival| arrival.member == *member);
+            match self.perhaps_left.remove(member) {
+                Some(why) => have_left.push(Departure { at, member: member.clone(), why }),
+                None => drop(remove_last(&mut self.arrivals, |arrival| arrival.member == *member)),
+            }
         }
         // Nor who came and went again since the group was stored.
         let stored = self.assignments.last().map(|assigned| assigned.at);
@@ -234,13 +240,18 @@ impl GroupView {
             stored.is_some_and(|stored| arrival.at <= stored) || members.contains_key(&arrival.member)
         });
         for member in self.members.keys().filter(|member| !before.contains_key(*member)) {
-            remove_last(&mut self.departures, |departure| departure.member == *member);
+            let undone = remove_last(&mut self.departures, |departure| departure.member == *member);
+            self.perhaps_left.extend(undone.map(|departure| (departure.member, departure.why)));
         }
+        self.departures.extend(have_left);
     }
 
     /// Takes what a coordinator says of this group.
     pub(super) fn take(&mut self, at: Instant, node: Option<NodeId>, event: &Event) {
         if self.coordinator.is_some() && node != self.coordinator && lives_in_memory(event) {
+            if let Event::GroupMemberLeft { member, why, .. } = event {
+                self.perhaps_left.insert(member.clone(), *why);
+            }
             return;
         }
         match event {
@@ -301,14 +312,12 @@ impl GroupView {
     }
 }
 
-fn remove_last<T>(list: &mut Vec<T>, is_it: impl Fn(&T) -> bool) {
-    if let Some(last) = list.iter().rposition(is_it) {
-        list.remove(last);
-    }
+fn remove_last<T>(list: &mut Vec<T>, is_it: impl Fn(&T) -> bool) -> Option<T> {
+    list.iter().rposition(is_it).map(|last| list.remove(last))
 }
 
 /// True for what a coordinator of the classic protocol says without having stored it. A broker that is coordinator no
-/// more may say so; it cannot store anything.
+/// more may say so; what it writes counts only if it leads again before it has cut its log.
 fn lives_in_memory(event: &Event) -> bool {
     matches!(
         event,

@@ -12,6 +12,7 @@ mod group;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event, QuorumRole};
@@ -151,6 +152,11 @@ impl ReplicaView {
     }
 }
 
+/// Whether a batch holds that offset (of that epoch, if it is known).
+pub(crate) fn holds(batch: &BatchId, offset: Offset, epoch: Option<LeaderEpoch>) -> bool {
+    batch.base <= offset && offset <= batch.last && epoch.is_none_or(|epoch| batch.epoch == epoch)
+}
+
 /// An acknowledgement a leader gave.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Acknowledgement {
@@ -257,7 +263,7 @@ impl PartitionView {
     /// Whether a replica had cut a record by `until` to follow a leader that did not have it: from then on its offset is
     /// another record's. Not if it has the record again: the cut was undone, or a later leader had it.
     pub(crate) fn was_truncated(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {
-        let covers = |batch: &BatchId| batch.epoch == epoch && batch.base <= offset && offset <= batch.last;
+        let covers = |batch: &BatchId| holds(batch, offset, Some(epoch));
         let mut truncations = self.cuts.iter().filter(|cut| cut.why != LOST_AT_RESTART && cut.at <= until);
         let is_back = |cut: &Cut| {
             let later = self.appends.iter().skip(self.appends.partition_point(|append| append.at < cut.at));
@@ -265,6 +271,26 @@ impl PartitionView {
             later.any(|append| append.broker == cut.broker && covers(&append.batch))
         };
         truncations.any(|cut| cut.to <= offset && cut.lost.iter().any(covers) && !is_back(cut))
+    }
+
+    /// The append by which a replica had a batch at `offset` at a time; none if it had cut that place since.
+    pub(crate) fn held(&self, broker: NodeId, offset: Offset, at: Instant) -> Option<&Append> {
+        let until = self.appends.partition_point(|append| append.at <= at);
+        let mut earlier = self.appends.get(..until)?.iter();
+        let last = earlier.rfind(|append| append.broker == broker && holds(&append.batch, offset, None))?;
+        let took_it =
+            |cut: &Cut| cut.broker == broker && last.at < cut.at && cut.at <= at && cut.to <= offset;
+        (!self.cuts.iter().any(took_it)).then_some(last)
+    }
+
+    /// The offsets that each leader epoch has written. Where two overlap, a record was given up.
+    pub(crate) fn epochs(&self) -> BTreeMap<LeaderEpoch, RangeInclusive<Offset>> {
+        let mut epochs = BTreeMap::new();
+        for Append { batch, .. } in &self.appends {
+            let known = epochs.entry(batch.epoch).or_insert(batch.base..=batch.last);
+            *known = batch.base.min(*known.start())..=batch.last.max(*known.end());
+        }
+        epochs
     }
 
     /// A partition nothing is known of.
@@ -414,7 +440,7 @@ pub struct ClusterView {
     pub leaderless: Vec<Leaderless>,
     /// When one of those partitions got a leader that may lack what was committed, by time.
     pub internal_gambles: Vec<Gamble>,
-    /// Every change of their leaders and ISRs, in order.
+    /// Every change of their leaders, ISRs and eligible leaders, and what replicas had when they came back, in order.
     pub internal_moves: Vec<Happening>,
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
@@ -486,12 +512,24 @@ impl ClusterView {
         self.partitions.values().all(|partition| partition.legitimate_leader().is_some())
     }
 
+    /// The partitions of the brokers' own topics that have no leader now.
+    pub(crate) fn internal_without_leader(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.leaderless.iter().filter(|gap| gap.until.is_none()).map(|gap| &gap.partition)
+    }
+
     /// Takes one happening.
     pub fn take(&mut self, happening: &Happening) {
         if let What::Event(event) = &happening.what {
             if is_internal(event) {
                 self.take_internal(happening.at, event);
-                if matches!(event, Event::LeaderElected { .. } | Event::IsrChanged { .. }) {
+                if matches!(
+                    event,
+                    Event::LeaderElected { .. }
+                        | Event::IsrChanged { .. }
+                        | Event::EligibleLeadersChanged { .. }
+                        | Event::LeaderAwaited { .. }
+                        | Event::Recovered { .. }
+                ) {
                     self.internal_moves.push(happening.clone());
                 }
                 return;

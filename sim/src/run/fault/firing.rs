@@ -8,7 +8,7 @@ use super::holds::Holds;
 use super::schedule::struck;
 use super::target::resolve_in_turn;
 use super::turns::Turns;
-use crate::evidence::view::What;
+use crate::evidence::view::{Happening, What};
 use crate::run::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World, host_name};
 use crate::run::workload::Progress;
@@ -147,7 +147,17 @@ impl Firing {
 
     /// Lets the operator finish, but not for ever. A throttled reassignment may need all the time that the scenario gives to `settle`.
     pub(super) fn operate_to_the_end(&mut self, cluster: &mut Cluster, holds: &mut Holds, settle: Duration) {
-        let State::Operating { progress, .. } = &self.state else { return };
+        let State::Operating { progress, hits } = &self.state else { return };
+        let was_started = |host: &Host| {
+            let is_start =
+                |it: &Happening| it.what == What::Started && it.node.map(Host::Node).as_ref() == Some(host);
+            cluster.observe(|view| view.happenings.iter().any(is_start))
+        };
+        // A broker that was not added by now never will be: the operator gives up.
+        if !hits.iter().all(was_started) {
+            self.state = State::Done;
+            return self.over(cluster);
+        }
         let (progress, deadline) = (progress.clone(), cluster.now().after(STOP_MAX.max(settle)));
         cluster.run_while(deadline, |_| !progress.is_done());
         self.maybe_operated(cluster, holds);

@@ -221,6 +221,8 @@ pub(super) async fn exactly_once(
         }
         if let Err(BeginError::Lost(_)) = round {
             output.load.begins_anew(output.index);
+            // As an application does that ends with an error: its successor need not wait for its session to end.
+            session.close(GOODBYE).await;
             return Ended::Fenced;
         }
     }

@@ -1,0 +1,101 @@
+//! The marker that ends a transaction is a record like others, and may be lost like them. The coordinator does not write it again:
+//! the transaction stays open, or ends as the next one of its producer does.
+
+use tribunal_engine::event::Event;
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+
+use super::super::FinishedRun;
+use super::Excuse;
+use crate::evidence::history::{RecordId, Transaction};
+use crate::evidence::view::What;
+
+impl FinishedRun<'_> {
+    /// Excuses that a record at `offset` counts otherwise than its producer was told, because the marker behind it is gone.
+    pub(super) fn marker_of_record_lost(
+        &self,
+        record: RecordId,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Option<Excuse> {
+        self.marker_lost(
+            self.history.transactions.get(self.history.transaction_of(record)?)?,
+            partition,
+            offset,
+        )
+    }
+
+    /// Excuses that the marker is gone which ended a transaction behind its record at `offset`.
+    pub(super) fn marker_lost(
+        &self,
+        transaction: &Transaction,
+        wanted: &TopicPartition,
+        offset: Offset,
+    ) -> Option<Excuse> {
+        let state = self.partition(wanted)?;
+        let since = self.view.happenings.partition_point(|happening| happening.at < transaction.began);
+        let markers = self.view.happenings.iter().skip(since).filter_map(|happening| match &happening.what {
+            What::Event(Event::TransactionEnded { partition, producer, at, .. })
+                if partition == wanted && *producer == transaction.owner.0 && *at > offset =>
+            {
+                state.held(happening.node?, *at, happening.at)
+            }
+            _ => None,
+        });
+        // The next one is of this transaction, too, if a leader was deposed before it had committed its marker.
+        for marker in markers {
+            let (place, epoch) = (marker.batch.base, marker.batch.epoch);
+            let leader = state.legitimate_leader().map_or(marker.broker, |(leader, _)| leader);
+            if state.held(leader, place, self.end).is_some_and(|last| last.batch.epoch == epoch) {
+                return None;
+            }
+            let lost = self.too_many_copies_lost(wanted, place, Some(epoch));
+            if let Some(excuse) = lost.or_else(|| self.unclean_since(wanted, marker.at)) {
+                return Some(excuse);
+            }
+            // It was compacted away before the leader of today copied the log.
+            if !state.was_truncated(place, epoch, self.end) {
+                return None;
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::id::ProducerId;
+
+    use super::*;
+    use crate::checker::transaction::sample::TransactionSample;
+    use crate::checker::transaction::transactions_atomic::TransactionsAtomic;
+    use crate::evidence::history::TransactionEnd;
+
+    /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset
+    /// 2, and after a power loss every replica ends at `end`.
+    fn excuse(producer: i64, end: i64) -> Option<String> {
+        let mut run = TransactionSample::new();
+        run.transaction(1, TransactionEnd::Aborted(None));
+        run.committed_are(&[0]);
+        let sample = &mut run.sample;
+        sample.elect(1, 0, &[1, 2, 3]);
+        for (offset, broker) in (0..=3).flat_map(|offset| [1, 2, 3].map(|broker| (offset, broker))) {
+            sample.append(broker, offset, offset, 0, broker == 1);
+        }
+        let (partition, producer) = (sample.partition.clone(), ProducerId(producer));
+        sample.event(
+            1,
+            Event::TransactionEnded { partition, producer, epoch: 1, committed: false, at: Offset(2) },
+        );
+        (1..=3).for_each(|broker| sample.power_cycle(broker, end));
+        let finding = sample.finish(TransactionsAtomic);
+        sample.allows(&TransactionsAtomic, &finding.violations[0]).map(|excuse| excuse.setting)
+    }
+
+    #[test]
+    fn only_the_loss_of_its_own_marker_lets_a_transaction_end_otherwise() {
+        assert_eq!(excuse(7, 2).as_deref(), Some("log.flush.interval.messages (default)"));
+        assert_eq!(excuse(7, 3), None, "what was lost lay behind the marker");
+        assert_eq!(excuse(8, 2), None, "the marker was another producer's");
+    }
+}

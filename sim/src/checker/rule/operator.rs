@@ -1,0 +1,116 @@
+//! Under `longest-log-leads` no replica is elected that is known to lack committed records: an operator has to decide, and a
+//! scenario has none who does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+use tribunal_engine::variant::LastResort;
+
+use super::super::FinishedRun;
+use super::Excuse;
+use super::coordinator::brokers_struck;
+use crate::evidence::view::{What, partition_of};
+
+impl FinishedRun<'_> {
+    /// Excuses that one of these partitions has no leader at the end, and had none any more at `by`.
+    pub(in crate::checker) fn awaits_operator(
+        &self,
+        matters: impl Fn(&TopicPartition) -> bool,
+        by: Instant,
+    ) -> Option<Excuse> {
+        let own = self.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
+        let mut leaderless = own.map(|(name, _)| name).chain(self.view.internal_without_leader());
+        let is_strict = self.plan.protocol.last_resort == LastResort::LongestLog;
+        (is_strict && leaderless.any(|partition| matters(partition) && self.none_is_whole(partition, by))).then(|| {
+            Excuse::new(
+                "protocol=longest-log-leads",
+                "Every replica that was last in sync or eligible has lost its log. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
+            )
+        })
+    }
+
+    /// Whether the controller asks for a decision, and faults have really taken the log of every replica that it could trust.
+    fn none_is_whole(&self, wanted: &TopicPartition, by: Instant) -> bool {
+        let (mut in_sync, mut eligible) = (&[][..], &[][..]);
+        let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
+        let mut ends: BTreeMap<NodeId, (Instant, Offset)> = BTreeMap::new();
+        let (mut is_led, mut asks) = (true, false);
+        let all = if wanted.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
+        for happening in all {
+            let What::Event(event) = &happening.what else { continue };
+            match event {
+                _ if partition_of(event) != Some(wanted) => {}
+                Event::LeaderElected { leader: None, .. } if is_led && happening.at <= by => {
+                    (is_led, asks, eligible_since_then) = (false, false, eligible.iter().collect());
+                }
+                Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. } if !isr.is_empty() => {
+                    (in_sync, is_led) = (isr, true);
+                }
+                Event::EligibleLeadersChanged { elr, .. } => {
+                    eligible = elr;
+                    eligible_since_then.extend(elr);
+                }
+                Event::LeaderAwaited { of, .. } => asks = of.is_empty(),
+                Event::Recovered { end, .. } => {
+                    ends.extend(happening.node.map(|node| (node, (happening.at, *end))));
+                }
+                _ => {}
+            }
+        }
+        let has_lost = |broker: &NodeId| {
+            ends.get(broker).is_some_and(|(at, end)| {
+                let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
+                self.lost_files(wanted, *broker, *at).is_some()
+                    || *end == Offset::ZERO && dark.contains(broker)
+            })
+        };
+        !is_led && asks && in_sync.iter().chain(eligible_since_then).all(has_lost)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::ElectionReason;
+
+    use super::*;
+    use crate::checker::Recovery;
+    use crate::checker::sample::Sample;
+    use crate::scenario::Guarantee;
+
+    /// Broker 1 was in sync and broker 2 eligible. They lose their power and come back with logs that end there; the controller
+    /// waits for these brokers.
+    fn verdict(last_resort: LastResort, ends: [i64; 2], of: &[NodeId]) -> String {
+        let mut sample = Sample::new();
+        sample.plan.protocol.last_resort = last_resort;
+        sample.plan.run.settle = sample.plan.recovery_time();
+        sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+        let partition = || TopicPartition::new("orders", 0);
+        sample.elect(1, 0, &[1]);
+        sample.event(100, Event::EligibleLeadersChanged { partition: partition(), elr: vec![NodeId(2)] });
+        let (epoch, reason) = (LeaderEpoch(1), ElectionReason::LeaderLost);
+        sample.event(
+            100,
+            Event::LeaderElected { partition: partition(), leader: None, epoch, isr: Vec::new(), reason },
+        );
+        sample.event(100, Event::EligibleLeadersChanged { partition: partition(), elr: Vec::new() });
+        (1..).zip(ends).for_each(|(broker, end)| sample.power_cycle(broker, end));
+        sample.event(100, Event::LeaderAwaited { partition: partition(), of: of.to_vec() });
+        sample.judged(Guarantee::Recovers)
+    }
+
+    #[test]
+    fn a_partition_may_await_an_operator_only_if_no_log_is_left_to_trust() {
+        assert_eq!(verdict(LastResort::LongestLog, [0, 0], &[]), "protocol=longest-log-leads");
+        assert_eq!(verdict(LastResort::LongestLog, [0, 5], &[]), "Broken", "the eligible one has records");
+        assert_eq!(
+            verdict(LastResort::LongestLog, [0, 0], &[NodeId(3)]),
+            "Broken",
+            "it waits for a broker that runs"
+        );
+        assert_eq!(verdict(LastResort::default(), [0, 0], &[]), "Broken", "Kafka elects the last leader");
+    }
+}

@@ -1,0 +1,124 @@
+//! What became of a record, as far as rules ask: who sent it, who acknowledged it, whether it was committed, who saw it.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+
+use super::super::FinishedRun;
+use crate::evidence::history::{RecordId, Send};
+use crate::evidence::view::{Acknowledgement, Append, PartitionView, What, holds};
+use crate::scenario::plan::Writer;
+
+impl<'a> FinishedRun<'a> {
+    /// The kind of client a producer is.
+    pub(crate) fn producer(&self, index: u32) -> Option<Writer<'a>> {
+        let table = self.history.producers.get(index as usize)?.table.as_ref()?;
+        self.plan.writers().find(|writer| writer.name == table)
+    }
+
+    /// What is known of a partition.
+    pub(in crate::checker) fn partition(&self, partition: &TopicPartition) -> Option<&'a PartitionView> {
+        self.view.partitions.get(partition)
+    }
+
+    /// The broker's side of the acknowledgement of a record: what was given for its offset while the producer waited,
+    /// the last first. There are several if a deposed leader went on: which of them the producer got is not known.
+    pub(in crate::checker) fn acknowledgements(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        send: &Send,
+    ) -> impl Iterator<Item = &'a Acknowledgement> {
+        let (invoked, completed) = (send.invoked, send.completed);
+        let state = self.partition(partition).into_iter();
+        let given = state.flat_map(move |state| state.acknowledgements_until(offset, completed));
+        given.take_while(move |given| given.at >= invoked)
+    }
+
+    /// The leader epoch in which what was acknowledged was written: that of the acknowledgement, or an earlier one
+    /// if the leader recognised a retry.
+    pub(in crate::checker) fn epoch_of_batch(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        given: &Acknowledgement,
+    ) -> LeaderEpoch {
+        self.append_of(partition, offset, given).map_or(given.epoch, |append| append.batch.epoch)
+    }
+
+    /// When the leader that acknowledged took what it acknowledged into its log.
+    pub(super) fn append_of(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        given: &Acknowledgement,
+    ) -> Option<&'a Append> {
+        let appends = &self.partition(partition)?.appends;
+        let until = appends.partition_point(|append| append.at <= given.at);
+        let mut own = appends.get(..until)?.iter().rev().filter(|append| append.broker == given.broker);
+        own.find(|append| holds(&append.batch, offset, None))
+    }
+
+    /// Whether an acknowledged record was ever committed: the high watermark of the leader that acknowledged it passed
+    /// it before that broker lost the record. If it followed by then, its leader must have had the record then: the broker may have
+    /// given it up without a cut, with its whole replica or below a new log start.
+    pub(in crate::checker) fn was_committed(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        given: &Acknowledgement,
+    ) -> bool {
+        let Some(state) = self.partition(partition) else { return false };
+        let since = self.append_of(partition, offset, given).map_or(given.at, |append| append.at);
+        let cut =
+            state.cuts.iter().find(|cut| cut.broker == given.broker && cut.at >= since && cut.to <= offset);
+        let moves = &state.high_watermarks;
+        let from = moves.partition_point(|moved| moved.at < since);
+        let mut later = moves.iter().skip(from).take_while(|moved| cut.is_none_or(|cut| moved.at < cut.at));
+        let Some(passed) = later.find(|moved| moved.broker == given.broker && moved.to > offset) else {
+            return false;
+        };
+        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
+        let epoch = self.epoch_of_batch(partition, offset, given);
+        // Below the start of a log nothing is cut: what is there may be of any leader.
+        let is_deleted = state.deletions.iter().any(|one| one.at <= passed.at && one.log_start > offset);
+        !is_deleted && state.held(leader, offset, passed.at).is_some_and(|append| append.batch.epoch == epoch)
+    }
+
+    /// The leader that a replica followed at a time.
+    fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
+        let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(broker) && it.at <= at);
+        own.find_map(|happening| match &happening.what {
+            What::Event(Event::BecameFollower { partition, leader, .. }) if partition == wanted => {
+                Some(*leader)
+            }
+            What::Event(Event::BecameLeader { partition, .. }) if partition == wanted => Some(None),
+            _ => None,
+        })?
+    }
+
+    /// Where and when a reader first saw a record.
+    pub(in crate::checker) fn sighting(
+        &self,
+        partition: &TopicPartition,
+        record: RecordId,
+    ) -> Option<(Offset, Instant)> {
+        let all = self.known.sightings.get_or_init(|| {
+            let mut all: BTreeMap<&TopicPartition, BTreeMap<RecordId, (Offset, Instant)>> = BTreeMap::new();
+            for reader in &self.history.readers {
+                for read in &reader.reads {
+                    let name = reader.partitions.get(read.partition as usize);
+                    if let Some((name, record)) = name.zip(read.record) {
+                        all.entry(name).or_default().entry(record).or_insert((read.offset, read.at));
+                    }
+                }
+            }
+            all
+        });
+        all.get(partition)?.get(&record).copied()
+    }
+}
