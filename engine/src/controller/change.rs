@@ -15,6 +15,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::epoch::LeaderEpoch;
 use crate::id::{NodeId, PartitionIndex, TopicId};
 use crate::message::{LogEnd, Reach};
 use crate::metadata::{PartitionChange, PartitionImage};
@@ -261,8 +262,9 @@ impl<'a> ChangeBuilder<'a> {
                 self.suspects.clear();
             }
             self.isr = vec![leader];
-            self.elr.retain(|eligible| *eligible != leader);
+            // A leader that commits alone leaves the others behind from its first record on.
             let alone_commits = self.effective_min_isr() <= 1;
+            self.elr.retain(|eligible| *eligible != leader && !alone_commits);
             self.suspects.retain(|suspect| *suspect != leader && !alone_commits);
         }
     }
@@ -316,7 +318,17 @@ impl<'a> ChangeBuilder<'a> {
         let known = self.replicas.iter().enumerate().filter(|(_, replica)| brokers.contains(replica));
         let logs = known
             .filter_map(|(place, broker)| Some((self.log_of(*broker)?.reach(), Reverse(place), *broker)));
-        logs.max().map(|(log, _, broker)| (broker, log))
+        let deleted = self.deleted();
+        let longest = logs.max_by_key(|(log, place, _)| (log.end >= deleted, *log, *place));
+        longest.map(|(log, _, broker)| (broker, log))
+    }
+
+    /// Up to where retention has emptied a log of those that were in sync. Such a log has no epoch to be compared by; but all that
+    /// it deleted was committed, so a log that ends earlier is shorter.
+    fn deleted(&self) -> Offset {
+        let logs = self.suspects.iter().filter_map(|it| self.log_of(*it));
+        let emptied = logs.filter(|log| log.last_epoch == LeaderEpoch::NONE);
+        emptied.map(|log| log.end).max().unwrap_or(Offset::ZERO)
     }
 
     /// With nobody in sync and nobody eligible, a log leads that is known to have everything.
@@ -388,7 +400,8 @@ impl<'a> ChangeBuilder<'a> {
             if told(&self.replicas) < self.replicas.iter().filter(lives).count() {
                 return None;
             }
-            if let Some((longer, _)) = self.longest(&self.replicas).filter(|(_, other)| *other > log) {
+            let is_longer = |(_, other): &(NodeId, Reach)| *other > log && other.end > self.deleted();
+            if let Some((longer, _)) = self.longest(&self.replicas).filter(is_longer) {
                 return Some(longer).filter(|_| !is_old);
             }
         }

@@ -3,7 +3,6 @@
 use uuid::Uuid;
 
 use super::*;
-use crate::epoch::LeaderEpoch;
 use crate::offset::Offset;
 
 const TOPIC: TopicId = TopicId(Uuid::nil());
@@ -72,6 +71,14 @@ fn an_eligible_replica_that_is_elected_is_in_sync_and_no_unclean_leader() {
     assert_eq!((changed.leader, changed.recovering), (Some(NodeId(2)), false));
     assert_eq!((&changed.isr, &changed.elr), (&nodes(&[2]), &nodes(&[3])));
     assert_eq!(changed.last_known_elr, nodes(&[]));
+}
+
+/// Brokers that are fenced in one step all become eligible, also where one is enough to commit.
+#[test]
+fn nobody_else_stays_eligible_beside_a_leader_that_commits_alone() {
+    let before = PartitionImage { elr: nodes(&[1, 2]), ..partition(&[], None) };
+    let eligible = |least| after(&before, &[2], |builder| builder.rules(least, true)).expect("a change").elr;
+    assert_eq!((eligible(1), eligible(2)), (nodes(&[]), nodes(&[1])));
 }
 
 #[test]
@@ -199,6 +206,15 @@ fn an_old_copy_does_not_lead_over_a_longer_log() {
 fn the_only_one_that_was_in_sync_may_have_been_cut_and_does_not_lead_over_a_longer_log() {
     assert_eq!(longest_of(&[2], &[(1, (4, 95), None), (2, (4, 90), None)]), Some(NodeId(1)));
     assert_eq!(longest_of(&[2], &[(1, (4, 95), None), (2, (5, 90), None)]), Some(NodeId(2)));
+}
+
+#[test]
+fn a_log_that_retention_has_emptied_is_longer_than_those_that_end_before_it() {
+    let logs = |first: Log| [(1, first, None), (2, (-1, 23), None)];
+    assert_eq!(longest_of(&[1, 2], &logs((4, 14))), Some(NodeId(2)));
+    assert_eq!(longest_of(&[1, 2], &logs((4, 30))), Some(NodeId(1)));
+    assert_eq!(longest_of(&[2], &logs((4, 14))), Some(NodeId(2)));
+    assert_eq!(longest_of(&[2], &logs((4, 23))), Some(NodeId(2)));
 }
 
 /// The old leader was counted out first, with records that nobody else had: they were never committed.
