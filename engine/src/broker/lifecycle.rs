@@ -23,6 +23,8 @@ const REGISTRATION_BACKOFF: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(super) struct Lifecycle {
     broker_epoch: Option<BrokerEpoch>,
+    /// It has had an epoch in this boot, though it may have lost it since.
+    pub(super) has_registered: bool,
     /// The epoch of the boot before, if that one stopped in order.
     pub(super) previous_epoch: BrokerEpoch,
     /// The log directory failed: the broker wants no leadership any more.
@@ -37,6 +39,7 @@ impl Default for Lifecycle {
     fn default() -> Self {
         Lifecycle {
             broker_epoch: None,
+            has_registered: false,
             previous_epoch: BrokerEpoch::NONE,
             storage_failed: false,
             unsaid: false,
@@ -128,6 +131,7 @@ impl Broker {
         })) = outcome
         {
             self.lifecycle.broker_epoch = Some(*broker_epoch);
+            self.lifecycle.has_registered = true;
             self.lifecycle.next = now.mono;
             self.note_registration(*broker_epoch);
             self.maybe_publish(now, effects);

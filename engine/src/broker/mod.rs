@@ -266,10 +266,10 @@ impl Broker {
         self.metadata_fetch.published && self.image.is_active(self.settings.node)
     }
 
-    /// Whether a controller has answered its registration of this boot.
+    /// Whether a controller has ever accepted it in this boot.
     #[must_use]
     pub fn has_registered(&self) -> bool {
-        self.lifecycle.broker_epoch().is_some()
+        self.lifecycle.has_registered
     }
 
     fn on_request(
