@@ -109,6 +109,10 @@ impl HighWatermarkNeverBack {
         };
         if let Some(start) = begins {
             (watch.epoch, watch.start) = (epoch, start);
+            // What retention has deleted, nobody has to have: a former leader may keep its own records there.
+            let is_deleted =
+                |last: &BatchId| state.deletions.iter().any(|one| one.took(last.last) == Some(last.epoch));
+            watch.last = watch.last.filter(|last| !is_deleted(last));
             let batch_at = |offset| replica.batch_at(offset).copied();
             let are_one = |one: &BatchId, other: &BatchId| state.are_one(one, other);
             if let Some((offset, text)) = gone(watch, partition, (leader, epoch, start), batch_at, are_one) {

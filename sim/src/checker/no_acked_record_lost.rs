@@ -119,7 +119,20 @@ fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
     };
     let then = state.readable.iter().rfind(|(at, _)| *at <= began);
     let hidden = then.map_or(Offset::ZERO, |(_, end)| *end)..leader.end();
-    let Some(offset) = lost.offset else { return !hidden.is_empty() };
+    let Some(offset) = lost.offset else {
+        // It is not there if a later one of its producer was read.
+        let record = lost.send.record;
+        let mut read = run
+            .history
+            .final_reads
+            .get(lost.partition)
+            .into_iter()
+            .flatten()
+            .rev()
+            .filter_map(|(_, read)| *read);
+        return !hidden.is_empty()
+            && read.find(|read| read.producer == record.producer).is_none_or(|last| last < record);
+    };
     let there = leader.batch_at(offset).filter(|_| hidden.contains(&offset));
     there.is_some_and(|batch| {
         let mut given = run.acknowledgements(lost.partition, offset, lost.send);

@@ -20,6 +20,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::found::Found;
+use super::rule::record;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId};
 use crate::evidence::view::holds;
@@ -54,17 +55,17 @@ impl Checker for NoSkippedRecords {
                 // What took the place of something that was lost was not there then.
                 let was_there =
                     |record: &RecordId| run.history.send(*record).is_none_or(|send| send.invoked <= step.at);
-                let skipped: Vec<Offset> = between(records, before.offset, step.offset)
-                    .iter()
-                    .filter(|(_, record)| record.as_ref().is_none_or(was_there))
-                    .map(|(offset, _)| *offset)
-                    .filter(|offset| was_another(run, partition, step, *offset) != Some(true))
-                    .collect();
+                let mut skipped = between(records, before.offset, step.offset).to_vec();
+                skipped.retain(|(_, record)| record.as_ref().is_none_or(was_there));
                 if !skipped.is_empty()
                     && !walk.was_reset(before, step)
                     && !walk.group_went_on(run, partition, before, step)
                 {
-                    found.add(|| violation(walk.name, partition, before, step, &skipped));
+                    let skipped = skipped.into_iter().filter(|held| !came_later(run, partition, step, *held));
+                    let skipped: Vec<Offset> = skipped.map(|(offset, _)| offset).collect();
+                    if !skipped.is_empty() {
+                        found.add(|| violation(walk.name, partition, before, step, &skipped));
+                    }
                 } else if walk.group.is_none()
                     && walk.was_reset(before, step)
                     && let Some((first, _)) = deleted(run, partition, before.offset.next()..step.offset)
@@ -95,6 +96,18 @@ impl Checker for NoSkippedRecords {
             false => "no consumer read two records of one partition".to_owned(),
         }
     }
+}
+
+/// Whether a record of the final read was not in the log from which a reader got `step`: that had another there, or a gap.
+fn came_later(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    step: &Step,
+    (offset, record): Held,
+) -> bool {
+    let send = record.and_then(|record| run.history.send(record));
+    was_another(run, partition, step, offset) == Some(true)
+        || send.is_some_and(|send| record::had_made_way(run, send, partition, offset, step.at))
 }
 
 /// Whether the log from which a reader got `step` had another batch at `offset` than the log has at the end.

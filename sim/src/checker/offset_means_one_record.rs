@@ -185,14 +185,25 @@ fn compare(
     }
     // What was seen last is the measure: an offset that was given up is used again later. The final read has no time.
     let last_read = reads.last();
+    // A client that stood still hears late of an old acknowledgement. So the times of the brokers count: the last and the first
+    // that it may have got.
+    let given = |ack: &Sighting<'_>| {
+        let send = ack.record.and_then(|record| run.history.send(record));
+        let times = || {
+            send.into_iter()
+                .flat_map(|send| run.acknowledgements(partition, ack.offset, send))
+                .map(|it| it.at)
+        };
+        (times().next().or(ack.at), times().last())
+    };
     let later = |ack: &&Sighting<'_>| {
-        last_read.is_none_or(|read| read.witness != Witness::FinalReader && read.at < ack.at)
+        last_read.is_none_or(|read| read.witness != Witness::FinalReader && read.at < given(ack).0)
     };
     // But a deposed leader may acknowledge an offset long after its successor has.
     let counts = |ack: &Sighting<'_>| {
         !ack.record.is_some_and(|it| record::never_counted(run, partition, ack.offset, it))
     };
-    let newest = acks.iter().max_by_key(|ack| (counts(ack), ack.at));
+    let newest = acks.iter().max_by_key(|ack| (counts(ack), given(ack), ack.at));
     let newest = newest.filter(|ack| later(ack) && (last_read.is_none() || counts(ack)));
     let Some(measure) = newest.or(last_read) else { return };
     if let Some(read) = last_read.filter(|read| read.record != measure.record) {

@@ -13,6 +13,7 @@
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation, rule};
 use crate::evidence::history::SendOutcome;
+use crate::evidence::view::GroupView;
 use crate::scenario::Guarantee;
 
 /// The checker.
@@ -62,14 +63,17 @@ impl Checker for Recovers {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Every fault has been healed and every process runs again: only rot and what was lost stay.
         let about = violation.partition.as_ref();
-        let mut groups = run.plan.consumers.iter().filter(|_| about.is_none());
+        let mut groups = run.plan.consumers.iter().filter(|table| {
+            let unrest = run.view.group_of(&table.name).and_then(GroupView::unrest);
+            unrest.is_some_and(|unrest| violation.text.ends_with(&unrest))
+        });
         run.quorum_lost()
             .or_else(|| run.any_rot())
             .or_else(|| {
                 run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
             })
             // A member that waits for the offsets of its group does not join it again.
-            .or_else(|| groups.find_map(|table| rule::group::waits_for_a_lost_end(run, table)))
+            .or_else(|| groups.find_map(|table| rule::group::waits_for_a_lost_end(run, table, run.end)))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -21,7 +21,7 @@ use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId, Send};
+use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -131,8 +131,8 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
     (checked, missed)
 }
 
-/// Acknowledged records that lay before the start of the log at the end: retention took them, unless they were lost and a later
-/// leader gave their place to another. In a compacted partition a record that is not there has made way for a later one.
+/// Acknowledged records that lay before the start of the log at the end: retention took them, unless they had been lost
+/// before. In a compacted partition a record that is not there has made way for a later one.
 pub(in crate::checker) fn deleted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
@@ -142,16 +142,10 @@ pub(in crate::checker) fn deleted(
     let Some(state) = state.filter(|state| state.log_start > Offset::ZERO) else { return Vec::new() };
     let there = history.final_reads.get(partition).and_then(|log| log.first());
     let start = there.map_or(state.log_start, |first| first.0.min(state.log_start));
-    let epochs = state.epochs();
-    let was_replaced = |offset: Offset, send: &Send| {
-        let mut writers = epochs.iter().rev().filter(|(_, written)| written.contains(&offset));
-        writers.next().zip(writers.next()).is_some_and(|((last, _), _)| {
-            run.acknowledgements(partition, offset, send)
-                .any(|given| run.epoch_of_batch(partition, offset, given) < *last)
-        })
-    };
     let before = history.load_sends().filter_map(|(_, send)| match send.acknowledged()? {
-        (at, Some(offset)) if at == partition && offset < start && !was_replaced(offset, send) => {
+        (at, Some(offset))
+            if at == partition && offset < start && run.deletion_of(partition, offset, send).is_some() =>
+        {
             Some((offset, Some(send.record)))
         }
         _ => None,

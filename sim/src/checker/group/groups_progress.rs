@@ -30,7 +30,9 @@ use super::lag::Lag;
 use super::rebalance_ends::{Absence, absences};
 use super::{Group, groups};
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::history::{MemberLife, ProducerInfo, Progress, SendOutcome, TransactionEnd};
+use crate::evidence::history::{
+    CommitOutcome, MemberLife, ProducerInfo, Progress, SendOutcome, TransactionEnd,
+};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::{Action, Commit, ConsumerPlan, Strike};
 use crate::scenario::{Guarantee, Plan};
@@ -79,9 +81,8 @@ impl Checker for GroupsProgress {
         let table = run.plan.consumers.iter().find(|table| table.name == standstill.group)?;
         standstill.reason.excuse(run, table).or_else(|| {
             let table = Some(table).filter(|_| standstill.reason == Reason::Unknown)?;
-            let lasts = standstill.until == run.end;
             rule::group::waits_for_an_operator(run, table, standstill.until)
-                .or_else(|| rule::group::waits_for_a_lost_end(run, table).filter(|_| lasts))
+                .or_else(|| rule::group::waits_for_a_lost_end(run, table, standstill.until))
                 .or_else(|| run.quorum_lost())
         })
     }
@@ -278,9 +279,13 @@ fn reason(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instan
     if config.fetch_min_bytes > 1 && config.fetch_max_wait >= config.request_timeout {
         return Some(Reason::FetchTimesOut);
     }
-    if config.read_committed && only_aborted(group, run, until) {
-        return None;
-    }
+    // Last, because it walks through the whole log.
+    hindrance(group, run, from, until).filter(|_| !(config.read_committed && only_aborted(group, run, until)))
+}
+
+/// Why a group that is able to read did not get further; `None` if that is in order.
+fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Option<Reason> {
+    let (broker, config) = (&run.plan.cluster.config, &group.table.config);
     if uncoordinated(group, run, from, until) > broker.broker_session_timeout {
         return Some(Reason::NoCoordinator);
     }
@@ -420,6 +425,7 @@ fn has_slow_poll(
         let processed = delivery.processed.unwrap_or(last);
         let next = life.commits.partition_point(|commit| commit.sent < processed);
         let commit = life.commits.get(next).filter(|commit| commit.sent == processed);
+        let commit = commit.filter(|commit| !matches!(commit.outcome, CommitOutcome::Unknown(_)));
         let answered = commit.and_then(|commit| commit.answered).unwrap_or(processed);
         let worked = processed.since(delivery.at);
         let committed = answered.since(processed);

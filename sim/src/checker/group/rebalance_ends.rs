@@ -14,7 +14,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
-use super::super::{Checker, Finding, FinishedRun, Violation};
+use super::super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use super::groups;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::scenario::Guarantee;
@@ -33,12 +33,15 @@ impl Checker for RebalanceEnds {
         let mut found = Found::default();
         for group in groups(run.plan, run.history, run.view) {
             let Some(view) = group.view else { continue };
-            let absences = absences(view, run.view, group.join_timeout());
+            let mut absences = absences(view, run.view, group.join_timeout());
+            absences.extend(
+                view.empty.iter().map(|&(from, until)| Absence { from, until: until.unwrap_or(run.end) }),
+            );
             let changes = changes(view, run.view, &absences);
             let patience = group.patience(run.plan);
             for (index, rebalance) in view.rebalances.iter().enumerate() {
                 let next = view.rebalances.get(index + 1).map(|next| next.began);
-                let end = rebalance.ended.or(next).or(emptied(view)).unwrap_or(run.end);
+                let end = rebalance.ended.or(next).unwrap_or(run.end);
                 let (since, waited) = longest_wait(&changes, &absences, rebalance.began, end);
                 let over = rebalance.ended.is_some() || next.is_some();
                 checked += u64::from(over || waited > patience);
@@ -50,6 +53,10 @@ impl Checker for RebalanceEnds {
             }
         }
         found.finding(self.guarantee(), checked, "rebalances")
+    }
+
+    fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
+        run.quorum_lost()
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -70,7 +77,7 @@ fn changes(view: &GroupView, cluster: &ClusterView, absences: &[Absence]) -> Vec
     changes
 }
 
-/// Faults keep the coordinator down, and none has taken its place.
+/// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
 #[derive(Clone, Copy)]
 pub(super) struct Absence {
     pub(super) from: Instant,
@@ -108,11 +115,6 @@ pub(super) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
         }
     }
     absences
-}
-
-/// When the group lost its last member, if it has none now.
-fn emptied(view: &GroupView) -> Option<Instant> {
-    view.departures.last().filter(|_| view.members.is_empty()).map(|departure| departure.at)
 }
 
 /// The longest time between two changes from `began` to `end` with a coordinator, and when it began.
@@ -258,5 +260,7 @@ mod tests {
         sample.expelled(3, "a");
         let finding = sample.finish(RebalanceEnds);
         assert_eq!((finding.checked, finding.violated()), (0, 0));
+        sample.joined(59_000, "b", None);
+        assert_eq!(sample.finish(RebalanceEnds).violated(), 0, "nor for the time until somebody comes");
     }
 }

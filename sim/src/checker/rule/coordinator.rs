@@ -12,12 +12,13 @@ use tribunal_engine::time::Instant;
 use super::super::FinishedRun;
 use super::copies::unclean;
 use super::{Excuse, TOO_SOON};
-use crate::evidence::view::{Gamble, What};
+use crate::evidence::view::{Gamble, What, partition_of};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
 /// A coordinator's log during the time in which it may have lost something.
 struct Log<'a> {
+    name: TopicPartition,
     /// When that was stored.
     from: Instant,
     /// When it was gone.
@@ -54,7 +55,11 @@ impl<'a> FinishedRun<'a> {
     ) -> Option<Excuse> {
         let log = self.log(log, from, until);
         let is_unclean = log.gambles.iter().any(|gamble| gamble.why == ElectionReason::Unclean);
-        is_unclean.then(unclean).or_else(|| self.lost_power(&log)).or_else(|| self.lost_its_files(&log))
+        is_unclean
+            .then(unclean)
+            .or_else(|| self.lost_power(&log))
+            .or_else(|| self.lost_its_files(&log))
+            .or_else(|| self.last_in_sync_came_back(&log))
     }
 
     fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
@@ -79,6 +84,7 @@ impl<'a> FinishedRun<'a> {
         let then = |gamble: &&Gamble| gamble.partition == *name && from <= gamble.at && gamble.at <= until;
         let gambles = self.view.internal_gambles.iter().filter(then).collect();
         Log {
+            name: name.clone(),
             from,
             until,
             holders: self.holders(name),
@@ -151,6 +157,30 @@ impl<'a> FinishedRun<'a> {
             false => format!("{} {TOO_SOON}", fault.name()),
         };
         Some(Excuse::new(setting, "Every copy of the coordinator's log was lost with its files."))
+    }
+
+    /// Without eligible leader replicas it is enough that the last one in sync comes back without what it had.
+    fn last_in_sync_came_back(&self, log: &Log<'_>) -> Option<Excuse> {
+        let excuse = self.last_in_sync_lost()?;
+        let flushes = self.plan.cluster.config.topic_defaults.log.flush_messages == 1;
+        let has_lost = |broker: NodeId, at: Instant| {
+            let dark = brokers_struck(self, log.from, at, |what| *what == What::PowerLost);
+            !flushes && dark.contains(&broker) || self.wiped(broker, log.from, at).is_some()
+        };
+        let mut in_sync = &[][..];
+        let mut moves = self.view.internal_moves.iter().take_while(|happening| happening.at <= log.until);
+        let came_back = moves.any(|happening| match &happening.what {
+            What::Event(event) if partition_of(event) != Some(&log.name) => false,
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => {
+                in_sync = isr;
+                false
+            }
+            What::Event(Event::Recovered { .. }) => {
+                happening.node.is_some_and(|node| in_sync == [node] && has_lost(node, happening.at))
+            }
+            _ => false,
+        });
+        came_back.then_some(excuse)
     }
 
     /// The brokers that ever were in sync for an internal partition.

@@ -243,7 +243,7 @@ impl FinishedRun<'_> {
                 format!("replication.factor=1, {flush}"),
                 "The partition has one copy, and Kafka does not wait for the disk: what was not flushed went with the power of that one machine.",
             )
-        } else if min == 1 && lost.brokers.len() < replicas {
+        } else if min == 1 && lost.brokers.len() == 1 {
             Excuse::new(
                 "min.insync.replicas=1",
                 "With min.insync.replicas=1 a record may be committed on one replica, and that one lost it with its power before it was on its disk.",
@@ -267,7 +267,7 @@ impl FinishedRun<'_> {
     }
 
     /// How far compaction had come at a time.
-    fn compacted_before(&self, wanted: &TopicPartition, at: Instant) -> Offset {
+    pub(super) fn compacted_before(&self, wanted: &TopicPartition, at: Instant) -> Offset {
         let earlier = self.view.happenings.iter().take_while(|happening| happening.at <= at);
         let ends = earlier.filter_map(|happening| match &happening.what {
             What::Event(Event::Compacted { partition, to, .. }) if partition == wanted => Some(*to),
@@ -277,11 +277,11 @@ impl FinishedRun<'_> {
     }
 
     /// Excuses the loss of a record by a cluster without eligible leader replicas, as those made before Kafka 4.1 are.
-    fn last_in_sync_lost(&self) -> Option<Excuse> {
+    pub(super) fn last_in_sync_lost(&self) -> Option<Excuse> {
         (self.plan.protocol.eligible_leaders == EligibleLeaders::Off).then(|| {
             Excuse::new(
                 "eligible.leader.replicas.version=0",
-                "Without eligible leader replicas (KIP-966) the last replica in sync keeps the leadership, though it lost with its power what was not on its disk, and the others cut their logs to it.",
+                "Without eligible leader replicas (KIP-966) the last replica in sync keeps the leadership, though it has lost records with its power or its files, and the others cut their logs to it.",
             )
         })
     }
@@ -312,29 +312,32 @@ impl FinishedRun<'_> {
         lost: &LostCopies,
     ) -> Option<Excuse> {
         let state = self.partition(wanted)?;
-        let appends = state.appends.iter();
-        let copies: Vec<&Append> = appends.filter(|append| holds(&append.batch, offset, epoch)).collect();
-        let written = copies.first()?.at;
-        let elected = self.view.happenings.iter().find_map(|happening| match &happening.what {
+        let min = state.min_insync_replicas.min(state.replicas.len().max(1));
+        let happenings = || self.view.happenings.iter();
+        let mut elections = happenings().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected {
                 partition,
                 leader: Some(leader),
                 reason: ElectionReason::LastKnownLeader,
                 ..
-            }) if partition == wanted && happening.at >= written && lost.brokers.contains(leader) => {
-                Some(happening.at)
-            }
+            }) if partition == wanted && lost.brokers.contains(leader) => Some(happening.at),
             _ => None,
-        })?;
-        let stops = self.view.happenings.iter().filter(|happening| {
-            written <= happening.at
-                && happening.at <= elected
-                && matches!(happening.what, What::Crashed | What::PowerLost)
         });
-        let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node);
-        let stopped: BTreeSet<NodeId> = stops.filter_map(|stop| stop.node).filter(had_it).collect();
-        let min = state.min_insync_replicas.min(state.replicas.len().max(1));
-        (stopped.len() >= min).then(|| {
+        // The offset may have been used several times: each election counts for the record that stood there then.
+        let was_taken = elections.any(|elected| {
+            let earlier = || state.appends.iter().take_while(|append| append.at <= elected);
+            let epoch =
+                earlier().filter(|it| holds(&it.batch, offset, epoch)).last().map(|last| last.batch.epoch);
+            let copies: Vec<&Append> =
+                earlier().filter(|it| epoch.is_some() && holds(&it.batch, offset, epoch)).collect();
+            let Some(written) = copies.first() else { return false };
+            let stops = happenings().filter(|it| {
+                written.at <= it.at && it.at <= elected && matches!(it.what, What::Crashed | What::PowerLost)
+            });
+            let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node);
+            stops.filter_map(|stop| stop.node).filter(had_it).collect::<BTreeSet<_>>().len() >= min
+        });
+        was_taken.then(|| {
             if lost.files.is_some() {
                 return Excuse::new(
                     format!("min.insync.replicas={min}"),

@@ -161,18 +161,19 @@ pub(in crate::checker) fn waits_for_an_operator(
     run.awaits_operator(is_needed, until)
 }
 
-/// Whether a coordinator may have lost how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
+/// Whether a coordinator may have lost by `until` how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
 /// nobody is told where the group has come to, neither a member nor the operator at the end.
 pub(in crate::checker) fn waits_for_a_lost_end(
     run: &FinishedRun<'_>,
     table: &ConsumerPlan,
+    until: Instant,
 ) -> Option<Excuse> {
     let group = table.group.as_ref().filter(|group| group.commit == CommitWhen::InTransaction)?;
     if run.history.committed_at_end.contains_key(&group.id) {
         return None;
     }
     let since = transactions_of(run, table).next()?.began;
-    let lost = logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, run.end))?;
+    let lost = logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, until))?;
     let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }

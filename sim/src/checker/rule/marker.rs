@@ -1,14 +1,15 @@
 //! The marker that ends a transaction is a record like others, and may be lost like them. The coordinator does not write it again:
 //! the transaction stays open, or ends as the next one of its producer does.
 
-use tribunal_engine::event::Event;
+use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use super::Excuse;
 use crate::evidence::history::{RecordId, Transaction};
-use crate::evidence::view::What;
+use crate::evidence::view::{Append, What};
 
 impl FinishedRun<'_> {
     /// Excuses that a record at `offset` counts otherwise than its producer was told, because the marker behind it is gone.
@@ -18,11 +19,7 @@ impl FinishedRun<'_> {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Option<Excuse> {
-        self.marker_lost(
-            self.history.transactions.get(self.history.transaction_of(record)?)?,
-            partition,
-            offset,
-        )
+        self.marker_lost(self.transaction_of(record)?.1, partition, offset)
     }
 
     /// Excuses that the marker is gone which ended a transaction behind its record at `offset`.
@@ -32,33 +29,49 @@ impl FinishedRun<'_> {
         wanted: &TopicPartition,
         offset: Offset,
     ) -> Option<Excuse> {
-        let state = self.partition(wanted)?;
+        // There are several if a leader was deposed before it had committed its marker.
+        let markers = self.markers(transaction, wanted, offset);
+        markers.take_while(|marker| !self.stayed(wanted, marker)).find_map(|marker| {
+            let lost = self.too_many_copies_lost(wanted, marker.batch.base, Some(marker.batch.epoch));
+            lost.or_else(|| self.unclean_since(wanted, marker.at))
+        })
+    }
+
+    /// When the marker was written that ends a transaction behind its record at `offset` in the log as it is at the end.
+    pub(super) fn marked(
+        &self,
+        transaction: &Transaction,
+        wanted: &TopicPartition,
+        offset: Offset,
+    ) -> Option<Instant> {
+        Some(self.markers(transaction, wanted, offset).find(|marker| self.stayed(wanted, marker))?.at)
+    }
+
+    /// Whether nothing has cut a marker by the end. Compaction may have left a gap there.
+    fn stayed(&self, wanted: &TopicPartition, marker: &Append) -> bool {
+        let log = self.partition(wanted).and_then(|state| {
+            state.legitimate_leader().map(|(_, leader)| leader).or(state.replicas.get(&marker.broker))
+        });
+        let BatchId { base, epoch, .. } = marker.batch;
+        log.is_some_and(|log| log.batch_at(base).map_or(base < log.end(), |batch| batch.epoch == epoch))
+    }
+
+    /// The markers that the producer of a transaction got behind its record at `offset`, by time.
+    fn markers(
+        &self,
+        transaction: &Transaction,
+        wanted: &TopicPartition,
+        offset: Offset,
+    ) -> impl Iterator<Item = &Append> {
         let since = self.view.happenings.partition_point(|happening| happening.at < transaction.began);
-        let markers = self.view.happenings.iter().skip(since).filter_map(|happening| match &happening.what {
+        self.view.happenings.iter().skip(since).filter_map(move |happening| match &happening.what {
             What::Event(Event::TransactionEnded { partition, producer, at, .. })
                 if partition == wanted && *producer == transaction.owner.0 && *at > offset =>
             {
-                state.held(happening.node?, *at, happening.at)
+                self.partition(wanted)?.held(happening.node?, *at, happening.at)
             }
             _ => None,
-        });
-        // The next one is of this transaction, too, if a leader was deposed before it had committed its marker.
-        for marker in markers {
-            let (place, epoch) = (marker.batch.base, marker.batch.epoch);
-            let leader = state.legitimate_leader().map_or(marker.broker, |(leader, _)| leader);
-            if state.held(leader, place, self.end).is_some_and(|last| last.batch.epoch == epoch) {
-                return None;
-            }
-            let lost = self.too_many_copies_lost(wanted, place, Some(epoch));
-            if let Some(excuse) = lost.or_else(|| self.unclean_since(wanted, marker.at)) {
-                return Some(excuse);
-            }
-            // It was compacted away before the leader of today copied the log.
-            if !state.was_truncated(place, epoch, self.end) {
-                return None;
-            }
-        }
-        None
+        })
     }
 }
 

@@ -48,6 +48,8 @@ pub struct Known<'a> {
     sightings: OnceCell<BTreeMap<&'a TopicPartition, FirstSeen>>,
     /// Whether `retention.bytes` asks for a deletion, by partition and time.
     by_size: RefCell<BTreeMap<(TopicPartition, Instant), bool>>,
+    /// The place of each transaction in the history, by its first record.
+    transactions: OnceCell<BTreeMap<RecordId, usize>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
 }

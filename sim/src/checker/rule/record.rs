@@ -13,7 +13,7 @@ use super::copies::unclean;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
-use crate::evidence::history::{RecordId, Send};
+use crate::evidence::history::{History, RecordId, Send};
 use crate::evidence::view::{Acknowledgement, What, holds};
 use crate::scenario::Plan;
 use crate::scenario::plan::Writer;
@@ -81,25 +81,40 @@ fn compacted_away(
     partition: &TopicPartition,
     offset: Offset,
 ) -> Option<Excuse> {
-    let key =
-        send.key.filter(|_| run.partition(partition).is_some_and(|state| offset < state.compacted_before))?;
+    run.partition(partition).filter(|state| offset < state.compacted_before)?;
     let aborted = |one: &Send| run.marker_of_record_lost(one.record, partition, one.acknowledged()?.1?);
-    let follows = |other: &&Send| match other.acknowledged() {
+    let mut later = later_of_its_key(run.history, send, partition, offset).peekable();
+    let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
+    lost.or_else(|| later.chain([send]).find_map(aborted))
+}
+
+/// Whether compaction may have removed a record at a time, because its key had been written again.
+pub(in crate::checker) fn had_made_way(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+    at: Instant,
+) -> bool {
+    offset < run.compacted_before(partition, at)
+        && later_of_its_key(run.history, send, partition, offset).any(|later| later.invoked <= at)
+}
+
+/// The records with the key of one at `offset` that stand behind it, or may.
+fn later_of_its_key<'a>(
+    history: &'a History,
+    send: &'a Send,
+    partition: &'a TopicPartition,
+    offset: Offset,
+) -> impl Iterator<Item = &'a Send> {
+    let all = history.sends.iter().flatten().rev();
+    let same =
+        all.filter(|other| other.key.is_some() && other.key == send.key && other.record != send.record);
+    same.filter(move |other| match other.acknowledged() {
         Some((to, Some(at))) => to == partition && at > offset,
         // Where it went, and whether, is not known.
         _ => other.completed.is_none_or(|completed| completed >= send.invoked),
-    };
-    let mut later = run
-        .history
-        .sends
-        .iter()
-        .flatten()
-        .rev()
-        .filter(|other| other.key == Some(key))
-        .filter(follows)
-        .peekable();
-    let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
-    lost.or_else(|| later.chain([send]).find_map(aborted))
+    })
 }
 
 /// Whether a record may have been acknowledged with the place of an older one: a coordinator that has lost the newest epochs of a
@@ -110,10 +125,11 @@ pub(in crate::checker) fn taken_for_a_retry(
     partition: &TopicPartition,
     offset: Offset,
 ) -> Option<Excuse> {
-    let id = &run.history.transactions.get(run.history.transaction_of(send.record)?)?.id;
+    let (_, own) = run.transaction_of(send.record)?;
     let written = older_batch(run, send, partition, offset)?;
-    let older = run.history.transactions.iter().rfind(|one| one.id == *id && one.began <= written)?;
-    let lost = run.coordinator_lost(&run.log_of_transactions(id), older.began, send.invoked)?;
+    let older =
+        run.history.transactions.iter().rfind(|one| one.owner == own.owner && one.began <= written)?;
+    let lost = run.coordinator_lost(&run.log_of_transactions(&own.id), older.began, send.invoked)?;
     let so = "The producer got an epoch that it had had before, and the leader took a new batch for the retry of an old one.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
@@ -356,5 +372,24 @@ mod tests {
         };
         assert_eq!(verdict(1), "Held");
         assert_eq!(verdict(2), "Broken");
+    }
+
+    #[test]
+    fn with_acks_0_only_what_follows_the_last_record_that_was_read_may_be_above_the_high_watermark() {
+        let verdict = |read: u64| {
+            let mut sample = Sample::new();
+            let producer = sample.producer(Acks::None);
+            sample.elect(1, 0, &ALL);
+            for offset in 0..2 {
+                sample.append(1, offset, offset, 0, true);
+                sample.acked_without_offset(producer);
+            }
+            sample.high_watermark(1, 1);
+            sample.history.final_read_began = Some(sample.tick());
+            sample.log_is(&[(0, 0, read)]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(0), "Held");
+        assert_eq!(verdict(1), "acks=0");
     }
 }

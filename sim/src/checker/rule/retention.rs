@@ -1,9 +1,10 @@
 //! What a topic's retention takes: acknowledged records that are deleted because they are old, or too many.
 //!
 //! The excuse is proved by what producers sent, not by what brokers say of their logs: the age of the record, and the
-//! bytes that were written after it. Whole segments are deleted, and batches may be compressed: a log may keep more than
+//! bytes that were written after it, with the markers of transactions. Whole segments are deleted, and batches may be compressed: a log may keep more than
 //! the settings ask for, never less.
 
+use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
@@ -11,10 +12,12 @@ use tribunal_engine::time::Duration;
 use super::super::FinishedRun;
 use super::Excuse;
 use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::Deletion;
+use crate::evidence::view::{Deletion, What};
 
 /// What a record may take in a log besides its value: the header of a batch of its own, its key and its own fields.
 const RECORD_OVERHEAD_MAX: usize = 128;
+/// What the end of a transaction takes in a log.
+const MARKER_BYTES: u64 = 78;
 
 impl FinishedRun<'_> {
     /// Excuses that a record is gone: it was deleted, and its topic's settings ask for it.
@@ -52,16 +55,12 @@ impl FinishedRun<'_> {
         offset: Offset,
         send: &Send,
     ) -> Option<&Deletion> {
-        let deletions = &self.partition(wanted)?.deletions;
         // An earlier one took another record: the offset was given up and used again.
         let given = self.acknowledgements(wanted, offset, send).next();
         let written = given.and_then(|given| self.append_of(wanted, offset, given));
-        let written = written.map_or(send.invoked, |append| append.at);
-        let since = deletions.partition_point(|deletion| deletion.at < written);
-        let found = deletions.iter().skip(since).find(|deletion| deletion.log_start > offset)?;
-        let partition = self.partition(wanted)?;
-        let gone = given.is_some_and(|given| partition.was_truncated(offset, given.epoch, found.at));
-        (!gone).then_some(found)
+        let (epoch, since) =
+            written.map_or((None, send.invoked), |append| (Some(append.batch.epoch), append.at));
+        self.partition(wanted)?.deletion_of(offset, epoch, since)
     }
 
     /// Whether a deletion left at least so many bytes of what had been sent: no segment goes before that.
@@ -80,14 +79,16 @@ impl FinishedRun<'_> {
                 let before = sends.iter().take_while(|send| send.invoked <= deletion.at);
                 before.filter(stays).map(|send| (send.size + RECORD_OVERHEAD_MAX) as u64).sum::<u64>()
             };
-            self.history.sends.iter().map(sent).sum::<u64>() >= limit
+            let markers = self.view.happenings.iter().take_while(|it| it.at <= deletion.at).filter(|it| {
+                matches!(&it.what, What::Event(Event::TransactionEnded { partition, at, .. }) if partition == wanted && *at >= deletion.log_start)
+            });
+            self.history.sends.iter().map(sent).sum::<u64>() + markers.count() as u64 * MARKER_BYTES >= limit
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::event::Event;
     use tribunal_engine::message::Acks;
 
     use super::*;

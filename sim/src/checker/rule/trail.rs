@@ -9,7 +9,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
-use crate::evidence::history::{RecordId, Send};
+use crate::evidence::history::{RecordId, Send, Transaction};
 use crate::evidence::view::{Acknowledgement, Append, PartitionView, What, holds};
 use crate::scenario::plan::Writer;
 
@@ -18,6 +18,18 @@ impl<'a> FinishedRun<'a> {
     pub(crate) fn producer(&self, index: u32) -> Option<Writer<'a>> {
         let table = self.history.producers.get(index as usize)?.table.as_ref()?;
         self.plan.writers().find(|writer| writer.name == table)
+    }
+
+    /// The transaction that a record belongs to, and its place in the history.
+    pub(in crate::checker) fn transaction_of(&self, record: RecordId) -> Option<(usize, &'a Transaction)> {
+        let all = &self.history.transactions;
+        let starts = self.known.transactions.get_or_init(|| {
+            let first = |one: &Transaction| RecordId { producer: one.producer, sequence: one.records.start };
+            all.iter().map(first).zip(0..).collect()
+        });
+        let number = *starts.range(..=record).next_back()?.1;
+        let one = all.get(number)?;
+        (one.producer == record.producer && one.records.contains(&record.sequence)).then_some((number, one))
     }
 
     /// What is known of a partition.
@@ -35,8 +47,9 @@ impl<'a> FinishedRun<'a> {
     ) -> impl Iterator<Item = &'a Acknowledgement> {
         let (invoked, completed) = (send.invoked, send.completed);
         let state = self.partition(partition).into_iter();
-        let given = state.flat_map(move |state| state.acknowledgements_until(offset, completed));
-        given.take_while(move |given| given.at >= invoked)
+        let acks = self.history.producers.get(send.record.producer as usize).map(|producer| producer.acks);
+        let given = state.flat_map(move |state| state.acknowledgements_between(offset, invoked, completed));
+        given.filter(move |given| acks.is_none_or(|acks| given.acks == acks))
     }
 
     /// The leader epoch in which what was acknowledged was written: that of the acknowledgement, or an earlier one
@@ -82,11 +95,13 @@ impl<'a> FinishedRun<'a> {
         let Some(passed) = later.find(|moved| moved.broker == given.broker && moved.to > offset) else {
             return false;
         };
-        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
         let epoch = self.epoch_of_batch(partition, offset, given);
-        // Below the start of a log nothing is cut: what is there may be of any leader.
-        let is_deleted = state.deletions.iter().any(|one| one.at <= passed.at && one.log_start > offset);
-        !is_deleted && state.held(leader, offset, passed.at).is_some_and(|append| append.batch.epoch == epoch)
+        // Below the start of a leader's log nothing is cut: the broker keeps its record where a later one was committed.
+        if state.deletions.iter().any(|one| one.at <= passed.at && one.took(offset) > Some(epoch)) {
+            return false;
+        }
+        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
+        state.held(leader, offset, passed.at).is_some_and(|append| append.batch.epoch == epoch)
     }
 
     /// The leader that a replica followed at a time.

@@ -9,8 +9,6 @@
 //!
 //! Why not stricter: between the request for a commit and its answer a record may be read: it is decided by then.
 
-use std::collections::BTreeMap;
-
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -72,19 +70,10 @@ impl Checker for NoAbortedRead {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let numbered = run.history.transactions.iter().enumerate();
-        let starts: BTreeMap<(u32, u64), usize> =
-            numbered.map(|(number, one)| ((one.producer, one.records.start), number)).collect();
-        let transaction_of = |record: RecordId| {
-            let last = starts.range(..=(record.producer, record.sequence)).next_back()?;
-            let one = run.history.transactions.get(*last.1)?;
-            (one.producer == record.producer && one.records.contains(&record.sequence))
-                .then_some((*last.1, one))
-        };
         let mut checked = 0;
         let mut found = Found::default();
         for sight in sights(run) {
-            let Some((number, one)) = transaction_of(sight.record) else { continue };
+            let Some((number, one)) = run.transaction_of(sight.record) else { continue };
             checked += 1;
             let is_early = one.asked.is_none_or(|asked| sight.at < asked);
             let is_there = is_seen(run, sight.partition, sight.offset);

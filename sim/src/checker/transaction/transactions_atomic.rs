@@ -87,6 +87,10 @@ impl Checker for TransactionsAtomic {
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match &run.history.committed_read {
+            Some(_) if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
+                "all records of transactions were deleted, in a compacted log, or behind an open transaction"
+                    .to_owned()
+            }
             Some(_) => "no record of a transaction was acknowledged".to_owned(),
             None => "committed records were not read at the end".to_owned(),
         }

@@ -50,7 +50,7 @@ impl Checker for TransactionsEnd {
         // With the records its end may have been lost.
         transaction::left_open_unverified(run.plan)
             .or_else(|| run.given_up(partition, offset))
-            .or_else(|| transaction::lost_end(run, partition, offset))
+            .or_else(|| transaction::stays_open(run, partition, offset))
             .or_else(|| run.quorum_lost())
     }
 

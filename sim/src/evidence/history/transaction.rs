@@ -77,13 +77,6 @@ impl History {
         records.collect()
     }
 
-    /// The place in [`History::transactions`] of the transaction that a record belongs to.
-    pub(crate) fn transaction_of(&self, record: RecordId) -> Option<usize> {
-        let has_it =
-            |one: &Transaction| one.producer == record.producer && one.records.contains(&record.sequence);
-        self.transactions.iter().rposition(has_it)
-    }
-
     /// What somebody finds in a partition who reads it when all is over. A reader of committed records cannot be asked to have read
     /// one that was aborted: if it shows by then, its marker was lost, which is a matter of `transactions-atomic`.
     #[must_use]

@@ -40,6 +40,8 @@ pub struct GroupView {
     pub arrivals: Vec<Arrival>,
     /// Everybody who left, by time.
     pub departures: Vec<Departure>,
+    /// When its last member had left, and until when it had none.
+    pub empty: Vec<(Instant, Option<Instant>)>,
     /// Members that only a deposed coordinator has counted out. They have left if that gets into the log after all.
     perhaps_left: BTreeMap<String, LeaveReason>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
@@ -244,6 +246,15 @@ impl GroupView {
             self.perhaps_left.extend(undone.map(|departure| (departure.member, departure.why)));
         }
         self.departures.extend(have_left);
+        self.note_empty(at);
+    }
+
+    fn note_empty(&mut self, at: Instant) {
+        match self.empty.last_mut().filter(|(_, until)| until.is_none()) {
+            Some((_, until)) if !self.members.is_empty() => *until = Some(at),
+            None if self.members.is_empty() && !self.departures.is_empty() => self.empty.push((at, None)),
+            _ => {}
+        }
     }
 
     /// Takes what a coordinator says of this group.
@@ -272,10 +283,12 @@ impl GroupView {
             Event::GroupMemberJoined { member, instance, .. } => {
                 self.members.insert(member.clone(), instance.clone());
                 self.arrivals.push(Arrival { at, member: member.clone(), instance: instance.clone() });
+                self.note_empty(at);
             }
             Event::GroupMemberLeft { member, why, .. } => {
                 self.members.remove(member);
                 self.departures.push(Departure { at, member: member.clone(), why: *why });
+                self.note_empty(at);
             }
             Event::GroupAssigned { epoch, assignments, .. } => {
                 self.assignments.push(Assigned {

@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event, QuorumRole};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -217,12 +217,21 @@ pub struct Cut {
 }
 
 /// Records were deleted from the start of a log.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
     /// When.
     pub at: Instant,
     /// The first record that was left.
     pub log_start: Offset,
+    /// What the replica had before it, by epoch. That of a deposed leader may be other records than the others had there.
+    pub taken: BTreeMap<LeaderEpoch, RangeInclusive<Offset>>,
+}
+
+impl Deletion {
+    /// The epoch of the record that it took at an offset.
+    pub(crate) fn took(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.taken.iter().find(|(_, offsets)| offsets.contains(&offset)).map(|(epoch, _)| *epoch)
+    }
 }
 
 /// Everything known of one partition.
@@ -273,6 +282,19 @@ impl PartitionView {
         truncations.any(|cut| cut.to <= offset && cut.lost.iter().any(covers) && !is_back(cut))
     }
 
+    /// The first deletion since a time that took the record at `offset`, which is of `epoch` if that is known.
+    pub(crate) fn deletion_of(
+        &self,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+        since: Instant,
+    ) -> Option<&Deletion> {
+        let mut later = self.deletions.iter().skip(self.deletions.partition_point(|one| one.at < since));
+        let found =
+            later.find(|one| one.log_start > offset && (epoch.is_none() || one.took(offset) == epoch))?;
+        epoch.is_none_or(|epoch| !self.was_truncated(offset, epoch, found.at)).then_some(found)
+    }
+
     /// The append by which a replica had a batch at `offset` at a time; none if it had cut that place since.
     pub(crate) fn held(&self, broker: NodeId, offset: Offset, at: Instant) -> Option<&Append> {
         let until = self.appends.partition_point(|append| append.at <= at);
@@ -281,16 +303,6 @@ impl PartitionView {
         let took_it =
             |cut: &Cut| cut.broker == broker && last.at < cut.at && cut.at <= at && cut.to <= offset;
         (!self.cuts.iter().any(took_it)).then_some(last)
-    }
-
-    /// The offsets that each leader epoch has written. Where two overlap, a record was given up.
-    pub(crate) fn epochs(&self) -> BTreeMap<LeaderEpoch, RangeInclusive<Offset>> {
-        let mut epochs = BTreeMap::new();
-        for Append { batch, .. } in &self.appends {
-            let known = epochs.entry(batch.epoch).or_insert(batch.base..=batch.last);
-            *known = batch.base.min(*known.start())..=batch.last.max(*known.end());
-        }
-        epochs
     }
 
     /// A partition nothing is known of.
@@ -359,18 +371,19 @@ impl PartitionView {
     /// until then.
     #[must_use]
     pub fn acknowledgement(&self, offset: Offset, completed: Option<Instant>) -> Option<&Acknowledgement> {
-        self.acknowledgements_until(offset, completed).next()
+        self.acknowledgements_between(offset, Instant::START, completed).next()
     }
 
-    /// All that were given for `offset` until then, the last first.
-    pub(crate) fn acknowledgements_until(
+    /// All that were given for `offset` between the two, the last first.
+    pub(crate) fn acknowledgements_between(
         &self,
         offset: Offset,
+        invoked: Instant,
         completed: Option<Instant>,
     ) -> impl Iterator<Item = &Acknowledgement> {
         let until = |given: &Acknowledgement| completed.is_none_or(|completed| given.at <= completed);
         let given = self.acknowledgements.get(..self.acknowledgements.partition_point(until));
-        let given = given.unwrap_or_default().iter().rev();
+        let given = given.unwrap_or_default().iter().rev().take_while(move |given| given.at >= invoked);
         given.filter(move |given| given.base <= offset && offset <= given.last)
     }
 
@@ -605,12 +618,22 @@ impl ClusterView {
         if let (Event::QuorumRoleChanged { role, epoch, .. }, Some(node)) = (event, node) {
             self.voters.insert(node, VoterView { role: *role, epoch: *epoch, up: true });
         }
+        // A deposed coordinator may finish reading the log after its successor has.
+        let is_late = |group: &GroupView| {
+            let home = group.home.map(|home| TopicPartition::new(TopicName::CONSUMER_OFFSETS, home.0));
+            let leader = home.and_then(|home| *self.internal_leaders.get(&home)?);
+            leader.is_some() && group.coordinator == leader && node != leader
+        };
         if let Some(group) = group::group_of(event) {
-            return self.groups.entry(group.to_owned()).or_default().take(at, node, event);
+            let group = self.groups.entry(group.to_owned()).or_default();
+            if !(matches!(event, Event::GroupLoaded { .. }) && is_late(group)) {
+                group.take(at, node, event);
+            }
+            return;
         }
         if let Event::GroupsLoaded { partition, .. } = event {
             let moved = self.groups.values_mut().filter(|group| group.home == Some(partition.partition));
-            moved.for_each(|group| group.moved(at, node));
+            moved.filter(|group| !is_late(group)).for_each(|group| group.moved(at, node));
         }
         if matches!(event, Event::GroupsLoaded { .. } | Event::GroupsResigned { .. }) {
             self.coordinator_moves.push(at);
@@ -650,8 +673,14 @@ impl ClusterView {
             }
             Event::LogStart { log_start, .. } => {
                 partition.log_start = partition.log_start.max(*log_start);
-                partition.deletions.push(Deletion { at, log_start: *log_start });
                 let replica = partition.replicas.entry(node).or_insert_with(ReplicaView::new);
+                let kept = replica.log.iter().skip(replica.batches_before(replica.log_start));
+                let mut taken = BTreeMap::new();
+                for batch in kept.take_while(|batch| batch.base < *log_start) {
+                    let offsets = taken.entry(batch.epoch).or_insert(batch.base..=batch.last);
+                    *offsets = *offsets.start()..=batch.last.min(log_start.plus(-1));
+                }
+                partition.deletions.push(Deletion { at, log_start: *log_start, taken });
                 replica.log_start = *log_start;
                 replica.high_watermark = replica.high_watermark.max(*log_start);
             }

@@ -103,13 +103,7 @@ impl<'a> Trace<'a> {
         });
         let since = given.map_or(lost.send.invoked, |given| given.at);
         // It was there until it was deleted: no fault and no election has to do with it.
-        let deletion = state.zip(offset).filter(|(state, offset)| *offset < state.log_start);
-        let deletion = deletion.and_then(|(state, offset)| {
-            let mut later = state.deletions.iter().filter(|deletion| deletion.at >= since);
-            let deletion = later.find(|deletion| deletion.log_start > offset)?;
-            let gone = epoch.is_some_and(|epoch| state.was_truncated(offset, epoch, deletion.at));
-            (!gone).then_some(deletion)
-        });
+        let deletion = state.zip(offset).and_then(|(state, offset)| state.deletion_of(offset, epoch, since));
         let (election, cuts) = match deletion {
             Some(_) => (None, Vec::new()),
             None => (election, cuts),

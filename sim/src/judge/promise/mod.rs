@@ -18,6 +18,9 @@
 //! | | acks=all, a full, slow, stalled or unreadable disk | broken: an error is told before anything is acknowledged |
 //! | | acks=all otherwise | broken |
 //! | | a compacted topic, and a later record of its key is there | not lost: `cleanup.policy=compact` keeps the last of each key |
+//! | | the same, and that later record was lost as above, or a marker was, so that one of the two counts as aborted | allowed: what allows that loss |
+//! | | in a transaction, taken for the retry of an older batch because the coordinator had lost that epoch as below | allowed: what allows that loss |
+//! | | a leader still has it, above the high watermark of a cluster that has not recovered | not judged |
 //! | | any acks, deleted when it was older than `retention.ms`, or with `retention.bytes` set | not lost if every group and consumer of the partition had read it; else allowed: that setting |
 //! | order reversed | idempotence, one session of the producer | broken, but after an unclean election or a loss with the power as above |
 //! | | idempotence, two sessions | allowed: `enable.idempotence=true` |
@@ -41,12 +44,14 @@
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
-//! | | as many brokers as `min.insync.replicas` (of `__consumer_offsets`) lost their power, and nothing is flushed by count; an unclean election of `__consumer_offsets` | allowed: that setting |
-//! | | every broker lost its power, and nothing is flushed by count | allowed: the flush setting |
+//! | | as many brokers with a copy as `min.insync.replicas` (of `__consumer_offsets`) lost their power, and nothing is flushed by count; an unclean election of `__consumer_offsets` | allowed: that setting |
+//! | | every broker with a copy lost its power, and nothing is flushed by count | allowed: the flush setting |
 //! | | as many stopped uncleanly, and the last known leader, elected then, had lost its copy with the power | allowed: `min.insync.replicas` (KIP-966) |
+//! | | no eligible leader replicas, and the last one in sync lost its power or its files | allowed: `eligible.leader.replicas.version=0` |
 //! | | otherwise | broken |
 //! | committed offset goes back | the log it counts in lost records, as above | allowed |
 //! | | otherwise | broken |
+//! | transaction counts otherwise than its producer was told, or stays open | its marker was lost like a record; the log of its coordinator lost it like a commit | allowed: what allows that loss |
 //! | two owners of a partition, a zombie's commit taken, an assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
 //! | two leaders in one epoch | anything | broken |
 //! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | anything | broken: controllers sync before they count |
@@ -56,6 +61,9 @@
 //! | high watermark back | unclean election, or a loss with the power as above | allowed |
 //! | | otherwise | broken |
 //! | not recovered | bits rotted in a log: nothing repairs them | allowed: `disk-corrupt` |
+//! | | most controllers lost their disks | allowed: `controllers` |
+//! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
+//! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
 //! | | otherwise | broken: all other faults are healed by then |
 //!
 //! What other settings rule out is off: `enable.idempotence` is what the producer does. Planted bugs of the protocol

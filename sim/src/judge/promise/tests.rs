@@ -491,6 +491,20 @@ fn an_offset_that_two_leaders_acknowledged_was_given_up_by_the_first() {
     assert_eq!(setting(&verdict(&sample, Guarantee::OffsetMeansOneRecord)), "acks=1");
 }
 
+#[test]
+fn a_producer_that_stood_still_may_hear_late_of_an_offset_that_was_lost_and_used_again() {
+    let mut sample = Sample::new();
+    acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+    [1, 2].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+    sample.elect(2, 1, &[2]);
+    sample.append(2, 0, 0, 1, true);
+    sample.acknowledge(2, 0, 1, Acks::All, &[1, 2]);
+    let other = sample.producer(Acks::All);
+    sample.acked(other, 0);
+    sample.history.sends[0][0].completed = Some(sample.tick());
+    assert_eq!(sample.judged(Guarantee::OffsetMeansOneRecord), "log.flush.interval.messages (default)");
+}
+
 fn readers_disagree(script: impl FnOnce(&mut Sample)) -> Verdict {
     let mut sample = Sample::new();
     sample.elect(1, 0, &[1, 2]);
@@ -535,6 +549,40 @@ fn a_skipped_record_is_allowed_only_after_an_unclean_election() {
     assert_eq!(skipped(|sample| sample.elect(1, 0, &[1])), Verdict::Broken);
     let unclean = skipped(|sample| sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]));
     assert_eq!(setting(&unclean), "unclean.leader.election.enable=true");
+}
+
+#[test]
+fn a_record_that_compaction_may_have_removed_was_not_skipped() {
+    let with_keys = |keys: [u64; 3]| {
+        skipped(|sample| {
+            let producer = sample.producer(Acks::All);
+            for (offset, key) in (0..).zip(keys) {
+                sample.acked(producer, offset);
+                sample.history.sends[0].last_mut().expect("it was sent").key = Some(key);
+            }
+            let (partition, from, to) = (sample.partition.clone(), Offset(0), Offset(3));
+            sample.event(1, Event::Compacted { partition, from, to, bytes_before: 3, bytes_after: 2 });
+        })
+    };
+    assert_eq!(with_keys([1, 2, 2]), Verdict::Held);
+    assert_eq!(with_keys([2, 2, 1]), Verdict::Broken, "it is the last of its key");
+}
+
+#[test]
+fn each_election_of_a_last_known_leader_counts_for_the_record_that_was_there_then() {
+    let second_time = |other: What| {
+        let mut sample = Sample::new();
+        sample.append(1, 0, 0, 0, true);
+        sample.power_cycle(1, 0);
+        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 1));
+        sample.process(2, other);
+        sample.power_cycle(1, 0);
+        sample.elect_because(ElectionReason::LastKnownLeader, 1, 2, &[1]);
+        event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
+    };
+    assert_eq!(setting(&second_time(What::Crashed)), "log.flush.interval.messages (default)");
+    assert_eq!(second_time(What::Paused), Verdict::Broken);
 }
 
 /// What a violation of a property seen in the events is judged as.

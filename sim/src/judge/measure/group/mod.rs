@@ -40,7 +40,6 @@ use super::{Latencies, Span};
 use crate::checker::Case;
 use crate::checker::group::groups_progress::{Reason, only_aborted};
 use crate::checker::group::{Group, groups};
-use crate::evidence::history::MemberLife;
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
@@ -204,23 +203,18 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> Gr
     figures.longest_rebalance = group.view.and_then(|view| longest_rebalance(view, end));
     let rebalances = rebalances(group, end);
     let (at_work, _) = run.load();
+    // Without a coordinator nobody can commit, and members that wait for their commits do nothing else.
+    let uncoordinated = cases(run).filter_map(|case| match case {
+        Case::Standstill(one) if one.group == group.table.name && one.reason == Reason::NoCoordinator => {
+            Some(Span { start: one.from, end: one.until })
+        }
+        _ => None,
+    });
+    let uncoordinated: Vec<Span> = uncoordinated.collect();
     for life in &group.lives {
-        let (stopped, lived) = moves::stopped(group, life, &rebalances, at_work, end);
+        let (stopped, lived) = moves::stopped(group, life, &rebalances, &uncoordinated, at_work, end);
         figures.stopped += stopped;
         figures.member_time += lived;
-    }
-    // Without a coordinator nobody can commit, and members that wait for their commits do nothing else.
-    for case in cases(run) {
-        let Case::Standstill(standstill) = case else { continue };
-        if standstill.group != group.table.name || standstill.reason != Reason::NoCoordinator {
-            continue;
-        }
-        let lived = |life: &MemberLife| {
-            let (from, until) =
-                (life.began.max(standstill.from), life.ended.unwrap_or(end).min(standstill.until));
-            until.since(from)
-        };
-        figures.stopped += group.lives.iter().map(|life| lived(life)).sum::<Duration>();
     }
     let finished = run.finished(plan);
     standstill::measure(group, &finished, &mut figures);

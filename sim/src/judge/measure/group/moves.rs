@@ -16,12 +16,13 @@ use crate::run::RunOutcome;
 /// How long a member may take to close: it gives up its partitions first.
 const CLOSE_MAX: Duration = Duration::from_secs(30);
 
-/// How long a member owned nothing because of rebalances, and how long it was there for work. Both count from when it first
-/// owned something; for one that joined a group at work, from the death of the member whose work it got.
+/// How long a member owned nothing because of rebalances or had no coordinator, and how long it was there for work. Both count
+/// from when it first owned something; for one that joined a group at work, from the death of the member whose work it got.
 pub(super) fn stopped(
     group: &Group<'_>,
     life: &MemberLife,
     rebalances: &[Span],
+    uncoordinated: &[Span],
     at_work: Instant,
     end: Instant,
 ) -> (Duration, Duration) {
@@ -44,12 +45,15 @@ pub(super) fn stopped(
     let got = life.ownerships.iter().filter(|one| one.from == first.start && joined);
     let idle = got.filter_map(|one| idle_since(group, life.partition(one.partition)?, first.start)).min();
     let here = idle.map_or(first.start, |idle| idle.max(life.began));
-    let mut stopped = Duration::ZERO;
+    let without_coordinator = |start: Instant, end: Instant| -> Duration {
+        uncoordinated.iter().map(|span| span.end.min(end).since(span.start.max(start))).sum()
+    };
+    let mut stopped = without_coordinator(here, last);
     let mut until = here;
     for next in owned {
         let gap = Span { start: until, end: next.start };
         if gap.start < gap.end && rebalances.iter().any(|rebalance| rebalance.overlaps(&gap)) {
-            stopped += gap.length();
+            stopped += gap.length().saturating_sub(without_coordinator(gap.start, gap.end));
         }
         until = until.max(next.end);
     }
