@@ -373,11 +373,12 @@ impl<P: Platform> Cluster<P> {
             let result = self.fetch_metadata().await;
             let now = self.now();
             let fruitful = match result {
-                Ok(response) => {
+                Ok(response) if !response.brokers.is_empty() => {
                     expires = now.after(shared.config.metadata_max_age);
                     self.adopt(&response)
                 }
-                Err(_) => {
+                // While all brokers are fenced an answer names none. Kafka's client asks again then, too.
+                Ok(_) | Err(_) => {
                     shared.state.borrow_mut().update_requested = true;
                     false
                 }

@@ -75,6 +75,22 @@ fn an_answer_without_brokers_does_not_end_the_search() {
     });
 }
 
+/// A producer that waits for its id has no record to give out, and so asks for nothing.
+#[test]
+fn after_an_answer_without_brokers_it_asks_again_though_nobody_waits() {
+    let test = TestCluster::new(&[1]);
+    test.broker(1, |_| Answer::Silence);
+    let cluster = start(&test);
+    let brokers = test.hide_brokers();
+    let later = test.clone();
+    test.platform.run(async move {
+        cluster.refreshed().await;
+        later.show_brokers(brokers);
+        later.platform.sleep(Duration::from_secs(2)).await;
+    });
+    assert_eq!(test.metadata_asked(1), 2);
+}
+
 #[test]
 fn reconnects_are_a_backoff_apart() {
     let test = TestCluster::new(&[1]);

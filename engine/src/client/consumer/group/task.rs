@@ -112,7 +112,8 @@ impl<P: Platform> Group<P> {
             protocol_name: joined.protocol_name,
             assignments,
         };
-        match self.coordinator.ask::<SyncGroupResponse>(request, timeout).await {
+        match self.coordinator.ask::<SyncGroupResponse>(request, self.cluster.config().request_timeout).await
+        {
             Ok(response) => self.classic(|machine| machine.synced(&response, self.cluster.now())),
             Err(error) => {
                 self.classic(Classic::interrupted);
