@@ -4,7 +4,7 @@
 //! that has them all.
 //!
 //! It is written when every log was closed, and taken away before any log is opened: a process that dies while it
-//! loads must not look as if it had stopped in order (KAFKA-10471).
+//! loads must not look as if it had stopped in order (KAFKA-10471). One that ends in order before it has used them puts it back.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -42,6 +42,14 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
     {
         return Some(deleted);
     }
+    let passed = one.passed.unwrap_or(run.end);
+    let made_way = |send| record::had_made_way(run, send, &one.partition, one.offset, passed);
+    if !one.was_given && jump.is_none() && sent.is_some_and(made_way) {
+        return Some(Excuse::new(
+            "cleanup.policy=compact",
+            "Its key had been written again, and the replica that the group read had compacted it away.",
+        ));
+    }
     match table.group.as_ref()?.commit {
         CommitWhen::BeforeProcessing if one.was_given || jump.is_none() => {
             return Some(Excuse::new(

@@ -15,7 +15,7 @@ use super::coordinator::brokers_struck;
 use crate::evidence::view::{What, partition_of};
 
 impl FinishedRun<'_> {
-    /// Excuses that one of these partitions has no leader at the end, and had none any more at `by`.
+    /// Excuses that one of these partitions has no leader at the end, and lost its last one no later than `by`.
     pub(in crate::checker) fn awaits_operator(
         &self,
         matters: impl Fn(&TopicPartition) -> bool,

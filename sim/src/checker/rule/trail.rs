@@ -96,8 +96,7 @@ impl<'a> FinishedRun<'a> {
             return false;
         };
         let epoch = self.epoch_of_batch(partition, offset, given);
-        // Below the start of a leader's log nothing is cut: the broker keeps its record where a later one was committed.
-        if state.deletions.iter().any(|one| one.at <= passed.at && one.took(offset) > Some(epoch)) {
+        if state.was_replaced(offset, epoch, passed.at) {
             return false;
         }
         let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };

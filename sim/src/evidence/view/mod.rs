@@ -292,7 +292,15 @@ impl PartitionView {
         let mut later = self.deletions.iter().skip(self.deletions.partition_point(|one| one.at < since));
         let found =
             later.find(|one| one.log_start > offset && (epoch.is_none() || one.took(offset) == epoch))?;
-        epoch.is_none_or(|epoch| !self.was_truncated(offset, epoch, found.at)).then_some(found)
+        let was_given_up =
+            |epoch| self.was_truncated(offset, epoch, found.at) || self.was_replaced(offset, epoch, found.at);
+        (!epoch.is_some_and(was_given_up)).then_some(found)
+    }
+
+    /// Whether a record of a later epoch had been committed and deleted at the offset of this one by `until`. Below the start of a
+    /// leader's log nothing is cut, so a deposed leader keeps its own record there, and deletes it later.
+    pub(crate) fn was_replaced(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {
+        self.deletions.iter().take_while(|one| one.at <= until).any(|one| one.took(offset) > Some(epoch))
     }
 
     /// The append by which a replica had a batch at `offset` at a time; none if it had cut that place since.

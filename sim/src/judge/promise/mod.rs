@@ -40,6 +40,7 @@
 //! | | `auto.offset.reset=latest`, and the group never had a committed offset there | allowed |
 //! | | the same, after its offsets expired when it had been empty for so long | allowed: `offsets.retention.minutes` and `auto.offset.reset=latest` |
 //! | | the same, after its committed offset was lost as below | allowed: that setting and `auto.offset.reset=latest` |
+//! | | nobody was given it, and by then compaction had removed it from some replica | allowed: `cleanup.policy=compact` |
 //! | | an unclean election, or a loss with the power as above, took the record's place in the log | allowed |
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
