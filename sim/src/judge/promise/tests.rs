@@ -497,10 +497,12 @@ fn a_producer_that_stood_still_may_hear_late_of_an_offset_that_was_lost_and_used
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     [1, 2].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
     sample.elect(2, 1, &[2]);
+    let sent = sample.tick();
     sample.append(2, 0, 0, 1, true);
     sample.acknowledge(2, 0, 1, Acks::All, &[1, 2]);
     let other = sample.producer(Acks::All);
     sample.acked(other, 0);
+    sample.history.sends[1][0].invoked = sent;
     sample.history.sends[0][0].completed = Some(sample.tick());
     assert_eq!(sample.judged(Guarantee::OffsetMeansOneRecord), "log.flush.interval.messages (default)");
 }
