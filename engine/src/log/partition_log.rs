@@ -85,6 +85,8 @@ pub struct PartitionLog {
     sharing: Flushes,
     /// End of the log when it was synced for the last time, done or not.
     pub(super) unflushed_from: Offset,
+    /// The generation in which that was. The ends of syncs of an earlier one are not heard any more.
+    synced_in: Option<u64>,
     /// What the disk says of how much is durable, or more.
     pub(super) recovery_point: Offset,
     pub(super) own_point: OwnPoint,
@@ -135,6 +137,7 @@ impl PartitionLog {
             flushes: VecDeque::new(),
             sharing: Flushes::Each,
             unflushed_from: start,
+            synced_in: None,
             recovery_point: Offset::ZERO,
             own_point: OwnPoint::Absent,
             cut_unsynced: None,
@@ -406,16 +409,19 @@ impl PartitionLog {
     }
 
     /// Makes everything accepted so far durable: one sync for each segment with batches that are not, oldest
-    /// first. Nothing is emitted if everything is durable.
+    /// first. Nothing is emitted for what is durable, or will be by a sync that is under way: a slow disk would never catch up.
     pub fn sync(&mut self, io: &mut LogIo) {
         if self.is_cutting() {
             // What is left is known to be written only when the cut is done.
             self.sync_after_cut = true;
             return;
         }
-        self.unflushed_from = self.end_offset();
-        let durable = self.progress.durable();
-        let first = self.segments.partition_point(|segment| segment.end <= durable);
+        let mut covered = self.progress.durable();
+        if self.synced_in == Some(self.generation) {
+            covered = covered.max(self.unflushed_from);
+        }
+        (self.unflushed_from, self.synced_in) = (self.end_offset(), Some(self.generation));
+        let first = self.segments.partition_point(|segment| segment.end <= covered);
         if self.epoch_file == EpochFile::Written && first < self.segments.len() {
             // A batch that is durable needs a witness of its epoch that is, too.
             let file = FileName::new(&self.directory, EPOCH_CHECKPOINT);

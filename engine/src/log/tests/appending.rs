@@ -114,6 +114,21 @@ fn a_sync_covers_what_is_not_durable_and_nothing_else() {
 }
 
 #[test]
+fn what_waits_for_a_sync_gets_no_second_one() {
+    let mut bench = Bench::new(2 * batch(2, 0).size());
+    for salt in 0..6 {
+        bench.append(2, salt, 1);
+        bench.log.sync(&mut bench.io);
+    }
+    let completions = std::iter::from_fn(|| bench.perform_one()).map(|(_, completion)| completion);
+    assert_eq!(
+        completions.filter(|completion| matches!(completion, LogCompletion::Synced { .. })).count(),
+        6
+    );
+    assert_eq!(bench.log.progress().durable(), Offset(12));
+}
+
+#[test]
 fn a_synced_segment_is_not_durable_before_the_one_it_follows() {
     let mut bench = Bench::new(2 * batch(2, 0).size());
     for salt in 0..6 {
