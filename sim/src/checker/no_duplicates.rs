@@ -29,12 +29,20 @@ pub struct Copy {
 
 /// How many records are there at the end, and every further copy of one.
 fn copies(history: &History) -> (u64, Vec<Copy>) {
-    let all = history.final_reads.values().map(Vec::len).sum();
-    let mut placed: Vec<(RecordId, &TopicPartition, Offset)> = Vec::with_capacity(all);
-    for (partition, records) in &history.final_reads {
-        let known = records.iter().filter_map(|(offset, record)| Some(((*record)?, partition, *offset)));
-        placed.extend(known.filter(|(record, ..)| history.is_load(*record)));
+    let all = || {
+        let known = history.final_reads.iter().flat_map(|(partition, records)| {
+            records.iter().filter_map(move |(offset, record)| Some(((*record)?, partition, *offset)))
+        });
+        known.filter(|(record, ..)| history.is_load(*record))
+    };
+    // Only what was not seen exactly once is kept: the places of all records would take a tenth of a run's memory.
+    let mut seen: Vec<Vec<u8>> = history.sends.iter().map(|sends| vec![0; sends.len()]).collect();
+    for (record, ..) in all() {
+        if let Some(times) = times(&mut seen, record) {
+            *times = times.saturating_add(1);
+        }
     }
+    let mut placed: Vec<_> = all().filter(|(record, ..)| times(&mut seen, *record) != Some(&mut 1)).collect();
     placed.sort_unstable();
     let copies = placed.windows(2).filter_map(|pair| match pair {
         [first, again] if first.0 == again.0 => {
@@ -44,7 +52,11 @@ fn copies(history: &History) -> (u64, Vec<Copy>) {
         _ => None,
     });
     let copies: Vec<Copy> = copies.collect();
-    ((placed.len() - copies.len()) as u64, copies)
+    ((all().count() - copies.len()) as u64, copies)
+}
+
+fn times(seen: &mut [Vec<u8>], record: RecordId) -> Option<&mut u8> {
+    seen.get_mut(record.producer as usize)?.get_mut(usize::try_from(record.sequence).ok()?)
 }
 
 /// The checker.

@@ -210,7 +210,8 @@ fn first_difference_on_disk(
     other: &Bytes,
     (start, end): (Offset, Offset),
 ) -> Option<(Offset, String)> {
-    if one == other {
+    // Logs that were found equal on the disks are kept once.
+    if std::ptr::eq(one.as_ref(), other.as_ref()) || one == other {
         return None;
     }
     let begins = |log: &Bytes| {

@@ -13,7 +13,7 @@ use tribunal_engine::rng::Rng;
 
 use super::clock::HostClock;
 use super::cpu::Cpu;
-use super::disk::DiskState;
+use super::disk::{DiskState, RecentBlocks};
 use super::executor::Tasks;
 use super::host::{Host, HostId, HostSettings, HostStatus};
 use super::network::Network;
@@ -30,6 +30,7 @@ pub(super) struct Runtime {
     polls_at_this_instant: Cell<u64>,
     pub(super) attention: Cell<bool>,
     closing: Cell<bool>,
+    recent_blocks: RecentBlocks,
     pub(super) tasks: RefCell<Tasks>,
     pub(super) timers: RefCell<Timers>,
     pub(super) hosts: RefCell<Vec<Host>>,
@@ -46,6 +47,7 @@ impl Runtime {
             polls_at_this_instant: Cell::new(0),
             attention: Cell::new(false),
             closing: Cell::new(false),
+            recent_blocks: RecentBlocks::default(),
             tasks: RefCell::new(Tasks::new(root.fork("sched"))),
             timers: RefCell::default(),
             hosts: RefCell::default(),
@@ -75,6 +77,7 @@ impl Runtime {
             disk: Rc::new(RefCell::new(DiskState::new(
                 settings.disk,
                 self.root.fork(&format!("disk/{name}")),
+                self.recent_blocks.clone(),
             ))),
             name,
             status: HostStatus::Up,

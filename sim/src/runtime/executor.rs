@@ -8,7 +8,7 @@ use std::future::Future;
 use std::pin::Pin;
 #[expect(clippy::disallowed_types, reason = "wakers must be `Send`; the lock is never contended")]
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError};
 use std::task::{Wake, Waker};
 
@@ -26,12 +26,46 @@ pub(super) struct Ready {
     number: u64,
 }
 
-/// Where wakers put their tasks. Wakers must be `Send`, hence the lock; it is never contended.
+/// So many tasks can be woken between two polls without a lock.
+const FEW: usize = 16;
+
+/// Where wakers put their tasks, in order. Wakers must be `Send`, though all tasks are on one thread. Loads and stores of atomics
+/// cost nothing extra, a lock does even if it is never contended: it is left for when many tasks wake at once.
 #[derive(Default)]
 struct WakeList {
-    any: AtomicBool,
+    length: AtomicUsize,
+    first: [(AtomicU32, AtomicU64); FEW],
     #[expect(clippy::disallowed_types, reason = "wakers must be `Send`; the lock is never contended")]
-    woken: Mutex<Vec<Ready>>,
+    further: Mutex<Vec<Ready>>,
+}
+
+impl WakeList {
+    fn length(&self) -> usize {
+        self.length.load(Ordering::Relaxed)
+    }
+
+    fn push(&self, ready: Ready) {
+        let length = self.length();
+        self.length.store(length + 1, Ordering::Relaxed);
+        match self.first.get(length) {
+            Some((slot, number)) => {
+                slot.store(ready.slot, Ordering::Relaxed);
+                number.store(ready.number, Ordering::Relaxed);
+            }
+            None => self.further.lock().unwrap_or_else(PoisonError::into_inner).push(ready),
+        }
+    }
+
+    fn move_to(&self, ready: &mut Vec<Ready>) {
+        let length = self.length();
+        self.length.store(0, Ordering::Relaxed);
+        for (slot, number) in self.first.iter().take(length) {
+            ready.push(Ready { slot: slot.load(Ordering::Relaxed), number: number.load(Ordering::Relaxed) });
+        }
+        if length > FEW {
+            ready.append(&mut self.further.lock().unwrap_or_else(PoisonError::into_inner));
+        }
+    }
 }
 
 struct TaskWaker {
@@ -49,8 +83,7 @@ impl Wake for TaskWaker {
         // All tasks are on one thread, and a swap costs many times a load and a store.
         if !self.listed.load(Ordering::Relaxed) {
             self.listed.store(true, Ordering::Relaxed);
-            self.list.woken.lock().unwrap_or_else(PoisonError::into_inner).push(self.ready);
-            self.list.any.store(true, Ordering::Relaxed);
+            self.list.push(self.ready);
         }
     }
 }
@@ -124,7 +157,7 @@ impl Tasks {
 
     /// Takes the next task to poll out of its slot; `None` if none is ready. Tasks of paused hosts are set aside.
     pub(super) fn pick(&mut self, hosts: &mut [Host]) -> Option<Box<Task>> {
-        self.collect_woken();
+        self.list.move_to(&mut self.ready);
         loop {
             let ready = match self.ready.len() {
                 0 => return None,
@@ -152,7 +185,7 @@ impl Tasks {
 
     /// Whether a task could be picked (tasks of paused hosts count until they are set aside).
     pub(super) fn any_ready(&self) -> bool {
-        !self.ready.is_empty() || self.list.any.load(Ordering::Relaxed)
+        !self.ready.is_empty() || self.list.length() > 0
     }
 
     /// Puts a polled task back. Gives it back to be dropped if it was killed meanwhile.
@@ -201,12 +234,22 @@ impl Tasks {
     pub(super) fn count(&self) -> usize {
         self.slots.iter().filter(|slot| slot.number != 0).count()
     }
+}
 
-    fn collect_woken(&mut self) {
-        if self.list.any.load(Ordering::Relaxed) {
-            self.list.any.store(false, Ordering::Relaxed);
-            let mut woken = self.list.woken.lock().unwrap_or_else(PoisonError::into_inner);
-            self.ready.append(&mut woken);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn woken_tasks_keep_their_order_however_many_they_are() {
+        let list = WakeList::default();
+        for count in [FEW + 2, 1, FEW, 0, FEW + 1] {
+            let woken: Vec<Ready> =
+                (0..).zip(7..).map(|(slot, number)| Ready { slot, number }).take(count).collect();
+            woken.iter().for_each(|ready| list.push(*ready));
+            let mut ready = Vec::new();
+            list.move_to(&mut ready);
+            assert_eq!((ready, list.length()), (woken, 0));
         }
     }
 }

@@ -38,7 +38,19 @@ struct Outgoing {
 struct Incoming {
     messages: VecDeque<Bytes>,
     closed: bool,
+    /// Kept from one wait to the next: it is nearly always the same.
     reader: Option<Waker>,
+    waits: bool,
+}
+
+impl Incoming {
+    fn wake_reader(&mut self) {
+        if std::mem::take(&mut self.waits)
+            && let Some(reader) = &self.reader
+        {
+            reader.wake_by_ref();
+        }
+    }
 }
 
 /// One direction of one connection.
@@ -138,9 +150,7 @@ impl Flow {
             return Some(message);
         }
         incoming.messages.push_back(message);
-        if let Some(reader) = incoming.reader.take() {
-            reader.wake();
-        }
+        incoming.wake_reader();
         None
     }
 
@@ -162,6 +172,7 @@ impl Flow {
             if incoming.reader.as_ref().is_none_or(|reader| !reader.will_wake(context.waker())) {
                 incoming.reader = Some(context.waker().clone());
             }
+            incoming.waits = true;
             return Poll::Pending;
         }
         Poll::Ready(read)
@@ -205,9 +216,7 @@ impl Flow {
     /// A FIN or a reset arrived: whoever waits for this end is woken. What arrived before it can still be read.
     pub(super) fn end(&self) {
         self.ended.set(true);
-        if let Some(reader) = self.incoming.borrow_mut().reader.take() {
-            reader.wake();
-        }
+        self.incoming.borrow_mut().wake_reader();
     }
 
     /// The connection was reset: what was not sent never will be.

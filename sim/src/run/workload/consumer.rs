@@ -7,7 +7,9 @@ use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Duration;
 
-use super::Load;
+use super::operator::PROBES;
+use super::producer::most_records;
+use super::{Load, room_for};
 use crate::evidence::history::{Read, Reset};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
@@ -22,6 +24,9 @@ type Indexes = BTreeMap<TopicPartition, u32>;
 
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ConsumerPlan) {
     let partitions = Load::partitions_of(plan, &kind.topics);
+    let writers = plan.producers.iter().filter(|writer| kind.topics.contains(&writer.topic));
+    let written = writers.map(|writer| most_records(plan, writer).saturating_mul(writer.count as usize));
+    let most = written.fold(partitions.len() * PROBES, usize::saturating_add);
     let (load, kind, bootstrap) = (load.clone(), kind.clone(), cluster.bootstrap());
     let stream = cluster.rng().fork(&format!("consumer/{}", kind.name));
     let name = kind.name.clone();
@@ -39,6 +44,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
                 let records = consumer.poll(POLL).await;
                 note_events(&load, reader, &indexes, consumer.take_events());
                 note_records(&load, reader, &indexes, &records);
+                room_for(&mut load.history.borrow_mut().readers[reader].reads, most);
             }
         });
         work

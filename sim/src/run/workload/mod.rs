@@ -257,3 +257,12 @@ impl Drop for DeathGuard {
         self.load.abandon(self.producer);
     }
 }
+
+/// Gives a long list all the memory that it will need: one that grows leaves as much behind as it holds. A short one is left alone,
+/// because its first entry would take a whole huge page. If there is not so much memory, the list grows as it must.
+fn room_for<T>(list: &mut Vec<T>, most: usize) {
+    const HUGE_PAGE: usize = 2 << 20;
+    if list.len() * size_of::<T>() >= HUGE_PAGE {
+        let _ = list.try_reserve_exact(most.saturating_sub(list.len()));
+    }
+}

@@ -30,7 +30,7 @@ use crate::scenario::Plan;
 use crate::scenario::plan::TopicPlan;
 
 /// Records the probe sends to each partition.
-const PROBES: usize = 3;
+pub(super) const PROBES: usize = 3;
 /// How long one poll of the final read waits for records.
 const POLL: Duration = Duration::from_millis(100);
 /// How long the operator waits before it asks again.

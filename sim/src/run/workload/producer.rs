@@ -32,6 +32,7 @@ struct Client {
     keys: KeyChoice,
     name: String,
     index: u32,
+    most_records: usize,
     bootstrap: Vec<Endpoint>,
     /// Draws the schedule; never reset, so that a restart does not repeat it.
     rng: std::cell::RefCell<Rng>,
@@ -45,6 +46,13 @@ struct Client {
 /// How long at most after the end of the load transactions are begun for records that were due before.
 const BACKLOG_MAX: Duration = Duration::from_secs(10);
 
+/// How many records one client of a kind sends in a run at most. The gaps between them are drawn: six standard deviations
+/// more than the mean are nearly always enough.
+pub(super) fn most_records(plan: &Plan, kind: &ProducerPlan) -> usize {
+    let intervals = plan.run.duration.as_nanos() / kind.rate.interval().as_nanos().max(1);
+    usize::try_from(intervals + 6 * intervals.isqrt() + 1).unwrap_or(usize::MAX)
+}
+
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ProducerPlan, number: u32) {
     let name = format!("{}-{number}", kind.name);
     let info = ProducerInfo { name: name.clone(), table: Some(kind.name.clone()), acks: kind.config.acks };
@@ -54,6 +62,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Prod
         config: config_of_writer(&kind.config, number, kind.transaction.is_some_and(|one| one.shares_id)),
         keys: KeyChoice::new(kind.keys),
         index: load.add_producer(info),
+        most_records: most_records(plan, kind),
         bootstrap: cluster.bootstrap(),
         rng: std::cell::RefCell::new(cluster.rng().fork(&format!("workload/{}/{number}", kind.name))),
         boots: std::cell::Cell::new(0),
@@ -230,6 +239,7 @@ impl Client {
         };
         let intended = intended.max(self.rested.get());
         let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: now.wall };
+        super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
         self.load.hand_out(self.index, draft)
     }
 }

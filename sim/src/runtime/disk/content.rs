@@ -5,6 +5,11 @@
 //! are free again are read into again, and touching new memory costs more than copying.
 //!
 //! All but the end of a large file can be compressed. Few readers come back to it, and the values of scenarios are mostly filling.
+//! Replicas write the same bytes, so their disks share what is compressed.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
 
 use bytes::{Bytes, BytesMut};
 
@@ -17,6 +22,26 @@ const ROOM_MAX: usize = 64 * 1024;
 const BLOCK: u64 = 32 * 1024;
 /// So many bytes at the end of a file are not compressed.
 const PLAIN: u64 = 512 * 1024;
+/// So many blocks are remembered. A follower that is further behind keeps blocks of its own.
+const RECENT: usize = 256;
+
+/// The blocks that the disks of a simulation have compressed last. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(in crate::runtime) struct RecentBlocks(Rc<RefCell<VecDeque<Rc<[u8]>>>>);
+
+impl RecentBlocks {
+    /// A block with these bytes: a recent one, if there is one.
+    fn share(&self, bytes: &[u8]) -> Rc<[u8]> {
+        let mut recent = self.0.borrow_mut();
+        if let Some(known) = recent.iter().find(|block| ***block == *bytes) {
+            return Rc::clone(known);
+        }
+        let block = Rc::from(bytes);
+        recent.truncate(RECENT - 1);
+        recent.push_front(Rc::clone(&block));
+        block
+    }
+}
 
 #[derive(Clone, Debug)]
 struct Chunk {
@@ -34,7 +59,7 @@ impl Chunk {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
     /// The beginning, compressed.
-    blocks: Vec<Box<[u8]>>,
+    blocks: Vec<Rc<[u8]>>,
     /// What follows. The first may begin within a block.
     chunks: Vec<Chunk>,
     /// Copied small parts behind the last chunk.
@@ -73,10 +98,10 @@ impl Content {
     }
 
     /// Compresses all but the end.
-    pub(super) fn compress(&mut self) {
+    pub(super) fn compress(&mut self, recent: &RecentBlocks) {
         while self.end_of_blocks() + BLOCK + PLAIN <= self.length {
             let block = self.read(self.end_of_blocks(), BLOCK);
-            self.blocks.push(lz4_flex::compress(&block).as_slice().into());
+            self.blocks.push(recent.share(&lz4_flex::compress(&block)));
             let gone = self.chunks.partition_point(|chunk| chunk.end() <= self.end_of_blocks());
             self.chunks.drain(..gone);
         }
@@ -133,11 +158,28 @@ impl Content {
     /// Whether `other` has the same bytes. Blocks begin at the same positions in both, so they are compared as they are.
     pub(super) fn equals(&mut self, other: &mut Content) -> bool {
         let shared = self.blocks.len().min(other.blocks.len());
-        // Piece by piece: one of them may have compressed much more than the other.
-        let mut rest = (shared as u64 * BLOCK..self.length).step_by(offset(BLOCK));
-        self.length == other.length
-            && self.blocks[..shared] == other.blocks[..shared]
-            && rest.all(|position| self.read(position, BLOCK) == other.read(position, BLOCK))
+        if self.length != other.length || self.blocks[..shared] != other.blocks[..shared] {
+            return false;
+        }
+        // Piece by piece: one of them may have compressed much more than the other, and a read within a piece copies nothing.
+        let mut position = shared as u64 * BLOCK;
+        while position < self.length {
+            let end = self.end_of_piece(position).min(other.end_of_piece(position));
+            if self.read(position, end - position) != other.read(position, end - position) {
+                return false;
+            }
+            position = end;
+        }
+        true
+    }
+
+    /// Where the block, the chunk or the tail ends that holds `position`.
+    fn end_of_piece(&self, position: u64) -> u64 {
+        if position < self.end_of_blocks() {
+            return (position / BLOCK + 1) * BLOCK;
+        }
+        let chunk = self.chunks.get(self.chunks.partition_point(|chunk| chunk.end() <= position));
+        chunk.map_or(self.length, Chunk::end)
     }
 
     /// Cuts everything behind `length`.
@@ -291,17 +333,34 @@ mod tests {
         whole.append(bytes.clone());
         bytes.chunks(1_000).for_each(|piece| pieces.append(Bytes::copy_from_slice(piece)));
         pieces.append(bytes);
-        pieces.compress();
+        pieces.compress(&RecentBlocks::default());
         assert!(!whole.equals(&mut pieces));
         pieces.truncate(whole.length());
         assert!(whole.blocks.is_empty() && whole.equals(&mut pieces));
-        whole.compress();
+        whole.compress(&RecentBlocks::default());
         assert!(whole.blocks.len() < pieces.blocks.len() && whole.equals(&mut pieces));
         for position in [0, 5 * BLOCK - 1, 5 * BLOCK, whole.length() - 1] {
             let mut other = pieces.clone();
             other.flip(position, 0);
             assert!(!whole.equals(&mut other) && !other.equals(&mut whole), "at {position}");
         }
+    }
+
+    #[test]
+    fn files_share_equal_blocks_and_a_change_of_one_leaves_the_other_alone() {
+        let bytes: Bytes = (0..PLAIN + 3 * BLOCK).map(|at| (at / 999).to_le_bytes()[0]).collect();
+        let recent = RecentBlocks::default();
+        let [mut one, mut other] = [(); 2].map(|()| {
+            let mut content = Content::default();
+            content.append(bytes.clone());
+            content.compress(&recent);
+            content
+        });
+        let shared = one.blocks.iter().zip(&other.blocks).filter(|(own, its)| Rc::ptr_eq(own, its));
+        assert_eq!(shared.count(), 3);
+        one.flip(BLOCK, 0);
+        one.compress(&recent);
+        assert!(one.read(0, u64::MAX) != bytes && other.read(0, u64::MAX) == bytes);
     }
 
     #[test]
@@ -319,7 +378,7 @@ mod tests {
                 (0..rng.below(BLOCK + 9)).map(|at| (step + at / 7).to_le_bytes()[0]).collect();
             model.extend_from_slice(&part);
             content.append(part.into());
-            content.compress();
+            content.compress(&RecentBlocks::default());
             let length = rng.below(3 * BLOCK);
             let end = offset(place + length).min(model.len());
             assert!(content.read(place, length) == model[offset(place)..end], "step {step}");

@@ -44,6 +44,7 @@ use tribunal_engine::rng::Rng;
 use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
 use tribunal_engine::time::Duration;
 
+pub(super) use content::RecentBlocks;
 pub use fault::{DiskFault, DiskFaultId, DiskScope};
 pub use power_loss::PowerLoss;
 
@@ -94,15 +95,25 @@ pub(super) struct DiskState {
     files: BTreeMap<FileName, File>,
     /// Bytes so far.
     appended: u64,
+    recent: RecentBlocks,
     busy_until: u64,
     faults: Faults,
     rng: Rng,
 }
 
 impl DiskState {
-    pub(super) fn new(settings: DiskSettings, rng: Rng) -> Self {
+    pub(super) fn new(settings: DiskSettings, rng: Rng, recent: RecentBlocks) -> Self {
         let faults = Faults::new(rng.fork("fault"));
-        DiskState { now: 0, settings, files: BTreeMap::new(), appended: 0, busy_until: 0, faults, rng }
+        DiskState {
+            now: 0,
+            settings,
+            files: BTreeMap::new(),
+            appended: 0,
+            recent,
+            busy_until: 0,
+            faults,
+            rng,
+        }
     }
 
     /// Something is wrong from now on.
@@ -204,7 +215,7 @@ impl DiskState {
                     content.append(part);
                 }
                 if self.appended > PLAIN_BYTES_MAX {
-                    content.seen.compress();
+                    content.seen.compress(&self.recent);
                 }
             }
             (DiskOp::Read { .. } | DiskOp::ReadToSend { .. }, Fate::Error) => return Err(DiskError::Io),
