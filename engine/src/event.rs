@@ -243,7 +243,7 @@ pub enum Event {
     GroupsLoaded { partition: TopicPartition, groups: usize },
     /// A group as its new coordinator read it: its members, by id, with the instance id of static ones. What the last
     /// coordinator knew and had not stored is void. `stable` is true for a group of the classic protocol, which is taken
-    /// up in its last stored generation.
+    /// up in its last stored generation, and for one of KIP-848 whose stored members have all reached their targets.
     GroupLoaded { group: String, epoch: i32, members: Vec<(String, Option<String>)>, stable: bool },
     /// A record of `__consumer_offsets` was passed over when a coordinator read its log: it says nothing that is known.
     GroupRecordSkipped { partition: TopicPartition, offset: Offset, reason: String },
@@ -279,6 +279,8 @@ pub enum Event {
     /// Comes before [`Event::Recovered`] if the log has records: the last one is of this epoch. That tells which log it is, if
     /// the process ended before a cut was on disk.
     RecoveredEpoch { partition: TopicPartition, epoch: LeaderEpoch, end: Offset },
+    /// A follower without records begins anew at an earlier offset: its leader's log ends before the place where it stood.
+    EmptyLogWentBack { partition: TopicPartition, from: Offset, to: Offset },
     // New events go here: the place of each is part of the hash of a run.
 }
 
@@ -364,6 +366,9 @@ impl fmt::Display for Event {
             }
             Event::HighWatermark { partition, high_watermark } => {
                 write!(f, "hw {partition} {high_watermark}")
+            }
+            Event::EmptyLogWentBack { partition, from, to } => {
+                write!(f, "went-back {partition} {from}->{to}")
             }
             Event::LogStart { partition, log_start } => write!(f, "log-start {partition} {log_start}"),
             Event::ControllerSilent { controller, waited } => {

@@ -46,7 +46,8 @@ impl StoredGroup {
             }
             (None, None) => (0, Vec::new()),
         };
-        Event::GroupLoaded { group: name.to_owned(), epoch, members, stable: self.consumer.is_none() }
+        let stable = self.consumer.as_ref().is_none_or(ConsumerGroup::is_settled);
+        Event::GroupLoaded { group: name.to_owned(), epoch, members, stable }
     }
 
     fn is_forgotten(&self) -> bool {

@@ -148,6 +148,10 @@ impl Replica {
         let leader_start = fetched.log_start_offset;
         let empty = self.log.start_offset() == self.log.end_offset() && leader_start >= Offset::ZERO;
         if fetched.error == ErrorCode::OffsetOutOfRange && (leader_start > self.log.end_offset() || empty) {
+            let (partition, from) = (self.partition().clone(), self.log.end_offset());
+            if leader_start < from {
+                effects.note(Event::EmptyLogWentBack { partition, from, to: leader_start });
+            }
             return self.restart_at(leader_start, io, effects);
         }
         // Files that are missing at the start of a log come back only with all of it.

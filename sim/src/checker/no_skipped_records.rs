@@ -20,7 +20,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::found::Found;
-use super::rule::record;
+use super::rule::compaction;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId};
 use crate::evidence::view::holds;
@@ -39,12 +39,14 @@ impl Checker for NoSkippedRecords {
         let views = [OnceCell::new(), OnceCell::new()];
         let mut checked = 0;
         let mut found = Found::default();
-        for walk in run.history.readers.iter().map(of_reader).chain(run.history.members.iter().map(of_member))
+        for (walk, steps) in
+            run.history.readers.iter().map(of_reader).chain(run.history.members.iter().map(of_member))
         {
             let is_committed = reads_committed(run, walk.name);
-            let mut last: BTreeMap<(u32, u32), &Step> = BTreeMap::new();
-            for step in &walk.steps {
+            let mut last: BTreeMap<(u32, u32), Step> = BTreeMap::new();
+            for step in steps {
                 let Some(before) = last.insert((step.stretch, step.partition), step) else { continue };
+                let (before, step) = (&before, &step);
                 checked += 1;
                 let Some(partition) = walk.partitions.get(step.partition as usize) else { continue };
                 if step.offset == before.offset.next() {
@@ -107,7 +109,7 @@ fn came_later(
 ) -> bool {
     let send = record.and_then(|record| run.history.send(record));
     was_another(run, partition, step, offset) == Some(true)
-        || send.is_some_and(|send| record::had_made_way(run, send, partition, offset, step.at))
+        || send.is_some_and(|send| compaction::had_made_way(run, send, partition, offset, step.at))
 }
 
 /// Whether the log from which a reader got `step` had another batch at `offset` than the log has at the end.
@@ -137,6 +139,7 @@ fn deleted(
 }
 
 /// One record given to somebody who reads on.
+#[derive(Clone, Copy)]
 struct Step {
     at: Instant,
     partition: u32,
@@ -146,11 +149,13 @@ struct Step {
     epoch: LeaderEpoch,
 }
 
-/// Everything one client was given.
+/// Everything one client was given, in order.
+type Steps<'a> = Box<dyn Iterator<Item = Step> + 'a>;
+
+/// The client.
 struct Walk<'a> {
     name: &'a str,
     partitions: &'a [TopicPartition],
-    steps: Vec<Step>,
     /// Positions that were set anew, with the partition.
     resets: Vec<(Instant, u32)>,
     /// The group of a member, and the ids that the member had.
@@ -184,7 +189,7 @@ impl Walk<'_> {
     }
 }
 
-fn of_reader(reader: &Reader) -> Walk<'_> {
+fn of_reader(reader: &Reader) -> (Walk<'_>, Steps<'_>) {
     let step = |read: &Read| Step {
         at: read.at,
         partition: read.partition,
@@ -192,16 +197,16 @@ fn of_reader(reader: &Reader) -> Walk<'_> {
         offset: read.offset,
         epoch: read.leader_epoch,
     };
-    Walk {
+    let walk = Walk {
         name: &reader.name,
         partitions: &reader.partitions,
-        steps: reader.reads.iter().map(step).collect(),
         resets: reader.resets.iter().map(|reset| (reset.at, reset.partition)).collect(),
         group: None,
-    }
+    };
+    (walk, Box::new(reader.reads.iter().map(step)))
 }
 
-fn of_member(life: &MemberLife) -> Walk<'_> {
+fn of_member(life: &MemberLife) -> (Walk<'_>, Steps<'_>) {
     let step = |delivery: &Delivery| Step {
         at: delivery.at,
         partition: delivery.partition,
@@ -209,13 +214,13 @@ fn of_member(life: &MemberLife) -> Walk<'_> {
         offset: delivery.offset,
         epoch: delivery.leader_epoch,
     };
-    Walk {
+    let walk = Walk {
         name: &life.name,
         partitions: &life.partitions,
-        steps: life.deliveries.iter().map(step).collect(),
         resets: life.resets.iter().map(|reset| (reset.at, reset.partition)).collect(),
         group: Some((&life.group, life.ownerships.iter().map(|one| one.member.as_str()).collect())),
-    }
+    };
+    (walk, Box::new(life.deliveries.iter().map(step)))
 }
 
 /// Whether a reader, or a member of a group, gets committed records only.

@@ -13,6 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -27,7 +28,8 @@ use crate::scenario::Guarantee;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Witness<'a> {
     Acknowledgement,
-    Reader(&'a str),
+    /// With the leader epoch of the batch that it got.
+    Reader(&'a str, LeaderEpoch),
     FinalReader,
 }
 
@@ -35,7 +37,7 @@ impl Witness<'_> {
     fn name(self) -> String {
         match self {
             Witness::Acknowledgement => "the acknowledgement".to_owned(),
-            Witness::Reader(name) => format!("reader {name}"),
+            Witness::Reader(name, _) => format!("reader {name}"),
             Witness::FinalReader => "the final read".to_owned(),
         }
     }
@@ -126,7 +128,7 @@ fn sightings(history: &History) -> impl Iterator<Item = (&TopicPartition, Sighti
     let reads = history.readers.iter().flat_map(|reader| {
         reader.reads.iter().filter_map(|read| {
             let (offset, record, at, witness) =
-                (read.offset, read.record, Some(read.at), Witness::Reader(&reader.name));
+                (read.offset, read.record, Some(read.at), Witness::Reader(&reader.name, read.leader_epoch));
             Some((reader.partitions.get(read.partition as usize)?, Sighting { offset, record, at, witness }))
         })
     });
@@ -185,25 +187,31 @@ fn compare(
     }
     // What was seen last is the measure: an offset that was given up is used again later. The final read has no time.
     let last_read = reads.last();
-    // A client that stood still hears late of an old acknowledgement. So the times of the brokers count: the last and the first
-    // that it may have got.
+    // A client that stood still hears late of an old acknowledgement. So those of the brokers count: all that it may have got.
+    let of_brokers = |ack: &Sighting<'_>| {
+        let (send, offset) = (ack.record.and_then(|record| run.history.send(record)), ack.offset);
+        send.into_iter().flat_map(move |send| run.acknowledgements(partition, offset, send))
+    };
     let given = |ack: &Sighting<'_>| {
-        let send = ack.record.and_then(|record| run.history.send(record));
-        let times = || {
-            send.into_iter()
-                .flat_map(|send| run.acknowledgements(partition, ack.offset, send))
-                .map(|it| it.at)
-        };
+        let times = || of_brokers(ack).map(|it| it.at);
         (times().next().or(ack.at), times().last())
     };
-    let later = |ack: &&Sighting<'_>| {
-        last_read.is_none_or(|read| read.witness != Witness::FinalReader && read.at < given(ack).0)
+    // But a deposed leader may acknowledge an offset, or show it to a reader, long after its successor has used it again.
+    let epochs = |ack: &Sighting<'_>| {
+        let epochs = || of_brokers(ack).map(|it| it.epoch);
+        (epochs().min(), epochs().max())
     };
-    // But a deposed leader may acknowledge an offset long after its successor has.
     let counts = |ack: &Sighting<'_>| {
         !ack.record.is_some_and(|it| record::never_counted(run, partition, ack.offset, it))
     };
-    let newest = acks.iter().max_by_key(|ack| (counts(ack), given(ack), ack.at));
+    let later = |ack: &&Sighting<'_>| {
+        last_read.is_none_or(|read| {
+            let Witness::Reader(_, old) = read.witness else { return false };
+            read.at < given(ack).0
+                || epochs(ack).1.is_some_and(|new| run.unclean_between(partition, old, new))
+        })
+    };
+    let newest = acks.iter().max_by_key(|ack| (counts(ack), epochs(ack), given(ack), ack.at));
     let newest = newest.filter(|ack| later(ack) && (last_read.is_none() || counts(ack)));
     let Some(measure) = newest.or(last_read) else { return };
     if let Some(read) = last_read.filter(|read| read.record != measure.record) {

@@ -69,6 +69,7 @@ impl Checker for Recovers {
         });
         run.quorum_lost()
             .or_else(|| run.any_rot())
+            // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
             .or_else(|| {
                 run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
             })

@@ -174,12 +174,11 @@ impl<'a> Change<'a> {
 
     /// Tells if the group has become stable by all this.
     pub(super) fn note_stable(&mut self) {
-        let is_settled = |group: &ConsumerGroup| matches!(group.state(), "Stable" | "Empty");
-        if self.records.is_empty() || !is_settled(&self.group) {
+        if self.records.is_empty() || !self.group.is_settled() {
             return;
         }
         let epoch = self.group.group_epoch();
-        if !(is_settled(self.old) && self.old.group_epoch() == epoch) {
+        if !(self.old.is_settled() && self.old.group_epoch() == epoch) {
             self.notes.push(Event::GroupStable { group: self.name.to_owned(), epoch });
         }
     }

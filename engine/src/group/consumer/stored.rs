@@ -228,6 +228,11 @@ impl ConsumerGroup {
         }
     }
 
+    /// Whether no rebalance is under way.
+    pub(in crate::group) fn is_settled(&self) -> bool {
+        matches!(self.state(), "Stable" | "Empty")
+    }
+
     /// Whether a member has what the target gives it.
     pub(super) fn is_reconciled(&self, member: &str) -> bool {
         let current = self.current.get(member);

@@ -11,7 +11,7 @@
 //! - its members write results in transactions that are open longer than `transaction.timeout.ms`;
 //! - it reads committed records only, and a producer left a transaction open for longer than a group may take to recover;
 //! - it has no committed offset, and `auto.offset.reset=none` says not where to begin;
-//! - the brokers refuse what its members write;
+//! - the brokers refuse what its members write or their `transaction.timeout.ms`, or forget their `transactional.id` before it is used;
 //! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left.
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
@@ -83,7 +83,7 @@ impl Checker for GroupsProgress {
             let table = Some(table).filter(|_| standstill.reason == Reason::Unknown)?;
             rule::group::waits_for_an_operator(run, table, standstill.until)
                 .or_else(|| rule::group::waits_for_a_lost_end(run, table, standstill.until))
-                .or_else(|| run.quorum_lost())
+                .or_else(|| run.quorum_lost_by(standstill.until))
         })
     }
 
@@ -241,10 +241,13 @@ pub(crate) fn gaps(group: &Group<'_>, view: &ClusterView, end_of_run: Instant, b
     found
 }
 
-/// When at least one member's process ran, by start.
+/// When at least one member's process ran, or was starting again by itself, by start.
 pub(crate) fn running(group: &Group<'_>, end: Instant) -> Vec<(Instant, Instant)> {
-    let mut lives: Vec<(Instant, Instant)> =
-        group.lives.iter().map(|life| (life.began, life.ended.unwrap_or(end))).collect();
+    let mut lives: Vec<(Instant, Instant)> = group
+        .lives
+        .iter()
+        .map(|life| (life.restarting_since.unwrap_or(life.began), life.ended.unwrap_or(end)))
+        .collect();
     lives.sort_unstable();
     let mut joined: Vec<(Instant, Instant)> = Vec::new();
     for (from, until) in lives {
@@ -274,6 +277,14 @@ fn reason(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instan
         && in_transactions.any(|writer| writer.name == group.table.name || read(writer.topic))
     {
         return Some(Reason::NoTransactionLog);
+    }
+    let writer = group.table.output.as_ref().map(|output| &output.config);
+    let asked =
+        writer.filter(|writer| writer.transactional_id.is_some()).map(|writer| writer.transaction_timeout);
+    if asked.is_some_and(|asked| {
+        i32::try_from(asked.as_millis()).unwrap_or(i32::MAX) > broker.transaction.max_timeout_ms
+    }) {
+        return Some(Reason::TimeoutRefused);
     }
     let config = &group.table.config;
     if config.fetch_min_bytes > 1 && config.fetch_max_wait >= config.request_timeout {
@@ -321,10 +332,19 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
 /// Whether members may still wait for the answer to their JoinGroup from a machine that lost its power: nothing tells them, and
 /// they wait as long as a rebalance may take.
 fn joined_in_vain(group: &Group<'_>, run: &FinishedRun<'_>, (from, until): (Instant, Instant)) -> bool {
-    let absences = group.view.map(|view| absences(view, run.view, group.join_timeout()));
+    let Some(view) = group.view else { return false };
     let recovery = run.plan.recovery_time();
-    let explains = |absence: &Absence| from <= absence.from && until <= absence.until.after(recovery);
-    absences.iter().flatten().any(explains)
+    // They may have had nothing to read when they began to wait.
+    let joining_since = |at: Instant| {
+        let last = view.rebalances.iter().rfind(|one| one.began <= at);
+        last.is_some_and(|one| one.ended.is_none_or(|ended| at < ended))
+            && !view.assignments.iter().any(|one| at < one.at && one.at <= from)
+    };
+    let explains = |absence: &Absence| {
+        (from <= absence.from || from < absence.until && joining_since(absence.from))
+            && until <= absence.until.after(recovery)
+    };
+    absences(view, run.view, group.join_timeout()).iter().any(explains)
 }
 
 /// Whether all that the group had not passed by then belongs to transactions that were aborted: it reads committed records.
@@ -333,7 +353,13 @@ pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Inst
     run.history.committed_read.is_some()
         && group.partitions.iter().all(|partition| {
             let own = commits().filter(|commit| commit.partition == *partition && commit.at < until);
-            let position = own.map(|commit| commit.offset).max().unwrap_or(Offset::ZERO);
+            let resets = group.lives.iter().flat_map(|life| {
+                life.resets
+                    .iter()
+                    .filter(|reset| reset.at < until && life.partition(reset.partition) == Some(partition))
+            });
+            let reset = resets.max_by_key(|reset| reset.at).map(|reset| reset.to);
+            let position = own.map(|commit| commit.offset).max().max(reset).unwrap_or(Offset::ZERO);
             let found = run.history.found(partition, true);
             // The probe writes when all is over.
             let mut own =
@@ -345,9 +371,18 @@ pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Inst
 /// Whether the brokers refused what members wrote between the two.
 fn refused(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Option<Reason> {
     let own = |info: &ProducerInfo| info.table.as_ref() == Some(&group.table.name);
-    let sends = run.history.load_sends().filter(|(info, _)| own(info)).map(|(_, send)| send);
-    let mut within = sends.filter(|send| from <= send.invoked && send.invoked <= until);
-    within.find_map(|send| match &send.outcome {
+    let sends = run.history.load_sends().filter(|(info, _)| own(info));
+    let mut within = sends.filter(|(_, send)| from <= send.invoked && send.invoked <= until);
+    // A member has nothing to send before it has processed its first record.
+    let was_idle = |name: &str, at: Instant| {
+        let life = group.lives.iter().rfind(|life| life.name == name && life.began <= at);
+        let first = life.and_then(|life| Some(life.deliveries.first()?.processed?.since(life.began)));
+        first.is_some_and(|idle| idle >= run.plan.cluster.config.transaction.id_expiration)
+    };
+    within.find_map(|(info, send)| match &send.outcome {
+        SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_ID_MAPPING") => {
+            was_idle(&info.name, send.invoked).then_some(Reason::IdExpires)
+        }
         SendOutcome::Failed(why) if why.contains("INVALID_RECORD") => Some(Reason::NoKey),
         SendOutcome::Failed(why) if why.contains("MESSAGE_TOO_LARGE") => Some(Reason::TooLarge),
         _ => None,
@@ -473,6 +508,26 @@ mod tests {
     }
 
     #[test]
+    fn a_member_that_starts_again_and_again_by_itself_stands_still() {
+        let longest = |by_itself: bool| {
+            let mut sample = sample();
+            for begin in (0..60_000).step_by(2_000) {
+                let life = sample.life("billing-0", "a");
+                sample.dies(life, begin + 1_000);
+                let at = |millis| Instant::START.after(Duration::from_millis(millis));
+                let life = &mut sample.sample.history.members[life];
+                (life.began, life.restarting_since) =
+                    (at(begin), begin.checked_sub(1_000).filter(|_| by_itself).map(at));
+            }
+            let (plan, history, view) = (&sample.sample.plan, &sample.sample.history, &sample.sample.view);
+            let end = Instant::from_nanos(60_000_000_000);
+            let gaps = groups(plan, history, view).flat_map(|group| gaps(&group, view, end, false));
+            gaps.map(|gap| gap.until.since(gap.from).as_secs()).max()
+        };
+        assert_eq!((longest(true), longest(false)), (Some(58), Some(1)));
+    }
+
+    #[test]
     fn who_commits_now_and_then_does_not_stand_still_while_it_works() {
         let mut sample = GroupSample::with(&[("members = 2", "members = 2\ncommit = \"auto\"")]);
         sample.high_watermark(1_000, 0, 1_000);
@@ -515,6 +570,22 @@ mod tests {
         let excuse =
             sample.sample.allows(&GroupsProgress, &finding.violations[0]).expect("a setting allows it");
         assert_eq!(excuse.setting, "max.poll.interval.ms=3000, max.poll.records=500");
+    }
+
+    #[test]
+    fn a_member_whose_transaction_timeout_is_refused_gets_nowhere() {
+        let setting = |max_timeout_ms: i32| {
+            let writes = "members = 2\ncommit = \"transaction\"\nto = { topic = \"results\", config = { \"transaction.timeout.ms\" = 5000 } }";
+            let topic = "[topic.results]\npartitions = 1\nreplication = 3\n[consumer.billing]";
+            let mut sample = GroupSample::with(&[("members = 2", writes), ("[consumer.billing]", topic)]);
+            sample.sample.plan.cluster.config.transaction.max_timeout_ms = max_timeout_ms;
+            sample.high_watermark(1_000, 0, 50);
+            sample.life("billing-0", "a");
+            let finding = sample.finish(GroupsProgress);
+            Some(sample.sample.allows(&GroupsProgress, finding.violations.first()?)?.setting)
+        };
+        assert_eq!(setting(4_999).as_deref(), Some("transaction.max.timeout.ms=4999"));
+        assert_eq!(setting(5_000), None);
     }
 
     #[test]

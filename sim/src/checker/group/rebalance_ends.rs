@@ -14,7 +14,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
-use super::super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::groups;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::scenario::Guarantee;
@@ -55,8 +55,9 @@ impl Checker for RebalanceEnds {
         found.finding(self.guarantee(), checked, "rebalances")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, _: &Violation) -> Option<Excuse> {
-        run.quorum_lost()
+    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+        let Case::Overdue(due) = violation.case else { return None };
+        run.quorum_lost_by(due)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -151,13 +152,18 @@ fn violation(
         waited.as_millis(),
         patience.as_millis()
     );
-    Violation { at: Some(since), ..Violation::saying(text) }
+    Violation { at: Some(since), case: Case::Overdue(since.after(patience)), ..Violation::saying(text) }
 }
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::QuorumRole;
+
     use super::super::sample::GroupSample;
     use super::*;
+    use crate::checker::sample::plan;
+    use crate::evidence::fault::FaultRecord;
 
     // The sample's members are waited for 3 s, a dead coordinator 9 s, and their requests 5 s.
     const LIMIT: u64 = 17_000;
@@ -185,6 +191,34 @@ mod tests {
         sample.joined(1, "a", None);
         sample.rebalances(2, Some(LIMIT + 100));
         assert_eq!(sample.finish(RebalanceEnds).violated(), 1);
+    }
+
+    #[test]
+    fn lost_controllers_excuse_no_rebalance_that_was_overdue_before() {
+        let verdict = |lost: u64| {
+            let fault =
+                "fault.new = { at = \"1s\", action = \"replace-disk\", target = \"broker 1\" }\n[run]";
+            let mut sample = GroupSample::new();
+            sample.sample.plan.faults = plan(&[("[run]", fault)]).faults;
+            sample.joined(1, "a", None);
+            sample.rebalances(2, None);
+            let (role, epoch) = (QuorumRole::Leader, LeaderEpoch(1));
+            sample.happens(3, 100, What::Event(Event::QuorumRoleChanged { role, epoch, leader: None }));
+            let began = Some(Instant::START.after(Duration::from_millis(lost)));
+            let (name, targets) = ("new".to_owned(), vec!["controller 100".to_owned()]);
+            sample.sample.faults.push(FaultRecord {
+                name,
+                firing: None,
+                strike: 0,
+                began,
+                ended: began,
+                targets,
+                struck: None,
+            });
+            sample.sample.judged(Guarantee::RebalanceEnds)
+        };
+        assert_eq!(verdict(LIMIT), "controllers=1");
+        assert_eq!(verdict(LIMIT + 100), "Broken");
     }
 
     #[test]
@@ -228,6 +262,18 @@ mod tests {
         assert_eq!(ends_after(What::PowerLost, 35_000 + LIMIT), 0);
         assert_eq!(ends_after(What::PowerLost, 35_100 + LIMIT), 1);
         assert_eq!(ends_after(What::Crashed, 35_000), 1, "a machine that lives resets their connections");
+    }
+
+    #[test]
+    fn only_a_classic_member_waits_for_an_answer_as_long_as_a_rebalance_may_take() {
+        let waits = |protocol: &str| {
+            let settings = format!("60000, \"group.protocol\" = \"{protocol}\"");
+            let sample = GroupSample::with(&[("3000, \"session.timeout.ms\" = 10000", &settings)]).sample;
+            groups(&sample.plan, &sample.history, &sample.view)
+                .next()
+                .map(|group| group.join_timeout().as_secs())
+        };
+        assert_eq!((waits("classic"), waits("consumer")), (Some(65), Some(30)));
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Duration;
 
-use crate::checker::{Excuse, FinishedRun};
+use super::Stored;
+use crate::checker::{Excuse, FinishedRun, rule};
 use crate::scenario::plan::ConsumerPlan;
 
 /// Why a group stood still.
@@ -33,6 +34,10 @@ pub enum Reason {
     NoOffsetsTopic,
     /// The same for the log of transactions.
     NoTransactionLog,
+    /// Its members ask for a `transaction.timeout.ms` that the brokers do not give.
+    TimeoutRefused,
+    /// The `transactional.id` of a member expires while it waits for its first records.
+    IdExpires,
     /// Brokers may wait longer with the answer to a fetch than the consumer waits for it.
     FetchTimesOut,
     /// Its members wait for the answer to their JoinGroup from a machine that lost its power.
@@ -56,6 +61,8 @@ impl Reason {
             Reason::TooLarge => "the brokers refuse its records, which are too large",
             Reason::NoOffsetsTopic => "the topic of committed offsets cannot be created",
             Reason::NoTransactionLog => "the log of transactions cannot be created",
+            Reason::TimeoutRefused => "the brokers refuse the transaction.timeout.ms of its members",
+            Reason::IdExpires => "the transactional.id of a member expires before it is used",
             Reason::FetchTimesOut => "its fetches are given up before they are answered",
             Reason::SilentCoordinator => {
                 "its members wait for the answer of a coordinator whose machine lost its power"
@@ -129,6 +136,14 @@ impl Reason {
                 ),
                 "There are fewer brokers than the log of transactions has copies: it cannot be created, and no transaction begins without it.",
             )),
+            Reason::TimeoutRefused => Some(Excuse::new(
+                format!("transaction.max.timeout.ms={}", broker.transaction.max_timeout_ms),
+                "A producer that asks for a longer transaction.timeout.ms is refused, and no transaction begins.",
+            )),
+            Reason::IdExpires => Some(Excuse::new(
+                format!("transactional.id.expiration.ms={}", broker.transaction.id_expiration.as_millis()),
+                "The coordinator forgets a producer that is idle for so long. A member that starts again is idle until it has joined its group.",
+            )),
             Reason::FetchTimesOut => Some(Excuse::new(
                 format!(
                     "fetch.max.wait.ms={}, request.timeout.ms={}",
@@ -144,6 +159,7 @@ impl Reason {
                 ),
                 "A member waits for the answer to its JoinGroup as long as a rebalance may take, and nothing tells it that the machine of the coordinator has lost its power.",
             )),
+            Reason::Refused(ErrorCode::GroupIdNotFound) => forgotten(run, table),
             Reason::Refused(error) => refused_by(error, run, table).map(|setting| {
                 Excuse::new(
                     setting,
@@ -153,6 +169,17 @@ impl Reason {
             Reason::Unknown => None,
         }
     }
+}
+
+/// Whether the coordinator may have lost the group before it refused the first of its members.
+fn forgotten(run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
+    let id = &table.group.as_ref()?.id;
+    let lives = || run.history.members.iter().filter(|life| life.group == *id);
+    let stored = Stored { group: id.clone(), since: lives().map(|life| life.began).min()? };
+    let refused = lives().filter_map(|life| life.refused.and(life.ended)).min();
+    let lost = rule::group::lost_what_it_stored(run, &stored, refused)?;
+    let so = "The coordinator no longer knows the group, and a member of KIP-848 gives up then (GROUP_ID_NOT_FOUND).";
+    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
 
 /// The setting because of which a coordinator takes no member.

@@ -41,6 +41,16 @@ impl FinishedRun<'_> {
         })
     }
 
+    /// Whether one of them came after the first epoch and no later than the second.
+    pub(in crate::checker) fn unclean_between(
+        &self,
+        partition: &TopicPartition,
+        old: LeaderEpoch,
+        new: LeaderEpoch,
+    ) -> bool {
+        self.unclean_elections(partition).any(|(epoch, _)| old < epoch && epoch <= new)
+    }
+
     /// The last of them.
     pub(in crate::checker) fn unclean_election(
         &self,
@@ -132,7 +142,17 @@ impl FinishedRun<'_> {
                 epoch.is_none() && cut.to <= offset && offset < batch.base.min(state.compacted_before);
             (is_gap || holds(&batch, offset, epoch)).then_some(batch)
         };
-        let cuts = state.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART && batch_of(cut).is_some());
+        // So does the first batch of a replica that began to copy when retention had deleted the place.
+        let was_past = |cut: &Cut| {
+            epoch.is_none()
+                && cut.to <= offset
+                && cut.lost.first().is_some_and(|first| offset < first.base)
+                && state.deletions.iter().any(|one| one.at <= cut.at && offset < one.log_start)
+        };
+        let cuts = state
+            .cuts
+            .iter()
+            .filter(|cut| cut.why == LOST_AT_RESTART && (batch_of(cut).is_some() || was_past(cut)));
         // Who was only copying it anew has not promised to have it: a crash of its process may take it then.
         let mut had_lost_it = BTreeSet::new();
         let cuts = cuts.filter(|cut| {
@@ -151,7 +171,9 @@ impl FinishedRun<'_> {
                 let later = state.appends.partition_point(|append| append.at <= cut.at);
                 let mut copied =
                     state.appends.iter().skip(later).filter(|append| append.broker == cut.broker);
-                let again = copied.find(|append| holds(&append.batch, offset, epoch));
+                let again = copied.find(|append| {
+                    holds(&append.batch, offset, epoch) || epoch.is_none() && offset < append.batch.base
+                });
                 let until = again.map_or(Instant::from_nanos(u64::MAX), |again| again.at);
                 (cut, self.stopped_before(partition, cut), until)
             })

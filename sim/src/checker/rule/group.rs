@@ -11,7 +11,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Violation};
-use super::{Excuse, record};
+use super::{Excuse, compaction, record};
 use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
@@ -43,11 +43,11 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         return Some(deleted);
     }
     let passed = one.passed.unwrap_or(run.end);
-    let made_way = |send| record::had_made_way(run, send, &one.partition, one.offset, passed);
+    let made_way = |send| compaction::had_made_way(run, send, &one.partition, one.offset, passed);
     if !one.was_given && jump.is_none() && sent.is_some_and(made_way) {
         return Some(Excuse::new(
             "cleanup.policy=compact",
-            "Its key had been written again, and the replica that the group read had compacted it away.",
+            "Its key had been written again or its transaction aborted, and the replica that the group read had compacted it away.",
         ));
     }
     match table.group.as_ref()?.commit {
@@ -71,7 +71,11 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         | CommitWhen::Never => {}
     }
     let never_written = || record::taken_for_a_retry(run, sent?, &one.partition, one.offset);
-    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(|| {
+    let aborted = || {
+        let record = one.record.filter(|_| table.config.read_committed && !one.was_given)?;
+        run.aborted_instead(record, &one.partition, one.offset)
+    };
+    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(aborted).or_else(|| {
         // The position itself was deleted, and the group went on at the end.
         let deleted = jump?.from? < run.partition(&one.partition)?.log_start;
         (deleted && table.config.auto_offset_reset == OffsetReset::Latest).then(|| {

@@ -1,6 +1,8 @@
 //! The marker that ends a transaction is a record like others, and may be lost like them. The coordinator does not write it again:
 //! the transaction stays open, or ends as the next one of its producer does.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -20,6 +22,25 @@ impl FinishedRun<'_> {
         offset: Offset,
     ) -> Option<Excuse> {
         self.marker_lost(self.transaction_of(record)?.1, partition, offset)
+    }
+
+    /// Excuses that a record at `offset` counts as aborted: the end of its own transaction was lost, and an abort took it along.
+    pub(super) fn aborted_instead(
+        &self,
+        record: RecordId,
+        wanted: &TopicPartition,
+        offset: Offset,
+    ) -> Option<Excuse> {
+        let (_, one) = self.transaction_of(record)?;
+        let open = one.began..=self.marked(one, wanted, offset).unwrap_or(self.end);
+        let mut then = self.view.happenings.iter().filter(|happening| open.contains(&happening.at));
+        let was_aborted = then.any(|happening| match &happening.what {
+            What::Event(Event::TransactionEnded { partition, producer, committed: false, at, .. }) => {
+                partition == wanted && *producer == one.owner.0 && *at > offset
+            }
+            _ => false,
+        });
+        was_aborted.then(|| self.end_lost(one, wanted, offset))?
     }
 
     /// Excuses that the marker is gone which ended a transaction behind its record at `offset`.
@@ -72,6 +93,42 @@ impl FinishedRun<'_> {
             }
             _ => None,
         })
+    }
+
+    /// Whether the marker of a transaction behind its record at `offset` was lost, or the coordinator may have forgotten the
+    /// transaction before it had written one and told the producer.
+    pub(super) fn end_lost(
+        &self,
+        one: &Transaction,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Option<Excuse> {
+        self.marker_lost(one, partition, offset).or_else(|| {
+            let until = self.marked(one, partition, offset).or_else(|| self.aborted_by(one))?;
+            self.coordinator_lost(
+                &self.log_of_transactions(&one.id),
+                one.began,
+                until.max(one.ended.unwrap_or(until)),
+            )
+        })
+    }
+
+    /// When a coordinator that knows of a transaction has ended it at the latest. Faults may keep it from that.
+    fn aborted_by(&self, one: &Transaction) -> Option<Instant> {
+        let timeout = self.producer(one.producer)?.config.transaction_timeout;
+        let due = one.began.after(timeout + self.plan.cluster.config.transaction.abort_timed_out_interval);
+        let faults: BTreeSet<_> = self
+            .faults
+            .iter()
+            .filter_map(|fault| Some((fault.began?, fault.ended.unwrap_or(self.end))))
+            .collect();
+        let recovery = self.plan.recovery_time();
+        Some(
+            faults.into_iter().fold(
+                due,
+                |due, (began, ended)| if began <= due { due.max(ended.after(recovery)) } else { due },
+            ),
+        )
     }
 }
 

@@ -13,6 +13,7 @@ use tribunal_engine::time::Instant;
 
 use crate::evidence::history::RecordId;
 
+pub(super) mod compaction;
 mod coordinator;
 mod copies;
 pub(super) mod group;

@@ -1,5 +1,5 @@
-//! Under `longest-log-leads` no replica is elected that is known to lack committed records: an operator has to decide, and a
-//! scenario has none who does.
+//! Under `longest-log-leads` no replica is elected that is known to lack committed records, unless all report empty logs: an operator
+//! has to decide, and a scenario has none who does.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,11 +9,12 @@ use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
+use super::compaction::compacted_away;
 use super::copies::unclean;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
-use crate::evidence::history::{History, RecordId, Send};
+use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{Acknowledgement, What, holds};
 use crate::scenario::Plan;
 use crate::scenario::plan::Writer;
@@ -71,50 +72,6 @@ fn acknowledged_and_gone(
     }
     let epoch = run.epoch_of_batch(partition, offset, given);
     run.too_many_copies_lost(partition, offset, Some(epoch))
-}
-
-/// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
-/// gone; or a marker is, so that this record or that one counts as aborted.
-fn compacted_away(
-    run: &FinishedRun<'_>,
-    send: &Send,
-    partition: &TopicPartition,
-    offset: Offset,
-) -> Option<Excuse> {
-    run.partition(partition).filter(|state| offset < state.compacted_before)?;
-    let aborted = |one: &Send| run.marker_of_record_lost(one.record, partition, one.acknowledged()?.1?);
-    let mut later = later_of_its_key(run.history, send, partition, offset).peekable();
-    let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
-    lost.or_else(|| later.chain([send]).find_map(aborted))
-}
-
-/// Whether compaction may have removed a record at a time, because its key had been written again.
-pub(in crate::checker) fn had_made_way(
-    run: &FinishedRun<'_>,
-    send: &Send,
-    partition: &TopicPartition,
-    offset: Offset,
-    at: Instant,
-) -> bool {
-    offset < run.compacted_before(partition, at)
-        && later_of_its_key(run.history, send, partition, offset).any(|later| later.invoked <= at)
-}
-
-/// The records with the key of one at `offset` that stand behind it, or may.
-fn later_of_its_key<'a>(
-    history: &'a History,
-    send: &'a Send,
-    partition: &'a TopicPartition,
-    offset: Offset,
-) -> impl Iterator<Item = &'a Send> {
-    let all = history.sends.iter().flatten().rev();
-    let same =
-        all.filter(|other| other.key.is_some() && other.key == send.key && other.record != send.record);
-    same.filter(move |other| match other.acknowledged() {
-        Some((to, Some(at))) => to == partition && at > offset,
-        // Where it went, and whether, is not known.
-        _ => other.completed.is_none_or(|completed| completed >= send.invoked),
-    })
 }
 
 /// Whether a record may have been acknowledged with the place of an older one: a coordinator that has lost the newest epochs of a
@@ -276,7 +233,10 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
     };
     // The offset is free for another record exactly if the acknowledged one may be gone from it.
     let acks = run.history.producers.get(record.producer as usize)?.acks;
-    gone(run, acks, run.history.send(record)?, partition, Some(offset))
+    let send = run.history.send(record)?;
+    gone(run, acks, send, partition, Some(offset))
+        // Or retention took it, and then the log went back behind its own start.
+        .or_else(|| run.given_up_since(partition, offset, run.deletion_of(partition, offset, send)?.at))
 }
 
 fn repeats(config: &ProducerConfig) -> bool {

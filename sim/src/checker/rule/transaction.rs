@@ -1,11 +1,9 @@
 //! The promise for transactions: records that count and should not, results that are missing or there twice.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
@@ -14,7 +12,7 @@ use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::{RecordId, Send, Transaction};
+use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
@@ -51,40 +49,8 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     let one = run.history.transactions.get(torn.transaction)?;
     let mut places = [&torn.place].into_iter().chain(&torn.counted);
     places.find_map(|(partition, offset)| {
-        run.given_up(partition, *offset).or_else(|| end_lost(run, one, partition, *offset))
+        run.given_up(partition, *offset).or_else(|| run.end_lost(one, partition, *offset))
     })
-}
-
-/// Whether the marker of a transaction behind its record at `offset` was lost, or the coordinator may have forgotten the
-/// transaction before it had written one and told the producer.
-fn end_lost(
-    run: &FinishedRun<'_>,
-    one: &Transaction,
-    partition: &TopicPartition,
-    offset: Offset,
-) -> Option<Excuse> {
-    run.marker_lost(one, partition, offset).or_else(|| {
-        let until = run.marked(one, partition, offset).or_else(|| aborted_by(run, one))?;
-        run.coordinator_lost(
-            &run.log_of_transactions(&one.id),
-            one.began,
-            until.max(one.ended.unwrap_or(until)),
-        )
-    })
-}
-
-/// When a coordinator that knows of a transaction has ended it at the latest. Faults may keep it from that.
-fn aborted_by(run: &FinishedRun<'_>, one: &Transaction) -> Option<Instant> {
-    let timeout = run.producer(one.producer)?.config.transaction_timeout;
-    let due = one.began.after(timeout + run.plan.cluster.config.transaction.abort_timed_out_interval);
-    let faults: BTreeSet<_> =
-        run.faults.iter().filter_map(|fault| Some((fault.began?, fault.ended.unwrap_or(run.end)))).collect();
-    let recovery = run.plan.recovery_time();
-    Some(
-        faults
-            .into_iter()
-            .fold(due, |due, (began, ended)| if began <= due { due.max(ended.after(recovery)) } else { due }),
-    )
 }
 
 /// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it.
@@ -94,11 +60,12 @@ pub(in crate::checker) fn stays_open(
     offset: Offset,
 ) -> Option<Excuse> {
     let appends = &run.partition(partition)?.appends;
-    let batch = appends.iter().rfind(|append| holds(&append.batch, offset, None))?.batch;
-    let written = appends.iter().find(|append| append.batch == batch)?.at;
+    // Compaction changes the checksum of a batch, not its epoch.
+    let epoch = appends.iter().rfind(|append| holds(&append.batch, offset, None))?.batch.epoch;
+    let written = appends.iter().find(|append| holds(&append.batch, offset, Some(epoch)))?.at;
     let open = run.history.transactions.iter();
     let mut open = open.filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
-    open.find_map(|one| end_lost(run, one, partition, offset))
+    open.find_map(|one| run.end_lost(one, partition, offset))
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

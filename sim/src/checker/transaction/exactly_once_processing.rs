@@ -69,8 +69,10 @@ impl Checker for ExactlyOnceProcessing {
                     let place = (partition.clone(), offset);
                     let count = results.get(&(table.name.as_str(), &place.0, offset)).copied().unwrap_or(0);
                     let counts = match gone.contains(&offset) {
-                        // Retention took it, read or not.
-                        true => record.map(|record| !uncommitted.contains_key(&record)),
+                        // Retention took it, read or not. Of a commit whose answer nobody heard, one result is right, and so is none.
+                        true => record.map(|record| {
+                            uncommitted.get(&record).is_none_or(|is_certain| !is_certain && count > 0)
+                        }),
                         false => is_seen(run, partition, offset),
                     };
                     let Some(counts) = counts else { continue };

@@ -21,6 +21,8 @@ pub struct MemberLife {
     pub name: String,
     /// When the process started.
     pub began: Instant,
+    /// When its predecessor gave up, if that started it again by itself: no fault kept the member away in between.
+    pub restarting_since: Option<Instant>,
     /// When it ended, however it did; `None` if it outlived the run.
     pub ended: Option<Instant>,
     /// The partitions of its subscription; other fields index them.
@@ -123,6 +125,7 @@ impl MemberLife {
             group: group.to_owned(),
             name: name.to_owned(),
             began,
+            restarting_since: None,
             ended: None,
             partitions,
             ownerships: Vec::new(),

@@ -679,6 +679,9 @@ impl ClusterView {
             Event::Compacted { to, .. } => {
                 partition.compacted_before = partition.compacted_before.max(*to);
             }
+            Event::EmptyLogWentBack { to, .. } => {
+                partition.replicas.entry(node).or_insert_with(ReplicaView::new).cut(*to);
+            }
             Event::LogStart { log_start, .. } => {
                 partition.log_start = partition.log_start.max(*log_start);
                 let replica = partition.replicas.entry(node).or_insert_with(ReplicaView::new);
@@ -807,6 +810,7 @@ pub fn partition_of(event: &Event) -> Option<&TopicPartition> {
         | Event::Compacted { partition, .. }
         | Event::HighWatermark { partition, .. }
         | Event::LogStart { partition, .. }
+        | Event::EmptyLogWentBack { partition, .. }
         | Event::IsrProposed { partition, .. }
         | Event::IsrCommitted { partition, .. }
         | Event::Acknowledged { partition, .. }

@@ -9,6 +9,7 @@ use tribunal_engine::client::{ConsumedRecord, ConsumerEvent, GroupMetadata, Offs
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 
 use super::super::Load;
 use crate::evidence::history::{
@@ -54,6 +55,11 @@ impl Diary {
             owned: Rc::default(),
             refused: Rc::default(),
         }
+    }
+
+    /// See [`MemberLife::restarting_since`].
+    pub(super) fn restarting_since(&self, since: Option<Instant>) {
+        self.write(|life| life.restarting_since = since);
     }
 
     pub(super) fn end_guard(&self) -> EndGuard {

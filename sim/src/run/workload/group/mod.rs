@@ -126,14 +126,17 @@ async fn live(member: Member, platform: SimPlatform, stream: Rng) {
     let Some(output) = member.output.as_ref().filter(|_| member.group.commit == Commit::InTransaction) else {
         return read_on(&member, platform, &stream).await;
     };
-    let mut lives = 0_u64;
+    let (mut lives, mut fenced) = (0_u64, None);
     loop {
         lives += 1;
         let stream = stream.fork(&format!("life/{lives}"));
-        match pipeline::exactly_once(&member, output, platform.clone(), &stream).await {
+        match pipeline::exactly_once(&member, output, platform.clone(), &stream, fenced).await {
             Ended::Left => return,
             // Somebody starts it again.
-            Ended::Fenced => platform.clock().sleep(RESTART).await,
+            Ended::Fenced => {
+                fenced = Some(member.load.handle.now());
+                platform.clock().sleep(RESTART).await;
+            }
         }
     }
 }

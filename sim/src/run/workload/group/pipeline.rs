@@ -16,6 +16,7 @@ use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::rng::Rng;
+use tribunal_engine::time::Instant;
 
 use super::diary::Diary;
 use super::listener::Listener;
@@ -157,8 +158,10 @@ pub(super) async fn exactly_once(
     output: &Output,
     platform: SimPlatform,
     stream: &Rng,
+    fenced: Option<Instant>,
 ) -> Ended {
     let diary = Diary::begin(&member.load, &member.group.id, &member.host, &member.partitions);
+    diary.restarting_since(fenced);
     let _end = diary.end_guard();
     let bootstrap = || member.bootstrap.clone();
     let consumer = Consumer::start(

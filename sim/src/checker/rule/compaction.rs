@@ -1,0 +1,84 @@
+//! What compaction may have removed: records whose key was written again, and those of aborted transactions.
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+
+use super::super::FinishedRun;
+use super::Excuse;
+use crate::evidence::history::{History, Send, TransactionEnd};
+
+/// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
+/// gone; or the end of a transaction is, so that this record or that one counts as aborted; or that one counts though it should not.
+pub(super) fn compacted_away(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    run.partition(partition).filter(|state| offset < state.compacted_before)?;
+    let aborted = |one: &Send| {
+        let at = one.acknowledged()?.1?;
+        run.marker_of_record_lost(one.record, partition, at)
+            .or_else(|| run.aborted_instead(one.record, partition, at))
+    };
+    let mut later = later_of_its_key(run.history, send, partition, offset).peekable();
+    let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
+    lost.or_else(|| later.chain([send]).find_map(aborted))
+        .or_else(|| replaced_by_a_forgotten_one(run, send, partition, offset))
+}
+
+/// Whether a record made way for one whose transaction was never ended, and which the next commit of its producer took along.
+fn replaced_by_a_forgotten_one(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    let committed = run.history.committed_read.as_ref()?.records.get(partition)?;
+    let end = run.partition(partition)?.compacted_before;
+    committed.range(offset.next()..).take_while(|(at, _)| **at < end).find_map(|(at, record)| {
+        let later =
+            run.history.send((*record)?).filter(|later| later.key.is_some() && later.key == send.key)?;
+        let (_, one) =
+            run.transaction_of(later.record).filter(|(_, one)| one.end != TransactionEnd::Committed)?;
+        run.end_lost(one, partition, *at)
+    })
+}
+
+/// Whether compaction may have removed a record at a time, because its key had been written again or its transaction was aborted.
+pub(in crate::checker) fn had_made_way(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+    at: Instant,
+) -> bool {
+    let committed = run.history.committed_read.as_ref().and_then(|read| read.records.get(partition));
+    let was_aborted = || {
+        let has_failed =
+            run.transaction_of(send.record).is_some_and(|(_, one)| one.end != TransactionEnd::Committed);
+        committed.is_none_or(|committed| !committed.contains_key(&offset))
+            && (has_failed || run.aborted_instead(send.record, partition, offset).is_some())
+    };
+    offset < run.compacted_before(partition, at)
+        && (was_aborted()
+            || later_of_its_key(run.history, send, partition, offset).any(|later| later.invoked <= at))
+}
+
+/// The records with the key of one at `offset` that stand behind it, or may.
+fn later_of_its_key<'a>(
+    history: &'a History,
+    send: &'a Send,
+    partition: &'a TopicPartition,
+    offset: Offset,
+) -> impl Iterator<Item = &'a Send> {
+    let all = history.sends.iter().flatten().rev();
+    let same =
+        all.filter(|other| other.key.is_some() && other.key == send.key && other.record != send.record);
+    same.filter(move |other| match other.acknowledged() {
+        Some((to, Some(at))) => to == partition && at > offset,
+        // Where it went, and whether, is not known.
+        _ => other.completed.is_none_or(|completed| completed >= send.invoked),
+    })
+}
