@@ -22,8 +22,8 @@
 //!
 //! An operation takes its effect at its end, and only if the boot that asked for it still lives. Operations on the
 //! page cache take processor-like time and do not queue; sync, replace and rename go through the device, one after the
-//! other. Deletion counts as durable at once: a journal commits it long before anybody misses the file. Reads are
-//! always served from the cache.
+//! other. Those of the metadata log wait for one other at most. Deletion counts as durable at once: a journal commits it
+//! long before anybody misses the file. Reads are always served from the cache.
 //!
 //! What can be wrong with a disk for a time is in `fault`; [`DiskState::corrupt`] is for good.
 
@@ -40,6 +40,7 @@ use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 use bytes::Bytes;
+use tribunal_engine::id::TopicName;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
 use tribunal_engine::time::Duration;
@@ -151,8 +152,7 @@ impl DiskState {
         self.time_is(now);
         if let Some(extra) = self.faults.slows(op) {
             let cost = extra.saturating_add(self.cost(op));
-            self.busy_until = self.busy_until.max(now).saturating_add(cost);
-            return self.busy_until;
+            return self.queue(now, op, cost);
         }
         if !matches!(op, DiskOp::Sync { .. } | DiskOp::Replace { .. } | DiskOp::Rename { .. }) {
             return now.saturating_add(self.cost(op));
@@ -161,7 +161,17 @@ impl DiskState {
         if cost == 0 {
             return now;
         }
+        self.queue(now, op, cost)
+    }
+
+    /// When the device is done with `op`.
+    fn queue(&mut self, now: u64, op: &DiskOp, cost: u64) -> u64 {
         self.busy_until = self.busy_until.max(now).saturating_add(cost);
+        // A broker that takes over a thousand partitions asks for a thousand syncs at once. Kafka makes them in one thread, so
+        // that the thread of the metadata log gets its turn after each.
+        if op.directory().starts_with(TopicName::CLUSTER_METADATA) {
+            return self.busy_until.min(now.saturating_add(cost.saturating_mul(2)));
+        }
         self.busy_until
     }
 

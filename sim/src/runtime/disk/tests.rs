@@ -30,6 +30,16 @@ fn flushes_queue_on_the_device_and_page_cache_writes_do_not() {
 }
 
 #[test]
+fn the_metadata_log_waits_for_one_other_sync() {
+    let mut disk =
+        disk(DiskSettings { sync: Latency::Fixed(Duration::from_nanos(100)), ..DiskSettings::default() });
+    let other = DiskOp::Sync { file: file() };
+    let metadata = DiskOp::Sync { file: FileName::new(&Arc::from("__cluster_metadata-0"), "0.log") };
+    let done = [&metadata, &other, &other, &other, &metadata, &other].map(|op| disk.begin(0, op));
+    assert_eq!(done, [100, 200, 300, 400, 200, 600]);
+}
+
+#[test]
 fn a_sync_covers_what_was_written_before_it_began() {
     let mut disk = disk(DiskSettings::default());
     disk.finish(append(b"early"), 0).expect("an append succeeds");
