@@ -189,9 +189,20 @@ impl ConsumerMember {
         self.heartbeat_due = now.after(self.interval);
         if let Some(assignment) = &response.assignment {
             let partitions = |one: &TopicIdPartitions| one.partitions.iter().copied().collect();
-            self.target = assignment.iter().map(|one| (one.topic_id, partitions(one))).collect();
+            let target = assignment.iter().map(|one| (one.topic_id, partitions(one))).collect();
+            let (before, owned) = (std::mem::replace(&mut self.target, target), self.owned_by_id());
+            let has = |of: &ById, id: &TopicId, index: &PartitionIndex| {
+                of.get(id).is_some_and(|all| all.contains(index))
+            };
+            let never_taken = before.iter().any(|(id, all)| {
+                all.iter().any(|index| !has(&self.target, id, index) && !has(&owned, id, index))
+            });
+            // The coordinator waits to hear that this was given up, though nothing changes here.
+            if never_taken {
+                (self.told, self.news) = (None, true);
+            }
             // What was begun is still to be ended, even if the new target is what is owned at the moment.
-            self.reconciling |= first || self.target != self.owned_by_id();
+            self.reconciling |= first || self.target != owned;
         }
     }
 

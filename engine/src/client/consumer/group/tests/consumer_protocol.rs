@@ -198,3 +198,17 @@ fn a_new_subscription_is_told_at_once() {
     assert_eq!(machine.step(at(0)), Step::Heartbeat);
     assert_eq!(machine.heartbeat_request(at(0)).subscribed_topic_names, Some(topics));
 }
+
+#[test]
+fn what_is_taken_back_before_it_was_taken_over_is_said_not_to_be_owned() {
+    let mut machine = member(&[0]);
+    beat(&mut machine, &answer(4, Some(&[0, 1])));
+    assert_eq!(beat(&mut machine, &answer(4, Some(&[0]))).topic_partitions, None);
+    assert_eq!(machine.step(at(0)), Step::Heartbeat);
+    assert_eq!(beat(&mut machine, &answer(5, Some(&[0]))).topic_partitions, Some(by_id(&[0])));
+    assert_eq!(machine.step(at(0)), Step::Wait(Some(at(1000))), "once is enough");
+
+    let mut machine = member(&[0, 1]);
+    beat(&mut machine, &answer(3, Some(&[0])));
+    assert_eq!(beat(&mut machine, &answer(3, None)).topic_partitions, None, "it still owns the other one");
+}
