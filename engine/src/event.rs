@@ -90,6 +90,8 @@ pub enum QuorumRole {
 }
 
 /// A fact about one machine.
+///
+/// Releases add variants, always at the end: a `match` outside Tribunal needs an arm `_`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[expect(missing_docs, reason = "the fields are the field's words; the variants say what happened")]
 pub enum Event {

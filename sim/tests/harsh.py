@@ -2,7 +2,7 @@
 """Draws harsh scenarios, runs them, and lists those in which a promise is broken.
 
 No scenario has a known bug in it, so each line of the list is a bug of the engine or a wrong verdict.
-Scenario N is the same file as long as this script is the same.
+Scenario N is the same file as long as this script and its options are the same.
 """
 
 import argparse
@@ -120,7 +120,7 @@ def fault(draw, brokers, replicas, clients):
     return draw.choice(once + again) | what | {"optional": True}
 
 
-def scenario(number):
+def scenario(number, load, duration):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -135,11 +135,15 @@ def scenario(number):
         "config": HASTY | {"min.insync.replicas": draw.choice([1, 2])},
     }
     faults = {f"f{index}": fault(draw, brokers, orders["replication"], clients) for index in range(draw.randint(2, 5))}
+    for writer in writers.values():
+        writer |= {"rate": f"{int(writer['rate'].removesuffix('/s')) * load}/s", "keys": writer["keys"] * load}
+    if "retention.bytes" in orders["config"]:
+        orders["config"]["retention.bytes"] *= load
     topics = {"orders": orders}
     if "to" in readers.get("billing", {}):
         topics["invoices"] = {"partitions": 1, "replication": 3}
     tables = {"topic": topics, "producer": writers, "consumer": readers, "fault": faults}
-    text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": "10s"}) + table("cluster", cluster)
+    text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
 
@@ -159,13 +163,15 @@ def main():
     parser.add_argument("first", type=int, help="number of the first scenario")
     parser.add_argument("last", type=int, help="number of the last one")
     parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
+    parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
+    parser.add_argument("--duration", default="10s", help="time under load (default: %(default)s)")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     asked = parser.parse_args()
     asked.out.mkdir(parents=True, exist_ok=True)
 
     def run(number):
         file = asked.out / f"{number}.toml"
-        file.write_text(scenario(number))
+        file.write_text(scenario(number, asked.load, asked.duration))
         options = ["--seeds", asked.seeds, "--jobs", "1", "--no-advice", "--out", asked.out / str(number)]
         return file, subprocess.run([asked.tribunal, "run", file, *options], capture_output=True, text=True)
 

@@ -82,7 +82,9 @@ impl Checker for HighWatermarkNeverBack {
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        run.committed_records_given_up(violation)
+        // Only a read names no broker.
+        let read = Some(violation).filter(|violation| violation.broker.is_none());
+        run.committed_records_given_up(violation).or_else(|| run.read_before_unclean_election(read?))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -323,6 +325,25 @@ mod tests {
         sample.high_watermark(1, 3);
         sample.elect(2, 1, &[2, 1]);
         assert_eq!(sample.finding().violated(), 0);
+    }
+
+    #[test]
+    fn what_a_deposed_leader_showed_may_go_in_the_unclean_election_of_its_successor() {
+        use tribunal_engine::event::ElectionReason::{LeaderLost, Unclean};
+        let allowed = |shown: i64, next| {
+            let mut sample = committed_two();
+            sample.append(1, 2, 2, 0, true);
+            sample.high_watermark(1, shown);
+            let (at, partition) = (Some(sample.tick()), Some(sample.partition.clone()));
+            let read =
+                Violation { at, partition, offset: Some(Offset(2)), ..Violation::saying(String::new()) };
+            sample.elect_because(next, 2, 1, &[2]);
+            sample.elect_because(Unclean, 3, 2, &[3]);
+            sample.allows(&HighWatermarkNeverBack::default(), &read).is_some()
+        };
+        assert!(allowed(3, Unclean));
+        assert!(!allowed(2, Unclean), "it was above the leader's own high watermark");
+        assert!(!allowed(3, LeaderLost));
     }
 
     #[test]

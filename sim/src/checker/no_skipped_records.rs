@@ -64,6 +64,10 @@ impl Checker for NoSkippedRecords {
                     && !walk.group_went_on(run, partition, before, step)
                 {
                     let skipped = skipped.into_iter().filter(|held| !came_later(run, partition, step, *held));
+                    let was_aborted = |(offset, record): &Held| {
+                        record.is_some_and(|record| run.was_aborted_at(record, partition, *offset, step.at))
+                    };
+                    let skipped = skipped.filter(|held| !(is_committed && was_aborted(held)));
                     let skipped: Vec<Offset> = skipped.map(|(offset, _)| offset).collect();
                     if !skipped.is_empty() {
                         found.add(|| violation(walk.name, partition, before, step, &skipped));
@@ -109,7 +113,7 @@ fn came_later(
 ) -> bool {
     let send = record.and_then(|record| run.history.send(record));
     was_another(run, partition, step, offset) == Some(true)
-        || send.is_some_and(|send| compaction::had_made_way(run, send, partition, offset, step.at))
+        || send.is_some_and(|send| compaction::was_cleaned_up(run, send, partition, offset, step.at))
 }
 
 /// Whether the log from which a reader got `step` had another batch at `offset` than the log has at the end.
@@ -272,12 +276,15 @@ fn violation(
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::event::Event;
+    use tribunal_engine::id::ProducerId;
     use tribunal_engine::message::Acks;
 
     use super::*;
     use crate::checker::group::sample::GroupSample;
     use crate::checker::sample::Sample;
-    use crate::evidence::history::Reset;
+    use crate::checker::transaction::sample::TransactionSample;
+    use crate::evidence::history::{Reset, TransactionEnd};
 
     const LOG: &[(i64, u32, u64)] = &[(0, 0, 0), (1, 0, 1), (2, 0, 2), (5, 0, 3)];
 
@@ -380,5 +387,30 @@ mod tests {
         sample.owns(life, 0, 3, (30, None));
         sample.is_given(life, 0, 2..3);
         assert_eq!(sample.finish(NoSkippedRecords).violated(), 0);
+    }
+
+    #[test]
+    fn what_was_aborted_when_a_reader_passed_it_was_not_skipped() {
+        let violated = |markers: &[(i64, bool)], second: u64| {
+            let mut run = TransactionSample::new();
+            run.transaction(1, TransactionEnd::Committed);
+            run.transaction(1, TransactionEnd::Unknown);
+            run.another_producer();
+            run.transaction(1, TransactionEnd::Committed);
+            run.sample.log_is(&[(0, 0, 0), (1, 0, 1), (2, 1, 0)]);
+            run.committed_are(&[0, 1, 2]);
+            run.sample.reader("audit-0", &[(0, 0, 0), (2, 1, 0)]);
+            while run.sample.tick() < Instant::from_nanos(second * 1_000_000_000) {}
+            for (at, &(producer, committed)) in (3..).map(Offset).zip(markers) {
+                let (partition, producer) = (run.sample.partition.clone(), ProducerId(producer));
+                run.sample.event(1, Event::TransactionEnded { partition, producer, epoch: 1, committed, at });
+            }
+            run.sample.history.readers[0].reads[1].at = Instant::from_nanos(2_000_000_000);
+            run.finish(NoSkippedRecords).violated()
+        };
+        assert_eq!(violated(&[(7, false)], 1), 0);
+        assert_eq!(violated(&[(7, false)], 3), 1, "the abort came after the read");
+        assert_eq!(violated(&[(8, false)], 1), 1, "it was another producer's");
+        assert_eq!(violated(&[(7, true), (7, false)], 1), 1, "it ended the next transaction");
     }
 }

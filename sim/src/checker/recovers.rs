@@ -5,10 +5,17 @@
 //! by the runner; here each entry is one violation.
 //!
 //! Why not stricter: the bound is what the settings allow recovery to take ([`Plan::recovery_time`]: sessions, request
-//! timeouts, the latency of the network). A run that had less time to settle and is not done is undecided. How long it
-//! took is measured, not judged (a scenario can demand it with `rto`). Nothing is demanded while faults last.
+//! timeouts, the latency of the network), and the time for syncs that a disk could not keep up with. A run that had less
+//! time to settle and is not done is undecided. How long it took is measured, not judged (a scenario can demand it with
+//! `rto`). Nothing is demanded while faults last.
 //!
 //! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tribunal_engine::id::NodeId;
+use tribunal_engine::variant::Flushes;
 
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation, rule};
@@ -35,7 +42,7 @@ impl Checker for Recovers {
             Recovery::Unanswered(_) if over_quota(run) => &[][..],
             Recovery::Unanswered(sends) => std::slice::from_ref(sends),
         };
-        let (given, needed) = (run.plan.settle_max(), run.plan.recovery_time());
+        let (given, needed) = (run.plan.settle_max(), run.plan.recovery_time() + time_for_syncs(run));
         if let Some(first) = pending.first().filter(|_| given < needed) {
             let reason = format!(
                 "after {} s {first}; with these settings recovery may take {} s: raise `settle` in [run]",
@@ -82,6 +89,27 @@ impl Checker for Recovers {
     }
 }
 
+/// How long the syncs take that `flush.messages` has heaped up: leaders do what is left after the load, then followers do all.
+fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
+    let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
+    for (partition, state) in &run.view.partitions {
+        let Some(topic) = run.plan.topics.iter().find(|topic| topic.name == partition.topic) else {
+            continue;
+        };
+        let Some((_, leader)) = state.legitimate_leader() else { continue };
+        let by_count = leader.end().0 / topic.config.log.flush_messages.max(1);
+        let own = by_count.min(i64::try_from(leader.log.len()).unwrap_or(i64::MAX));
+        state.replicas.keys().for_each(|broker| *syncs.entry(*broker).or_default() += own);
+    }
+    let most = u32::try_from(syncs.into_values().max().unwrap_or(0)).unwrap_or(u32::MAX);
+    let work = run.plan.cluster.disk.fsync.at(0.5).saturating_mul(most);
+    let left = work.saturating_sub(run.plan.run.duration);
+    if left.is_zero() || run.plan.protocol.flushes == Flushes::Shared {
+        return Duration::ZERO;
+    }
+    left + work
+}
+
 /// Whether all sends without an outcome are of clients that send more than their quota.
 fn over_quota(run: &FinishedRun<'_>) -> bool {
     let is_over = |table: &str| {
@@ -94,8 +122,6 @@ fn over_quota(run: &FinishedRun<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::checker::sample::Sample;
 
@@ -122,5 +148,24 @@ mod tests {
         assert_eq!(finding.violated(), 2);
         assert_eq!(finding.violations[0].partition, Some(sample.partition));
         assert_eq!(finding.violations[1].partition, None);
+    }
+
+    #[test]
+    fn syncs_that_have_heaped_up_get_their_time_and_no_more() {
+        let violated = |flush: i64, batches: i64, more: u64| {
+            let mut sample = Sample::new();
+            sample.plan =
+                crate::checker::sample::plan(&[("brokers = 3", "brokers = 3\ndisk = { fsync = \"20ms\" }")]);
+            sample.plan.topics[0].config.log.flush_messages = flush;
+            sample.plan.run.duration = Duration::from_secs(10);
+            sample.plan.run.settle = sample.plan.recovery_time() + Duration::from_secs(more);
+            sample.elect(1, 0, &[1]);
+            (0..batches).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
+            sample.finish(Recovers).violated()
+        };
+        assert_eq!((violated(1, 3000, 109), violated(1, 3000, 110)), (0, 1), "60 s of syncs, 10 s of load");
+        assert_eq!(violated(1, 400, 0), 1, "the disk kept up");
+        assert_eq!(violated(i64::MAX, 3000, 0), 1);
     }
 }

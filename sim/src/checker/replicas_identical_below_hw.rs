@@ -142,8 +142,12 @@ impl ReplicasIdentical {
     fn compare_disks(&mut self, run: &FinishedRun<'_>, partition: &TopicPartition, state: &PartitionView) {
         let disk = |broker: NodeId| run.replica_logs.get(&(partition.clone(), broker));
         let present = |broker: &NodeId| {
-            let replica = state.replicas.get(broker)?;
-            Some((*broker, replica, committed_end(replica)?, disk(*broker)?))
+            let (replica, log) = (state.replicas.get(broker)?, disk(*broker)?);
+            let end = committed_end(replica)?;
+            // Outside the ISR, what a replica has fetched may still wait for its disk.
+            let lags = state.committed.as_ref().is_some_and(|committed| !committed.isr.contains(broker));
+            let written = if lags { sound_end(log) } else { None };
+            Some((*broker, replica, written.map_or(end, |written| end.min(written)), log))
         };
         let leader = state.legitimate_leader().map(|(leader, _)| leader);
         let reference = leader.iter().chain(state.replicas.keys()).find_map(present);
@@ -174,6 +178,13 @@ impl ReplicasIdentical {
             }
         }
     }
+}
+
+/// Where a log ends, unless it is damaged.
+fn sound_end(log: &Bytes) -> Option<Offset> {
+    let mut all = batches(log.clone());
+    let end = all.by_ref().try_fold(Offset::ZERO, |_, batch| batch.ok().map(|batch| batch.next_offset()))?;
+    all.rest().is_empty().then_some(end)
 }
 
 /// Compares the batches of `one` in `from..end` with what `other` holds there. Gives how many, and the first pair
@@ -406,9 +417,7 @@ mod tests {
 
     fn compacted(disks: [&[&str]; 2]) -> Finding {
         let mut sample = two_alike();
-        let partition = sample.partition.clone();
-        let (from, to) = (Offset(0), Offset(2));
-        sample.event(1, Event::Compacted { partition, from, to, bytes_before: 2, bytes_after: 1 });
+        sample.compacts(1, 2);
         for (broker, values) in (1..).zip(disks) {
             let all = disk(values);
             // What is called "" was compacted away.
@@ -430,5 +439,20 @@ mod tests {
     fn compacted_replicas_that_hold_different_records_at_one_offset_are_found() {
         let finding = compacted([&["", "b"], &["a", "c"]]);
         assert_eq!((finding.violated(), finding.violations[0].offset), (1, Some(Offset(1))));
+    }
+
+    #[test]
+    fn only_a_replica_outside_the_isr_may_still_be_writing() {
+        let violated = |isr: &[i32], second: &[&str]| {
+            let mut sample = two_alike();
+            sample.elect(1, 1, isr);
+            for (broker, log) in [(1, disk(&["a", "b"])), (2, disk(second))] {
+                sample.replica_logs.insert((sample.partition.clone(), NodeId(broker)), log);
+            }
+            sample.finding().violated()
+        };
+        assert_eq!(violated(&[1], &["a"]), 0);
+        assert_eq!(violated(&[1], &["c"]), 1, "what it has written must agree");
+        assert_eq!(violated(&[1, 2], &["a"]), 1);
     }
 }

@@ -315,6 +315,12 @@ impl Sample {
         self.event(broker, Event::Acknowledged { partition, base, last, epoch, acks, isr });
     }
 
+    /// A broker compacts what lies before `to`.
+    pub(crate) fn compacts(&mut self, broker: i32, to: i64) {
+        let (partition, from, to) = (self.partition.clone(), Offset::ZERO, Offset(to));
+        self.event(broker, Event::Compacted { partition, from, to, bytes_before: 2, bytes_after: 1 });
+    }
+
     /// A broker truncates.
     pub(crate) fn truncate(&mut self, broker: i32, to: i64) {
         let partition = self.partition.clone();

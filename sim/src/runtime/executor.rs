@@ -31,6 +31,7 @@ const FEW: usize = 16;
 
 /// Where wakers put their tasks, in order. Wakers must be `Send`, though all tasks are on one thread. Loads and stores of atomics
 /// cost nothing extra, a lock does even if it is never contended: it is left for when many tasks wake at once.
+/// So a wake from another thread can get lost. No run that depends on one would be a function of its seed.
 #[derive(Default)]
 struct WakeList {
     length: AtomicUsize,

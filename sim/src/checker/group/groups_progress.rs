@@ -12,6 +12,7 @@
 //! - it reads committed records only, and a producer left a transaction open for longer than a group may take to recover;
 //! - it has no committed offset, and `auto.offset.reset=none` says not where to begin;
 //! - the brokers refuse what its members write or their `transaction.timeout.ms`, or forget their `transactional.id` before it is used;
+//! - the coordinator has refused its last member for good, and the member has ended;
 //! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left.
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
@@ -68,7 +69,10 @@ impl Checker for GroupsProgress {
         let mut found = Found::default();
         for group in groups(run.plan, run.history, run.view) {
             checked += steps(&group).len() as u64;
-            for standstill in standstills(&group, run).into_iter().chain(never_taken(&group, run)) {
+            for standstill in standstills(&group, run)
+                .into_iter()
+                .chain(never_taken(&group, run).or_else(|| given_up(&group, run)))
+            {
                 checked += 1;
                 found.add(|| violation(standstill));
             }
@@ -200,6 +204,15 @@ fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
     }
     let group = group.table.name.clone();
     Some(Standstill { group, from: first.began, until: run.end, waiting, reason })
+}
+
+/// A group whose last member was refused for good: nobody reads what has come since.
+fn given_up(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
+    let last = group.lives.iter().max_by_key(|life| life.ended.unwrap_or(run.end))?;
+    let (from, reason) = (last.ended?, Reason::Refused(last.refused?));
+    let waiting = Lag::of(group, run.view).at(run.end);
+    let is_left = waiting > 0 && !(group.table.config.read_committed && only_aborted(group, run, run.end));
+    is_left.then(|| Standstill { group: group.table.name.clone(), from, until: run.end, waiting, reason })
 }
 
 /// From one step of a group to the next, while there was something to read and a member's process ran.
@@ -483,6 +496,7 @@ fn violation(standstill: Standstill) -> Violation {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::error::ErrorCode;
     use tribunal_engine::event::ElectionReason;
 
     use super::super::sample::GroupSample;
@@ -662,6 +676,27 @@ mod tests {
             sample.finish(GroupsProgress).violated()
         };
         assert_eq!((standstill(4_995), standstill(5_000)), (0, 1));
+    }
+
+    #[test]
+    fn a_group_whose_last_member_was_refused_gets_no_further() {
+        let verdict = |changes: &[(&str, &str)], error: ErrorCode, other_runs: bool| {
+            let mut sample = GroupSample::with(changes);
+            sample.high_watermark(1_000, 0, 50);
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.works(one, 0, (2_000, 2_001));
+            sample.dies(one, 4_000);
+            sample.sample.history.members[one].refused = Some(error);
+            if !other_runs {
+                sample.dies(other, 3_000);
+            }
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        let named = [("\"session.timeout.ms\" = 10000", "\"group.instance.id\" = \"desk\"")];
+        assert_eq!(verdict(&named, ErrorCode::FencedInstanceId, false), "group.instance.id=desk");
+        assert_eq!(verdict(&[], ErrorCode::FencedInstanceId, false), "Broken");
+        assert_eq!(verdict(&[], ErrorCode::GroupMaxSizeReached, false), "Broken", "there was room");
+        assert_ne!(verdict(&[], ErrorCode::FencedInstanceId, true), "Broken");
     }
 
     #[test]

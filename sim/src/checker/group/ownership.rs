@@ -41,7 +41,12 @@ pub(crate) fn intervals<'a>(
                 continue;
             }
             let expelled = group.view.and_then(|view| view.left(&ownership.member, ownership.from));
-            let ends = [ownership.until, life.ended, expelled.map(|departure| departure.at)];
+            let forgotten =
+                group.view.and_then(|view| view.left_and_forgotten(&ownership.member, ownership.from));
+            if forgotten.is_some_and(|left| left < ownership.from) {
+                continue;
+            }
+            let ends = [ownership.until, life.ended, expelled.map(|departure| departure.at), forgotten];
             let until = ends.into_iter().flatten().min().unwrap_or(end);
             let (member, epoch, from) = (ownership.member.as_str(), ownership.epoch, ownership.from);
             all.entry(partition).or_default().push(Interval { life, member, epoch, from, until });

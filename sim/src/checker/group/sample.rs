@@ -219,9 +219,14 @@ impl GroupSample {
 
     /// Another broker becomes the coordinator. It has read that these are the members.
     pub(crate) fn taken_up_by(&mut self, when: u64, broker: i32, members: &[&str]) {
+        self.taken_up_in_epoch(when, broker, 1, members);
+    }
+
+    /// The same, and it has read this epoch.
+    pub(crate) fn taken_up_in_epoch(&mut self, when: u64, broker: i32, epoch: i32, members: &[&str]) {
         self.teller = NodeId(broker);
         let members = members.iter().map(|member| ((*member).to_owned(), None)).collect();
-        self.event(when, Event::GroupLoaded { group: GROUP.to_owned(), epoch: 1, members, stable: true });
+        self.event(when, Event::GroupLoaded { group: GROUP.to_owned(), epoch, members, stable: true });
     }
 
     pub(crate) fn joined(&mut self, when: u64, member: &str, instance: Option<&str>) {

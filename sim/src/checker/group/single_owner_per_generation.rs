@@ -162,6 +162,46 @@ mod tests {
     }
 
     #[test]
+    fn a_later_epoch_without_a_member_shows_that_it_has_left() {
+        let violated = |changes: &[(&str, &str)], epoch: i32, members: &[&str]| {
+            let mut sample = GroupSample::with(changes);
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.taken_up_in_epoch(5, 1, 2, &["a", "b"]);
+            sample.owns(one, 0, 2, (10, Some(60)));
+            sample.taken_up_in_epoch(19, 1, epoch, members);
+            sample.owns(other, 0, 3, (20, None));
+            sample.finish(SingleOwnerPerGeneration).violated()
+        };
+        let kip_848 = [("\"session.timeout.ms\" = 10000", "\"group.protocol\" = \"consumer\"")];
+        assert_eq!(violated(&kip_848, 3, &["b"]), 0);
+        assert_eq!(violated(&kip_848, 2, &["b"]), 1, "the coordinator has forgotten a member");
+        assert_eq!(violated(&kip_848, 3, &["a", "b"]), 1);
+        assert_eq!(violated(&[], 3, &["b"]), 1, "a classic coordinator tells at once who leaves");
+    }
+
+    #[test]
+    fn a_log_that_forgets_a_handover_later_makes_no_two_owners_before() {
+        let violated = |is_stored: bool, owns_again: bool| {
+            let mut sample = GroupSample::new();
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.owns(one, 0, 1, (10, Some(60)));
+            sample.expelled(19, "a");
+            if is_stored {
+                sample.assigned(20, 2, &[("b", &[0])]);
+            }
+            sample.owns(other, 0, 2, (21, None));
+            sample.taken_up_by(50, 2, &["a", "b"]);
+            if owns_again {
+                sample.owns(one, 0, 1, (70, None));
+            }
+            sample.finish(SingleOwnerPerGeneration).violated()
+        };
+        assert_eq!(violated(true, false), 0);
+        assert_eq!(violated(false, false), 1, "nothing was stored without it");
+        assert_eq!(violated(true, true), 1, "it is a member again");
+    }
+
+    #[test]
     fn the_dead_own_nothing() {
         let mut sample = GroupSample::new();
         let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));

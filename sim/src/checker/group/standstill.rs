@@ -1,5 +1,6 @@
 //! Why a consumer group stands still, and which setting allows it.
 
+use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Duration;
 
@@ -42,7 +43,7 @@ pub enum Reason {
     FetchTimesOut,
     /// Its members wait for the answer to their JoinGroup from a machine that lost its power.
     SilentCoordinator,
-    /// The coordinator takes none of its members.
+    /// The coordinator takes none of its members, or none any more.
     Refused(ErrorCode),
     /// Nothing explains it.
     Unknown,
@@ -160,6 +161,13 @@ impl Reason {
                 "A member waits for the answer to its JoinGroup as long as a rebalance may take, and nothing tells it that the machine of the coordinator has lost its power.",
             )),
             Reason::Refused(ErrorCode::GroupIdNotFound) => forgotten(run, table),
+            Reason::Refused(ErrorCode::FencedInstanceId | ErrorCode::UnreleasedInstanceId) => {
+                Some(Excuse::new(
+                    format!("group.instance.id={}", table.properties.get("group.instance.id")?),
+                    "A static member gives up when the coordinator has another under its name: its predecessor, whose session has not ended, or one that a request of its own has made which came late.",
+                ))
+            }
+            Reason::Refused(ErrorCode::GroupMaxSizeReached) => full(run, table),
             Reason::Refused(error) => refused_by(error, run, table).map(|setting| {
                 Excuse::new(
                     setting,
@@ -180,6 +188,23 @@ fn forgotten(run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
     let lost = rule::group::lost_what_it_stored(run, &stored, refused)?;
     let so = "The coordinator no longer knows the group, and a member of KIP-848 gives up then (GROUP_ID_NOT_FOUND).";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+}
+
+/// Whether the group has had as many members as it may.
+fn full(run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
+    let limits = &run.plan.cluster.config.group;
+    let (setting, most) = match table.config.membership.as_ref()?.group_protocol {
+        GroupProtocol::Classic => ("group.max.size", limits.max_size),
+        GroupProtocol::Consumer => ("group.consumer.max.size", limits.consumer_max_size),
+    };
+    let id = &table.group.as_ref()?.id;
+    let started = run.history.members.iter().filter(|life| life.group == *id).count();
+    (started > most).then(|| {
+        Excuse::new(
+            format!("{setting}={most}"),
+            "A member gives up when its group is full. One that has died keeps its place until its session has ended.",
+        )
+    })
 }
 
 /// The setting because of which a coordinator takes no member.

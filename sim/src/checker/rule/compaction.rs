@@ -47,7 +47,7 @@ fn replaced_by_a_forgotten_one(
 }
 
 /// Whether compaction may have removed a record at a time, because its key had been written again or its transaction was aborted.
-pub(in crate::checker) fn had_made_way(
+pub(in crate::checker) fn was_cleaned_up(
     run: &FinishedRun<'_>,
     send: &Send,
     partition: &TopicPartition,

@@ -2,13 +2,14 @@
 //! went with the power of their machines, rotted on their disks, or were in files that are gone.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_engine::variant::EligibleLeaders;
+use tribunal_engine::variant::{EligibleLeaders, LastResort};
 
 use super::super::{FinishedRun, Violation};
 use super::{Excuse, TOO_SOON};
@@ -28,6 +29,8 @@ struct LostCopies {
     files: Option<FileLossKind>,
     /// Their brokers stopped one after the other.
     in_turn: bool,
+    /// The fault by which one of them lost files after a clean stop, and was elected all the same.
+    trusted: Option<FileLossKind>,
 }
 
 impl FinishedRun<'_> {
@@ -116,24 +119,70 @@ impl FinishedRun<'_> {
         broker: NodeId,
         at: Instant,
     ) -> Option<FileLossKind> {
+        self.lost_files_between(partition, broker, Instant::START..=at)
+    }
+
+    fn lost_files_between(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        time: RangeInclusive<Instant>,
+    ) -> Option<FileLossKind> {
         let name = format!("broker {broker}");
         self.faults.iter().find_map(|fault| {
             let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
             let here = loss.partition.as_ref().is_none_or(|only| only == partition)
                 && fault.targets.contains(&name)
-                && fault.began.is_some_and(|began| began <= at);
+                && fault.began.is_some_and(|began| time.contains(&began));
             here.then_some(loss.kind)
         })
     }
 
+    /// The fault that took files of a replica after a clean stop, if it was elected before `until` without having been in sync again.
+    fn trusted_without_files(
+        &self,
+        wanted: &TopicPartition,
+        cut: &Cut,
+        until: Instant,
+    ) -> Option<FileLossKind> {
+        let has_crashed = self.stopped_before(wanted, cut) != cut.at;
+        if has_crashed || self.plan.protocol.last_resort == LastResort::LongestLog {
+            return None;
+        }
+        let happenings = || self.view.happenings.iter();
+        let own = happenings().rev().filter(|it| it.node == Some(cut.broker) && it.at < cut.at);
+        let down = own.take_while(
+            |it| !matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted),
+        );
+        let stopped = down.filter(|it| matches!(it.what, What::Stopped)).last()?.at;
+        let fault = self.lost_files_between(wanted, cut.broker, stopped..=cut.at)?;
+        let elected =
+            happenings().filter(|it| cut.at <= it.at && it.at < until).find_map(|it| match &it.what {
+                What::Event(Event::IsrChanged { partition, isr, .. })
+                    if partition == wanted && isr.contains(&cut.broker) =>
+                {
+                    Some(false)
+                }
+                What::Event(Event::LeaderElected { partition, leader, reason, .. })
+                    if partition == wanted && *leader == Some(cut.broker) =>
+                {
+                    Some(!matches!(reason, ElectionReason::Unclean | ElectionReason::LastKnownLeader))
+                }
+                _ => None,
+            })?;
+        // A new disk has no mark of a clean stop.
+        (elected && fault != FileLossKind::Disk).then_some(fault)
+    }
+
     /// Whose copies of the batch at `offset` went with the power, rotted or were in files that are gone (of `epoch`, if it is
-    /// known): as many as were missing at one time. A broker that has copied the record anew has lost nothing.
+    /// known): those that were missing `at` that time, or else when most were. A broker that has copied the record anew has lost nothing.
     fn lost_copies(
         &self,
         partition: &TopicPartition,
         state: &PartitionView,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
+        at: Option<Instant>,
     ) -> Option<LostCopies> {
         // A replica that copied a compacted log has a gap there. The batch behind it stands for the place, but for no record.
         let batch_of = |cut: &Cut| {
@@ -184,7 +233,9 @@ impl FinishedRun<'_> {
                 .filter(move |(_, since, until)| *since <= now && now < *until)
                 .map(|(cut, ..)| *cut)
         };
-        let most = missing.iter().map(|(_, since, _)| *since).max_by_key(|since| at_once(*since).count());
+        let most = at.or_else(|| {
+            missing.iter().map(|(_, since, _)| *since).max_by_key(|since| at_once(*since).count())
+        });
         let mut lost: Option<LostCopies> = None;
         for cut in most.into_iter().flat_map(at_once) {
             let all = lost.get_or_insert_default();
@@ -193,7 +244,9 @@ impl FinishedRun<'_> {
             all.files = all.files.or(self.lost_files(partition, cut.broker, cut.at));
             all.in_turn |= Some(self.stopped_before(partition, cut)) != most;
         }
-        lost
+        let trusted =
+            missing.iter().find_map(|(cut, _, until)| self.trusted_without_files(partition, cut, *until));
+        lost.map(|lost| LostCopies { trusted, ..lost })
     }
 
     /// When the process stopped whose successor found that records were gone; there may have been others in between that did
@@ -226,12 +279,12 @@ impl FinishedRun<'_> {
         epoch: Option<LeaderEpoch>,
     ) -> Option<Excuse> {
         let state = self.partition(partition)?;
-        let lost = self.lost_copies(partition, state, offset, epoch)?;
+        let lost = self.lost_copies(partition, state, offset, epoch, None)?;
         let replicas = state.replicas.len().max(1);
         let min = state.min_insync_replicas.min(replicas);
         if lost.brokers.len() < min {
-            let excuse = self.last_known_leader_lost(partition, offset, epoch, &lost);
-            return excuse.or_else(|| self.last_in_sync_lost());
+            let excuse = self.last_known_leader_lost(partition, offset, epoch);
+            return excuse.or_else(|| self.last_in_sync_lost()).or_else(|| lost.trusted.map(trusted));
         }
         if let Some(fault) = lost.disk_fault {
             return Some(broken_disk(fault));
@@ -331,7 +384,6 @@ impl FinishedRun<'_> {
         wanted: &TopicPartition,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
-        lost: &LostCopies,
     ) -> Option<Excuse> {
         let state = self.partition(wanted)?;
         let min = state.min_insync_replicas.min(state.replicas.len().max(1));
@@ -342,11 +394,14 @@ impl FinishedRun<'_> {
                 leader: Some(leader),
                 reason: ElectionReason::LastKnownLeader,
                 ..
-            }) if partition == wanted && lost.brokers.contains(leader) => Some(happening.at),
+            }) if partition == wanted => {
+                let lost = self.lost_copies(wanted, state, offset, epoch, Some(happening.at))?;
+                lost.brokers.contains(leader).then_some((happening.at, lost))
+            }
             _ => None,
         });
         // The offset may have been used several times: each election counts for the record that stood there then.
-        let was_taken = elections.any(|elected| {
+        let taken = elections.find(|&(elected, _)| {
             let earlier = || state.appends.iter().take_while(|append| append.at <= elected);
             let epoch =
                 earlier().filter(|it| holds(&it.batch, offset, epoch)).last().map(|last| last.batch.epoch);
@@ -356,10 +411,19 @@ impl FinishedRun<'_> {
             let stops = happenings().filter(|it| {
                 written.at <= it.at && it.at <= elected && matches!(it.what, What::Crashed | What::PowerLost)
             });
-            let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node);
+            // Who copied the log when compaction or retention had removed the record stands for it all the same.
+            let came_later = |node: &NodeId| {
+                let behind =
+                    earlier().find(|it| it.broker == *node && written.at <= it.at && offset < it.batch.base);
+                behind.is_some_and(|it| {
+                    offset < self.compacted_before(wanted, it.at)
+                        || state.deletions.iter().any(|one| one.at <= it.at && offset < one.log_start)
+                })
+            };
+            let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node) || came_later(node);
             stops.filter_map(|stop| stop.node).filter(had_it).collect::<BTreeSet<_>>().len() >= min
         });
-        was_taken.then(|| {
+        taken.map(|(_, lost)| {
             if lost.files.is_some() {
                 return Excuse::new(
                     format!("min.insync.replicas={min}"),
@@ -378,6 +442,28 @@ impl FinishedRun<'_> {
     pub(in crate::checker) fn after_unclean_election(&self, violation: &Violation) -> Option<Excuse> {
         let mut elections = self.unclean_elections(violation.partition.as_ref()?);
         elections.any(|(_, elected)| violation.at.is_none_or(|at| at >= elected)).then(unclean)
+    }
+
+    /// Excuses that a reader was given what only its leader took for committed: the controller had deposed that leader without
+    /// its knowing, and elected the next one uncleanly.
+    pub(in crate::checker) fn read_before_unclean_election(&self, read: &Violation) -> Option<Excuse> {
+        let (wanted, offset, at) = (read.partition.as_ref()?, read.offset?, read.at?);
+        let moves = &self.partition(wanted)?.high_watermarks;
+        let passed = moves.iter().find(|one| one.at <= at && one.to > offset)?;
+        let happenings = || self.view.happenings.iter();
+        let mut own = happenings().rev().filter(|it| it.node == Some(passed.broker) && it.at <= passed.at);
+        let led = own.find_map(|it| match &it.what {
+            What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted => Some(*epoch),
+            _ => None,
+        })?;
+        let next =
+            happenings().find_map(|it| match &it.what {
+                What::Event(Event::LeaderElected {
+                    partition, leader: Some(leader), epoch, reason, ..
+                }) if partition == wanted && *epoch > led && *leader != passed.broker => Some(*reason),
+                _ => None,
+            })?;
+        (next == ElectionReason::Unclean).then(unclean)
     }
 
     /// Excuses that a replica of the partition holds, or serves, what no other has: bits rotted on its disk.
@@ -423,6 +509,14 @@ impl FinishedRun<'_> {
         self.after_unclean_election(violation)
             .or_else(|| self.too_many_copies_lost(violation.partition.as_ref()?, violation.offset?, None))
     }
+}
+
+/// The excuse of files that were taken from a broker which had stopped in good order.
+fn trusted(fault: FileLossKind) -> Excuse {
+    Excuse::new(
+        format!("{} after a clean stop", fault.name()),
+        "A broker that stopped in good order stays eligible to lead (KIP-966): Kafka believes its .kafka_cleanshutdown, whatever became of its logs. Delete that file when you touch them.",
+    )
 }
 
 /// The excuse of a disk that broke its word, or its bits.

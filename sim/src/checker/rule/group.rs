@@ -43,8 +43,8 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         return Some(deleted);
     }
     let passed = one.passed.unwrap_or(run.end);
-    let made_way = |send| compaction::had_made_way(run, send, &one.partition, one.offset, passed);
-    if !one.was_given && jump.is_none() && sent.is_some_and(made_way) {
+    let cleaned_up = |send| compaction::was_cleaned_up(run, send, &one.partition, one.offset, passed);
+    if !one.was_given && jump.is_none() && sent.is_some_and(cleaned_up) {
         return Some(Excuse::new(
             "cleanup.policy=compact",
             "Its key had been written again or its transaction aborted, and the replica that the group read had compacted it away.",

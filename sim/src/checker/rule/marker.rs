@@ -14,6 +14,28 @@ use crate::evidence::history::{RecordId, Transaction};
 use crate::evidence::view::{Append, What};
 
 impl FinishedRun<'_> {
+    /// Whether the nearest marker behind a record at `offset` was an abort at `until`, whatever became of it later.
+    pub(in crate::checker) fn was_aborted_at(
+        &self,
+        record: RecordId,
+        wanted: &TopicPartition,
+        offset: Offset,
+        until: Instant,
+    ) -> bool {
+        let Some((_, one)) = self.transaction_of(record) else { return false };
+        let then = self.view.happenings.iter().filter(|it| (one.began..=until).contains(&it.at));
+        let ends = then.filter_map(|it| match &it.what {
+            What::Event(Event::TransactionEnded { partition, producer, committed, at, .. })
+                if partition == wanted && *producer == one.owner.0 && *at > offset =>
+            {
+                Some((*at, *committed))
+            }
+            _ => None,
+        });
+        // Of two at one offset, the later has replaced the other.
+        ends.rev().min_by_key(|(at, _)| *at).is_some_and(|(_, committed)| !committed)
+    }
+
     /// Excuses that a record at `offset` counts otherwise than its producer was told, because the marker behind it is gone.
     pub(super) fn marker_of_record_lost(
         &self,

@@ -51,6 +51,8 @@ pub struct Known<'a> {
     by_size: RefCell<BTreeMap<(TopicPartition, Instant), bool>>,
     /// The place of each transaction in the history, by its first record.
     transactions: OnceCell<BTreeMap<RecordId, usize>>,
+    /// What members have made of each record.
+    results: OnceCell<BTreeMap<(&'a TopicPartition, Offset), Vec<RecordId>>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
 }

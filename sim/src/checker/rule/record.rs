@@ -1,5 +1,7 @@
 //! The promise for one record: lost, displaced, stored twice, or replaced at its offset.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
@@ -237,9 +239,25 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
     gone(run, acks, send, partition, Some(offset))
         // Or retention took it, and then the log went back behind its own start.
         .or_else(|| run.given_up_since(partition, offset, run.deletion_of(partition, offset, send)?.at))
+        .or_else(|| came_back(run, send, partition, offset))
 }
 
-fn repeats(config: &ProducerConfig) -> bool {
+/// Whether a later leader had the record at its offset again, and all that had stood there in between may be gone.
+fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+    let state = run.partition(wanted)?;
+    let own = run.epoch_of_batch(wanted, offset, run.acknowledgements(wanted, offset, send).next()?);
+    let here = state.appends.iter().filter(|append| holds(&append.batch, offset, None));
+    let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
+    let newest = *between.last()?;
+    run.view.happenings.iter().find(|it| {
+        matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > newest)
+            && it.node.and_then(|node| state.held(node, offset, it.at)).is_some_and(|had| had.batch.epoch == own)
+    })?;
+    let excuses = between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch)));
+    excuses.collect::<Option<Vec<_>>>()?.pop()
+}
+
+pub(super) fn repeats(config: &ProducerConfig) -> bool {
     config.retries > 0
 }
 
@@ -280,8 +298,7 @@ mod tests {
             let mut sample = led();
             write(&mut sample, 0, 1);
             write(&mut sample, 1, later_key);
-            let (partition, from, to) = (sample.partition.clone(), Offset(0), Offset(2));
-            sample.event(1, Event::Compacted { partition, from, to, bytes_before: 2, bytes_after: 1 });
+            sample.compacts(1, 2);
             ALL.iter().for_each(|broker| sample.power_cycle(*broker, 1));
             sample.log_is(&[]);
             sample.judged(Guarantee::NoAckedRecordLost)
@@ -317,6 +334,31 @@ mod tests {
         assert_eq!(verdict(&ALL), NOT_FLUSHED);
         assert_eq!(verdict(&[1, 2]), "transaction.state.log.min.isr=2");
         assert_eq!(verdict(&[1]), "Broken");
+    }
+
+    #[test]
+    fn a_record_may_come_back_if_the_one_that_had_taken_its_place_may_be_lost() {
+        let allowed = |loses_it: fn(&mut Sample)| {
+            let mut sample = Sample::new();
+            let producer = sample.producer(Acks::Leader);
+            sample.elect(1, 0, &[1, 2]);
+            let record = sample.acked(producer, 0);
+            sample.append(1, 0, 0, 0, true);
+            sample.acknowledge(1, 0, 0, Acks::Leader, &[1, 2]);
+            sample.history.sends[0][0].completed = Some(sample.tick());
+            sample.elect(2, 1, &[2, 3]);
+            [2, 3].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 2));
+            sample.high_watermark(2, 1);
+            loses_it(&mut sample);
+            sample.elect(1, 2, &[1, 2]);
+            sample.high_watermark(1, 1);
+            let run = sample.outcome();
+            let send = run.history.send(record).expect("it was sent");
+            came_back(&run.finished(&sample.plan), send, &sample.partition, Offset(0)).is_some()
+        };
+        assert!(allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0))));
+        assert!(!allowed(|sample| sample.power_cycle(2, 0)), "a copy was left");
+        assert!(!allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.truncate(broker, 0))));
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! What a topic's retention takes: acknowledged records that are deleted because they are old, or too many.
 //!
 //! The excuse is proved by what producers sent, not by what brokers say of their logs: the age of the record, and the
-//! bytes that were written after it, with the markers of transactions. Whole segments are deleted, and batches may be compressed: a log may keep more than
-//! the settings ask for, never less.
+//! bytes that were written after it, with the markers of transactions and the copies that retries leave. Whole segments are deleted, and
+//! batches may be compressed: a log may keep more than the settings ask for, never less.
 
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
@@ -11,6 +11,7 @@ use tribunal_engine::time::Duration;
 
 use super::super::FinishedRun;
 use super::Excuse;
+use super::record::repeats;
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{Deletion, What};
 
@@ -75,14 +76,26 @@ impl FinishedRun<'_> {
                 // Where it went is not known: it may have been here.
                 _ => true,
             };
-            let sent = |sends: &Vec<Send>| {
-                let before = sends.iter().take_while(|send| send.invoked <= deletion.at);
-                before.filter(stays).map(|send| (send.size + RECORD_OVERHEAD_MAX) as u64).sum::<u64>()
+            let before = || {
+                let all = self.history.sends.iter();
+                all.flat_map(|sends| sends.iter().take_while(|send| send.invoked <= deletion.at))
             };
+            let bytes = |send: &Send| (send.size + RECORD_OVERHEAD_MAX) as u64;
             let markers = self.view.happenings.iter().take_while(|it| it.at <= deletion.at).filter(|it| {
                 matches!(&it.what, What::Event(Event::TransactionEnded { partition, at, .. }) if partition == wanted && *at >= deletion.log_start)
             });
-            self.history.sends.iter().map(sent).sum::<u64>() + markers.count() as u64 * MARKER_BYTES >= limit
+            let markers = markers.count() as u64;
+            // Offsets beyond those of sends and markers hold copies, if a producer sends again and is not recognised.
+            let appends = self.partition(wanted).into_iter().flat_map(|state| &state.appends);
+            let newest = appends.take_while(|it| it.at <= deletion.at).map(|it| (it.batch.epoch, it.batch.last)).max();
+            let offsets = newest.and_then(|(_, last)| u64::try_from(last.next().since(deletion.log_start)).ok());
+            let copies = offsets.unwrap_or(0).saturating_sub(before().filter(stays).count() as u64 + markers);
+            let may_be_copied = |send: &&Send| {
+                let writer = self.producer(send.record.producer).filter(|it| *it.topic == wanted.topic);
+                writer.is_some_and(|it| !it.config.enable_idempotence && repeats(it.config))
+            };
+            let largest = before().filter(may_be_copied).map(bytes).max().unwrap_or(0);
+            before().filter(stays).map(bytes).sum::<u64>() + copies * largest + markers * MARKER_BYTES >= limit
         })
     }
 }
@@ -176,6 +189,52 @@ mod tests {
         let send = send.clone();
         let excuse = run.finished(&sample.plan).retention(&sample.partition, Offset(0), &send);
         assert_eq!(excuse.map(|excuse| excuse.setting).as_deref(), Some("retention.ms=10"));
+    }
+
+    #[test]
+    fn a_deletion_takes_what_was_compacted_away_before_its_replica_copied_the_log() {
+        let excuse = |compacted_before: i64, high_watermark: i64, copied: &[i64]| {
+            let mut sample = Sample::new();
+            sample.plan.topics[0].config.log.retention_millis = 1;
+            let partition = sample.partition.clone();
+            let producer = sample.producer(Acks::All);
+            sample.elect(1, 0, &[1, 3]);
+            sample.acked(producer, 1);
+            (0..3).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            sample.acknowledge(1, 1, 0, Acks::All, &[1, 3]);
+            sample.history.sends[0][0].completed = Some(sample.tick());
+            sample.high_watermark(1, high_watermark);
+            sample.compacts(1, compacted_before);
+            copied.iter().for_each(|offset| sample.append(2, *offset, *offset, 0, false));
+            for log_start in [Offset(1), Offset(3)] {
+                sample.event(2, Event::LogStart { partition: partition.clone(), log_start });
+            }
+            let run = sample.outcome();
+            run.finished(&sample.plan).retention(&partition, Offset(1), &run.history.sends[0][0]).is_some()
+        };
+        assert!(excuse(3, 3, &[0, 2]));
+        assert!(!excuse(1, 3, &[0, 2]), "replication has left it out");
+        assert!(!excuse(3, 1, &[0, 2]), "it was never committed");
+        assert!(!excuse(3, 3, &[]), "an empty log has only begun behind it");
+    }
+
+    #[test]
+    fn copies_of_a_retry_take_room_too() {
+        let allowed = |idempotent: bool, last: i64| {
+            let mut sample = Sample::new();
+            sample.plan.producers[0].config.enable_idempotence = idempotent;
+            sample.plan.topics[0].config.log.retention_bytes = 1000;
+            let (producer, partition) = (sample.producer(Acks::All), sample.partition.clone());
+            sample.acked(producer, 0);
+            sample.acked(producer, last);
+            (0..=last).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            sample.event(1, Event::LogStart { partition: partition.clone(), log_start: Offset(1) });
+            let run = sample.outcome();
+            run.finished(&sample.plan).retention(&partition, Offset(0), &run.history.sends[0][0]).is_some()
+        };
+        assert!(allowed(false, 4));
+        assert!(!allowed(false, 3), "there was room for it");
+        assert!(!allowed(true, 4), "an idempotent producer leaves no copies");
     }
 
     fn setting(verdict: &Verdict) -> &str {

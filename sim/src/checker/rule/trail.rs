@@ -32,6 +32,18 @@ impl<'a> FinishedRun<'a> {
         (one.producer == record.producer && one.records.contains(&record.sequence)).then_some((number, one))
     }
 
+    /// The records that members have made of the one at a place.
+    pub(in crate::checker) fn results_of(&self, partition: &TopicPartition, offset: Offset) -> Vec<RecordId> {
+        let all = self.known.results.get_or_init(|| {
+            let mut all: BTreeMap<_, Vec<RecordId>> = BTreeMap::new();
+            for (result, from) in &self.history.derived {
+                all.entry((&from.0, from.1)).or_default().push(*result);
+            }
+            all
+        });
+        all.get(&(partition, offset)).cloned().unwrap_or_default()
+    }
+
     /// What is known of a partition.
     pub(in crate::checker) fn partition(&self, partition: &TopicPartition) -> Option<&'a PartitionView> {
         self.view.partitions.get(partition)

@@ -12,7 +12,7 @@ use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::{RecordId, Send};
+use crate::evidence::history::Send;
 use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
@@ -97,11 +97,10 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         });
         return reads_all.or_else(input_lost);
     }
+    let results = run.results_of(partition, offset);
     // A transaction that ended otherwise than its producer knows counts where it should not, or does not where it should.
     let ended_otherwise = (group.commit == Commit::InTransaction).then(|| {
-        let own =
-            run.history.derived.iter().filter(|(_, from)| **from == one.place).map(|(record, _)| record);
-        let mut theirs = own.filter_map(|record| run.transaction_of(*record));
+        let mut theirs = results.iter().filter_map(|record| run.transaction_of(*record));
         theirs.find_map(|(transaction, _)| decided_by_a_late_request(run, transaction))
     });
     if let Some(excuse) = ended_otherwise.flatten() {
@@ -128,8 +127,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             "Without idempotence a request that was written but not answered is written again by the retry.",
         ));
     }
-    let results = run.history.derived.iter().filter(|(_, from)| **from == one.place);
-    let mut sends = results.clone().filter_map(|(record, _): (&RecordId, _)| run.history.send(*record));
+    let mut sends = results.iter().filter_map(|record| run.history.send(*record));
     if one.results == 0 {
         let was_given = run.history.members.iter().filter(|life| life.group == group.id).any(|life| {
             let mut given = life.deliveries.iter().filter(|given| given.offset == one.place.1);
@@ -146,9 +144,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         if let Some(excuse) = super::group::unprocessed(run, &skipped) {
             return Some(excuse);
         }
-    } else if let Some(first) =
-        results.clone().filter_map(|(record, _)| run.history.send(*record)).map(|send| send.invoked).min()
-    {
+    } else if let Some(first) = sends.clone().map(|send| send.invoked).min() {
         // The offsets may have been lost after the first result.
         let stored = Stored { group: group.id.clone(), since: first };
         if let Some(excuse) = super::group::lost_what_it_stored(run, &stored, None) {

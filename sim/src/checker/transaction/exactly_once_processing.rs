@@ -141,8 +141,8 @@ fn results<'a>(run: &FinishedRun<'a>) -> BTreeMap<(&'a str, &'a TopicPartition, 
 
 /// Whether a result may be there and not be seen: its topic is compacted or cut, or an open transaction stands before it.
 fn may_be_hidden(run: &FinishedRun<'_>, partition: &TopicPartition, offset: Offset) -> bool {
-    let its = run.history.derived.iter().filter(|(_, from)| (&from.0, from.1) == (partition, offset));
-    let mut sends = its.filter_map(|(record, _)| run.history.send(*record));
+    let mut sends =
+        run.results_of(partition, offset).into_iter().filter_map(|record| run.history.send(record));
     sends.any(|send| {
         let writer = run.producer(send.record.producer);
         let placed = writer

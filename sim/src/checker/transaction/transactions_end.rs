@@ -69,6 +69,17 @@ mod tests {
     use crate::evidence::history::TransactionEnd;
 
     #[test]
+    fn a_transaction_has_the_time_that_it_takes_to_send_its_marker_again() {
+        let within = |timeout: u64| {
+            let mut plan = crate::checker::sample::plan(&[]);
+            plan.producers[0].config.transaction_timeout = std::time::Duration::from_secs(timeout);
+            plan.transactions_end_within().as_secs()
+        };
+        assert_eq!(within(3), 30 + 9 + 5, "the request for a marker times out");
+        assert_eq!(within(60), 60 + 10 + 9 + 5, "the two waits run side by side");
+    }
+
+    #[test]
     fn a_partition_that_cannot_be_read_to_its_end_is_found() {
         let mut sample = TransactionSample::new();
         sample.transaction(3, TransactionEnd::Committed);

@@ -4,9 +4,10 @@
 //! the unsaved state of the old one is ignored, and so are its later events, until a coordinator finds them in the log.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::config::OffsetReset;
+use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
@@ -44,6 +45,10 @@ pub struct GroupView {
     pub empty: Vec<(Instant, Option<Instant>)>,
     /// Members that only a deposed coordinator has counted out. They have left if that gets into the log after all.
     perhaps_left: BTreeMap<String, LeaveReason>,
+    /// Members that an assignment was stored without, and that came back because the log lost it: when they were out.
+    forgotten: Vec<(String, Range<Instant>)>,
+    /// The last epoch that a coordinator has told of; `None` for a classic group, whose members join before anything is stored.
+    stored_epoch: Option<i32>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
     pub commits: Vec<AcceptedCommit>,
     /// Offsets that were dropped because they were too old.
@@ -162,7 +167,9 @@ impl GroupView {
                 (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index))
             });
             let group = &table.group.as_ref()?.id;
+            let protocol = table.config.membership.as_ref().map(|member| member.group_protocol);
             let view = GroupView {
+                stored_epoch: (protocol == Some(GroupProtocol::Consumer)).then_some(0),
                 home: Some(partition_of_group(group, plan.cluster.config.group.offsets_topic_num_partitions)),
                 table: table.name.clone(),
                 partitions: partitions.collect(),
@@ -216,21 +223,34 @@ impl GroupView {
         !self.arrivals.iter().any(back)
     }
 
+    /// When a member of this id left, if a coordinator has forgotten that after `since`.
+    pub(crate) fn left_and_forgotten(&self, member: &str, since: Instant) -> Option<Instant> {
+        self.forgotten.iter().find(|(id, out)| id == member && since < out.end).map(|(_, out)| out.start)
+    }
+
     /// A broker has read the partition of `__consumer_offsets` that the group belongs to. If anything is stored of the
     /// group, it has said so just before, with [`Event::GroupLoaded`].
     pub(super) fn moved(&mut self, at: Instant, coordinator: Option<NodeId>) {
         if self.coordinator != coordinator || self.loaded != Some(at) {
-            self.restore(at, coordinator, &[]);
+            self.restore(at, coordinator, &[], 0);
         }
     }
 
     /// The group is what is stored of it. Who had joined or left beyond that has not.
-    fn restore(&mut self, at: Instant, coordinator: Option<NodeId>, members: &[(String, Option<String>)]) {
+    fn restore(
+        &mut self,
+        at: Instant,
+        coordinator: Option<NodeId>,
+        members: &[(String, Option<String>)],
+        epoch: i32,
+    ) {
+        // With KIP-848 a coordinator tells of a change when it is committed. One that lost its place before that has told nothing.
+        let went_on = self.stored_epoch.as_mut().is_some_and(|told| std::mem::replace(told, epoch) < epoch);
         (self.coordinator, self.loaded) = (coordinator, Some(at));
         let before = std::mem::replace(&mut self.members, members.iter().cloned().collect());
         let mut have_left = Vec::new();
         for member in before.keys().filter(|member| !self.members.contains_key(*member)) {
-            match self.perhaps_left.remove(member) {
+            match self.perhaps_left.remove(member).or(went_on.then_some(LeaveReason::Removed)) {
                 Some(why) => have_left.push(Departure { at, member: member.clone(), why }),
                 None => drop(remove_last(&mut self.arrivals, |arrival| arrival.member == *member)),
             }
@@ -243,6 +263,8 @@ impl GroupView {
         });
         for member in self.members.keys().filter(|member| !before.contains_key(*member)) {
             let undone = remove_last(&mut self.departures, |departure| departure.member == *member);
+            let acted_on = undone.as_ref().filter(|left| stored.is_some_and(|stored| left.at <= stored));
+            self.forgotten.extend(acted_on.map(|left| (member.clone(), left.at..at)));
             self.perhaps_left.extend(undone.map(|departure| (departure.member, departure.why)));
         }
         self.departures.extend(have_left);
@@ -266,13 +288,14 @@ impl GroupView {
             return;
         }
         match event {
-            Event::GroupLoaded { members, stable, .. } => {
-                self.restore(at, node, members);
+            Event::GroupLoaded { members, stable, epoch, .. } => {
+                self.restore(at, node, members, *epoch);
                 if let Some(rebalance) = self.rebalances.last_mut().filter(|_| *stable) {
                     rebalance.ended.get_or_insert(at);
                 }
             }
             Event::GroupRebalanceBegan { epoch, why, .. } => {
+                self.stored_epoch = self.stored_epoch.and(Some(*epoch));
                 self.rebalances.push(Rebalance {
                     began: at,
                     epoch: *epoch,

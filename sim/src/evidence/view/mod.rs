@@ -12,7 +12,7 @@ mod group;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event, QuorumRole};
@@ -225,6 +225,8 @@ pub struct Deletion {
     pub log_start: Offset,
     /// What the replica had before it, by epoch. That of a deposed leader may be other records than the others had there.
     pub taken: BTreeMap<LeaderEpoch, RangeInclusive<Offset>>,
+    /// The part of it that had been compacted. A replica that copied this part later has never had all of its records.
+    pub compacted: Range<Offset>,
 }
 
 impl Deletion {
@@ -290,8 +292,12 @@ impl PartitionView {
         since: Instant,
     ) -> Option<&Deletion> {
         let mut later = self.deletions.iter().skip(self.deletions.partition_point(|one| one.at < since));
-        let found =
-            later.find(|one| one.log_start > offset && (epoch.is_none() || one.took(offset) == epoch))?;
+        let was_committed = || self.committed_log.iter().any(|batch| holds(batch, offset, epoch));
+        let took = |one: &Deletion| match one.took(offset) {
+            None => one.compacted.contains(&offset) && was_committed(),
+            had => had == epoch,
+        };
+        let found = later.find(|one| one.log_start > offset && (epoch.is_none() || took(one)))?;
         let was_given_up =
             |epoch| self.was_truncated(offset, epoch, found.at) || self.was_replaced(offset, epoch, found.at);
         (!epoch.is_some_and(was_given_up)).then_some(found)
@@ -691,7 +697,9 @@ impl ClusterView {
                     let offsets = taken.entry(batch.epoch).or_insert(batch.base..=batch.last);
                     *offsets = *offsets.start()..=batch.last.min(log_start.plus(-1));
                 }
-                partition.deletions.push(Deletion { at, log_start: *log_start, taken });
+                let compacted =
+                    replica.log_start..(*log_start).min(replica.end()).min(partition.compacted_before);
+                partition.deletions.push(Deletion { at, log_start: *log_start, taken, compacted });
                 replica.log_start = *log_start;
                 replica.high_watermark = replica.high_watermark.max(*log_start);
             }

@@ -52,7 +52,7 @@ pub(super) fn steps(run: &RunOutcome, lost: &Lost<'_>, trace: &Trace<'_>) -> Vec
     steps.push(acked(lost, trace));
     steps.extend(trace.fault.map(struck));
     steps.extend(trace.election.map(|election| elected(&election, lost, trace)));
-    steps.extend(trace.cuts.iter().map(|cut| removed(cut, trace)));
+    steps.extend(trace.cuts.iter().map(|cut| removed(run, cut, trace)));
     steps.extend(trace.deletion.map(|deletion| deleted(deletion, lost)));
     steps.push(missing(run, lost, trace));
     // The last one stays the last: it is about the end of the run.
@@ -187,14 +187,19 @@ fn elected(election: &Election, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep
         .towards(Some(broker(*leader)), true)
 }
 
-fn removed(cut: &Cut, trace: &Trace<'_>) -> ChainStep {
+fn removed(run: &RunOutcome, cut: &Cut, trace: &Trace<'_>) -> ChainStep {
     let records: i64 = cut.lost.iter().map(|batch| batch.last.since(batch.base) + 1).sum();
     let records = if records == 1 { "1 record".to_owned() } else { format!("{records} records") };
     let (label, text) = if cut.why == LOST_AT_RESTART {
-        let text = format!(
-            "Broker {} is back with a log that ends at {}; {records} had not reached its disk.",
-            cut.broker, cut.to
-        );
+        let mut own =
+            run.view.happenings.iter().rev().filter(|it| it.node == Some(cut.broker) && it.at <= cut.at);
+        let stop = own.find(|it| matches!(it.what, What::PowerLost | What::Crashed | What::Stopped));
+        // Otherwise they may have been there, in files that were cut or deleted.
+        let how = match stop.is_some_and(|stop| matches!(stop.what, What::PowerLost)) {
+            true => format!("{records} had not reached its disk"),
+            false => format!("its disk lacks {records}"),
+        };
+        let text = format!("Broker {} is back with a log that ends at {}; {how}.", cut.broker, cut.to);
         ("lost at restart", text)
     } else {
         let after =

@@ -721,3 +721,81 @@ fn a_client_that_sends_more_than_its_quota_may_still_wait() {
     assert_eq!(recovers(None), Verdict::Broken);
     assert_eq!(recovers(Some(1_000_000_000)), Verdict::Broken);
 }
+
+#[test]
+fn what_a_last_known_leader_lacked_counts_at_its_election_whoever_loses_it_later() {
+    let judged = |other: What, has_it_again: bool| {
+        let mut sample = Sample::new();
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.process(2, other);
+        sample.power_cycle(1, 0);
+        if has_it_again {
+            sample.append(1, 0, 0, 0, false);
+        }
+        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        sample.event(2, Event::Recovered { partition: sample.partition.clone(), end: Offset(1) });
+        sample.elect(2, 2, &[2]);
+        if !has_it_again {
+            sample.append(1, 0, 0, 0, false);
+        }
+        sample.power_cycle(2, 0);
+        event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
+    };
+    assert_eq!(setting(&judged(What::Crashed, false)), "log.flush.interval.messages (default)");
+    assert_eq!(judged(What::Paused, false), Verdict::Broken, "the other was eligible");
+    assert_eq!(judged(What::Crashed, true), Verdict::Broken, "it lacked nothing when it was elected");
+}
+
+#[test]
+fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_uncleanly() {
+    let judged = |compacted: i64, copied: bool, third: What| {
+        let mut sample = Sample::new();
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.append(1, 1, 1, 0, true);
+        sample.compacts(1, compacted);
+        if copied {
+            sample.append(3, 1, 1, 0, false);
+        }
+        sample.process(3, third);
+        sample.power_cycle(1, 0);
+        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
+    };
+    assert_eq!(setting(&judged(2, true, What::Crashed)), "log.flush.interval.messages (default)");
+    assert_eq!(judged(0, true, What::Crashed), Verdict::Broken, "nothing explains the gap");
+    assert_eq!(judged(2, false, What::Crashed), Verdict::Broken, "it had not come so far");
+    assert_eq!(judged(2, true, What::Paused), Verdict::Broken, "it was eligible");
+}
+
+#[test]
+fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
+    let judged = |action: &str, stop: What, is_strict: bool| {
+        let mut sample = Sample::new();
+        let fault =
+            format!("fault.files = {{ at = \"1s\", action = \"{action}\", target = \"broker 1\" }}\n[run]");
+        sample.plan = plan(&[("[run]", &fault)]);
+        if is_strict {
+            sample.plan.protocol.last_resort = tribunal_engine::variant::LastResort::LongestLog;
+        }
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.process(1, stop);
+        let (name, began, targets) = ("files".to_owned(), Some(sample.tick()), vec!["broker 1".to_owned()]);
+        sample.faults.push(FaultRecord {
+            name,
+            firing: None,
+            strike: 0,
+            began,
+            ended: began,
+            targets,
+            struck: None,
+        });
+        sample.process(1, What::Started);
+        sample.event(1, Event::Recovered { partition: sample.partition.clone(), end: Offset(0) });
+        sample.elect_because(ElectionReason::EligibleReplicaReturned, 1, 1, &[1]);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged("cut-file", What::Stopped, false), "cut-file after a clean stop");
+    assert_eq!(judged("cut-file", What::Crashed, false), "Broken", "it was not eligible");
+    assert_eq!(judged("replace-disk", What::Stopped, false), "Broken", "the mark went with the disk");
+    assert_eq!(judged("cut-file", What::Stopped, true), "Broken", "this protocol checks the logs");
+}

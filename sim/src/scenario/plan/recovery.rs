@@ -34,12 +34,13 @@ impl Plan {
     }
 
     /// How long a transaction may stay open that nobody ends: its coordinator aborts it after its timeout, and looks for such
-    /// from time to time.
+    /// from time to time. A marker that went to a leader which died is sent again when that request has timed out.
     #[must_use]
     pub fn transactions_end_within(&self) -> Duration {
         let timeouts = self.writers().map(|writer| writer.config.transaction_timeout);
-        let looks = self.cluster.config.transaction.abort_timed_out_interval;
-        timeouts.max().unwrap_or_default() + looks + self.cluster.config.broker_session_timeout + SLACK
+        let broker = &self.cluster.config;
+        let aborted = timeouts.max().unwrap_or_default() + broker.transaction.abort_timed_out_interval;
+        aborted.max(broker.replica_socket_timeout) + broker.broker_session_timeout + SLACK
     }
 
     /// How long the run may settle: what the scenario says, or what recovery may take.
