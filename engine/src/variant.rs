@@ -144,7 +144,7 @@ pub enum ControllerChange {
     AtOnce,
 }
 
-/// How many syncs the batches take for which `flush.messages` asks for one.
+/// How many syncs a leader makes for the batches for which `flush.messages` asks for one. Those of a follower are always shared.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Flushes {
     /// One each.

@@ -300,7 +300,7 @@ impl PartitionLog {
             self.partition,
             self.newest_epoch
         );
-        self.append(&batch.with_position(self.end_offset(), epoch), io)
+        self.append(&batch.with_position(self.end_offset(), epoch), self.sharing, io)
     }
 
     /// Appends what the leader sent, as it is.
@@ -325,10 +325,11 @@ impl PartitionLog {
         if epoch < latest || epoch < LeaderEpoch::ZERO {
             return Err(AppendError::OldEpoch { epoch, latest });
         }
-        Ok(self.append(&batch, io))
+        // Kafka's follower appends all that a fetch has brought, and then flushes.
+        Ok(self.append(&batch, Flushes::Shared, io))
     }
 
-    fn append(&mut self, batch: &RecordBatch, io: &mut LogIo) -> BatchId {
+    fn append(&mut self, batch: &RecordBatch, sharing: Flushes, io: &mut LogIo) -> BatchId {
         if let Owner::Unwritten(topic) = self.owner {
             let file = FileName::new(&self.directory, owner::FILE);
             io.push(DiskOp::Append { file, parts: vec![owner::encode(topic)] }, LogCompletion::Housekeeping);
@@ -353,14 +354,14 @@ impl PartitionLog {
         }
         if end.since(self.unflushed_from) >= self.settings.flush_messages {
             self.flushes.push_back((batch.base_offset(), end));
-            self.flush(io);
+            self.flush(sharing, io);
         }
         batch.id()
     }
 
     /// Begins a sync for batches that wait for one. If they share it, not before those in front of them have had theirs.
-    fn flush(&mut self, io: &mut LogIo) {
-        let next = match self.sharing {
+    fn flush(&mut self, sharing: Flushes, io: &mut LogIo) {
+        let next = match sharing {
             Flushes::Each => self.flushes.back(),
             Flushes::Shared => self.flushes.front(),
         };
@@ -459,7 +460,7 @@ impl PartitionLog {
                 }
                 self.settle();
                 self.progress.sync(end);
-                self.flush(io);
+                self.flush(self.sharing, io);
             }
             LogCompletion::Located { generation, position } if generation == self.generation => {
                 if let DiskDone::Read(bytes) = done {

@@ -330,20 +330,25 @@ mod tests {
     #[test]
     fn what_a_deposed_leader_showed_may_go_in_the_unclean_election_of_its_successor() {
         use tribunal_engine::event::ElectionReason::{LeaderLost, Unclean};
-        let allowed = |shown: i64, next| {
+        let allowed = |shown: i64, next, next_has_it: bool| {
             let mut sample = committed_two();
             sample.append(1, 2, 2, 0, true);
+            if next_has_it {
+                sample.append(2, 2, 2, 0, false);
+            }
             sample.high_watermark(1, shown);
             let (at, partition) = (Some(sample.tick()), Some(sample.partition.clone()));
             let read =
                 Violation { at, partition, offset: Some(Offset(2)), ..Violation::saying(String::new()) };
             sample.elect_because(next, 2, 1, &[2]);
-            sample.elect_because(Unclean, 3, 2, &[3]);
+            sample.power_cycle(1, 0);
+            sample.elect_because(Unclean, 1, 2, &[1]);
             sample.allows(&HighWatermarkNeverBack::default(), &read).is_some()
         };
-        assert!(allowed(3, Unclean));
-        assert!(!allowed(2, Unclean), "it was above the leader's own high watermark");
-        assert!(!allowed(3, LeaderLost));
+        assert!(allowed(3, Unclean, false));
+        assert!(!allowed(2, Unclean, false), "it was above the leader's own high watermark");
+        assert!(!allowed(3, LeaderLost, false), "a clean election has lost it");
+        assert!(allowed(3, LeaderLost, true));
     }
 
     #[test]

@@ -74,8 +74,8 @@ pub enum Case {
     Stored(group::Stored),
     /// A group did not get further.
     Standstill(group::groups_progress::Standstill),
-    /// A rebalance had not ended at this time, when it had to.
-    Overdue(Instant),
+    /// A rebalance of this group had not ended at this time, when it had to.
+    Overdue(String, Instant),
     /// A record of a transaction counts and should not, or the other way round.
     Torn(transaction::Torn),
     /// Not exactly one result of a record counts.

@@ -9,6 +9,7 @@
 //! A member may jump, too, that does not know yet that another one has its
 //! partition: after an aborted transaction it goes on where its group is. Reading starts where the reader first reads: what
 //! lies below was never asked for. Going back is not skipping. Records above the last read are merely late.
+//! What was aborted when a reader passed it was not skipped, even if the marker is lost later.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;

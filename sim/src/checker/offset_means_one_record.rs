@@ -208,7 +208,7 @@ fn compare(
         last_read.is_none_or(|read| {
             let Witness::Reader(_, old) = read.witness else { return false };
             read.at < given(ack).0
-                || epochs(ack).1.is_some_and(|new| run.unclean_between(partition, old, new))
+                || epochs(ack).1.is_some_and(|new| record::superseded(run, partition, ack.offset, (old, new)))
         })
     };
     let newest = acks.iter().max_by_key(|ack| (counts(ack), epochs(ack), given(ack), ack.at));

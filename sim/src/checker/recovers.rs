@@ -89,7 +89,7 @@ impl Checker for Recovers {
     }
 }
 
-/// How long the syncs take that `flush.messages` has heaped up: leaders do what is left after the load, then followers do all.
+/// How long the syncs take that `flush.messages` has heaped up on a leader's disk when the load is over.
 fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
     for (partition, state) in &run.view.partitions {
@@ -104,10 +104,7 @@ fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let most = u32::try_from(syncs.into_values().max().unwrap_or(0)).unwrap_or(u32::MAX);
     let work = run.plan.cluster.disk.fsync.at(0.5).saturating_mul(most);
     let left = work.saturating_sub(run.plan.run.duration);
-    if left.is_zero() || run.plan.protocol.flushes == Flushes::Shared {
-        return Duration::ZERO;
-    }
-    left + work
+    if run.plan.protocol.flushes == Flushes::Shared { Duration::ZERO } else { left }
 }
 
 /// Whether all sends without an outcome are of clients that send more than their quota.
@@ -164,7 +161,7 @@ mod tests {
             sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
             sample.finish(Recovers).violated()
         };
-        assert_eq!((violated(1, 3000, 109), violated(1, 3000, 110)), (0, 1), "60 s of syncs, 10 s of load");
+        assert_eq!((violated(1, 3000, 49), violated(1, 3000, 50)), (0, 1), "60 s of syncs, 10 s of load");
         assert_eq!(violated(1, 400, 0), 1, "the disk kept up");
         assert_eq!(violated(i64::MAX, 3000, 0), 1);
     }

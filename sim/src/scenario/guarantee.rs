@@ -167,7 +167,7 @@ guarantees! {
     GroupsProgress {
         name: "groups-progress",
         title: "Groups get further",
-        definition: "A consumer group that has records to read and a member that runs commits further and further.",
+        definition: "A consumer group that has records to read and a member that runs commits further and further, and its last member does not give up.",
         how_checked: "Times without a further commit, while records wait and a member runs, are held against what the settings explain.",
         jepsen: "",
         needs: Needs::Group,

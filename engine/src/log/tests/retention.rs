@@ -201,3 +201,21 @@ fn batches_that_come_during_a_flush_may_share_the_next_one() {
     assert_eq!(durable_after_each_sync(Flushes::Each), [1, 2, 3, 4]);
     assert_eq!(durable_after_each_sync(Flushes::Shared), [1, 4]);
 }
+
+#[test]
+fn a_follower_does_not_sync_each_batch_of_a_fetch() {
+    let mut bench = Bench::with(LogSettings { flush_messages: 1, ..LogSettings::default() });
+    for base in 0..4 {
+        let sent = batch(1, base).with_position(Offset(base), LeaderEpoch(0));
+        bench.log.append_as_follower(sent, &mut bench.io).expect("it follows the end");
+    }
+    let mut seen = Vec::new();
+    while let Some((_, completion)) = bench.perform_one() {
+        let progress = bench.log.progress();
+        assert_eq!(progress.submitted(), progress.durable(), "none counts before it is on disk");
+        if matches!(completion, LogCompletion::Synced { .. }) {
+            seen.push(progress.durable().0);
+        }
+    }
+    assert_eq!(seen, [1, 4]);
+}

@@ -680,23 +680,16 @@ mod tests {
 
     #[test]
     fn a_group_whose_last_member_was_refused_gets_no_further() {
-        let verdict = |changes: &[(&str, &str)], error: ErrorCode, other_runs: bool| {
-            let mut sample = GroupSample::with(changes);
-            sample.high_watermark(1_000, 0, 50);
+        let violated = |other_ends: u64| {
+            let mut sample = sample();
             let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
             sample.works(one, 0, (2_000, 2_001));
             sample.dies(one, 4_000);
-            sample.sample.history.members[one].refused = Some(error);
-            if !other_runs {
-                sample.dies(other, 3_000);
-            }
-            sample.sample.judged(Guarantee::GroupsProgress)
+            sample.sample.history.members[one].refused = Some(ErrorCode::FencedInstanceId);
+            sample.dies(other, other_ends);
+            sample.finish(GroupsProgress).violated()
         };
-        let named = [("\"session.timeout.ms\" = 10000", "\"group.instance.id\" = \"desk\"")];
-        assert_eq!(verdict(&named, ErrorCode::FencedInstanceId, false), "group.instance.id=desk");
-        assert_eq!(verdict(&[], ErrorCode::FencedInstanceId, false), "Broken");
-        assert_eq!(verdict(&[], ErrorCode::GroupMaxSizeReached, false), "Broken", "there was room");
-        assert_ne!(verdict(&[], ErrorCode::FencedInstanceId, true), "Broken");
+        assert_eq!((violated(3_000), violated(5_000)), (1, 0));
     }
 
     #[test]

@@ -11,6 +11,7 @@ pub mod groups_progress;
 pub mod lag;
 pub(crate) mod ownership;
 pub mod rebalance_ends;
+mod refusal;
 #[cfg(test)]
 pub(crate) mod sample;
 pub mod single_owner_per_generation;

@@ -56,8 +56,9 @@ impl Checker for RebalanceEnds {
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let Case::Overdue(due) = violation.case else { return None };
-        run.quorum_lost_by(due)
+        let Case::Overdue(group, due) = &violation.case else { return None };
+        let log = run.log_of_group(group);
+        run.quorum_lost_by(*due).or_else(|| run.awaits_operator(|partition| *partition == log, *due))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -152,7 +153,11 @@ fn violation(
         waited.as_millis(),
         patience.as_millis()
     );
-    Violation { at: Some(since), case: Case::Overdue(since.after(patience)), ..Violation::saying(text) }
+    Violation {
+        at: Some(since),
+        case: Case::Overdue(group.to_owned(), since.after(patience)),
+        ..Violation::saying(text)
+    }
 }
 
 #[cfg(test)]
@@ -308,5 +313,36 @@ mod tests {
         assert_eq!((finding.checked, finding.violated()), (0, 0));
         sample.joined(59_000, "b", None);
         assert_eq!(sample.finish(RebalanceEnds).violated(), 0, "nor for the time until somebody comes");
+    }
+
+    #[test]
+    fn only_the_log_of_the_group_that_awaits_an_operator_excuses_a_rebalance() {
+        use tribunal_engine::event::ElectionReason;
+        use tribunal_engine::id::TopicPartition;
+        use tribunal_engine::offset::Offset;
+        use tribunal_engine::variant::LastResort;
+        let verdict = |topic: &str, lost: u64, end: i64| {
+            let mut sample = GroupSample::new();
+            sample.sample.plan.protocol.last_resort = LastResort::LongestLog;
+            sample.joined(1, "a", None);
+            sample.rebalances(2, None);
+            let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+            let partition = || TopicPartition::new(topic, if topic == "orders" { 0 } else { home.0 });
+            let (epoch, isr, reason) = (LeaderEpoch(2), Vec::new(), ElectionReason::LeaderLost);
+            let nobody = Event::LeaderElected { partition: partition(), leader: None, epoch, isr, reason };
+            sample.happens(lost, 100, What::Event(nobody));
+            for broker in 1..=3 {
+                sample.happens(lost, broker, What::PowerLost);
+                let back = Event::Recovered { partition: partition(), end: Offset(end) };
+                sample.happens(lost, broker, What::Event(back));
+            }
+            let asks = Event::LeaderAwaited { partition: partition(), of: Vec::new() };
+            sample.happens(lost, 100, What::Event(asks));
+            sample.sample.judged(Guarantee::RebalanceEnds)
+        };
+        assert_eq!(verdict("__consumer_offsets", LIMIT, 0), "protocol=longest-log-leads");
+        assert_eq!(verdict("__consumer_offsets", LIMIT + 100, 0), "Broken", "it was overdue before");
+        assert_eq!(verdict("__consumer_offsets", LIMIT, 5), "Broken", "the replicas have records");
+        assert_eq!(verdict("orders", LIMIT, 0), "Broken", "a rebalance needs no leader of what is read");
     }
 }

@@ -1,11 +1,10 @@
 //! Why a consumer group stands still, and which setting allows it.
 
-use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::time::Duration;
 
-use super::Stored;
-use crate::checker::{Excuse, FinishedRun, rule};
+use super::refusal;
+use crate::checker::{Excuse, FinishedRun};
 use crate::scenario::plan::ConsumerPlan;
 
 /// Why a group stood still.
@@ -160,63 +159,8 @@ impl Reason {
                 ),
                 "A member waits for the answer to its JoinGroup as long as a rebalance may take, and nothing tells it that the machine of the coordinator has lost its power.",
             )),
-            Reason::Refused(ErrorCode::GroupIdNotFound) => forgotten(run, table),
-            Reason::Refused(ErrorCode::FencedInstanceId | ErrorCode::UnreleasedInstanceId) => {
-                Some(Excuse::new(
-                    format!("group.instance.id={}", table.properties.get("group.instance.id")?),
-                    "A static member gives up when the coordinator has another under its name: its predecessor, whose session has not ended, or one that a request of its own has made which came late.",
-                ))
-            }
-            Reason::Refused(ErrorCode::GroupMaxSizeReached) => full(run, table),
-            Reason::Refused(error) => refused_by(error, run, table).map(|setting| {
-                Excuse::new(
-                    setting,
-                    "The coordinator refuses every member because of it: the group never works.",
-                )
-            }),
+            Reason::Refused(error) => refusal::excuse(run, table, error),
             Reason::Unknown => None,
         }
     }
-}
-
-/// Whether the coordinator may have lost the group before it refused the first of its members.
-fn forgotten(run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
-    let id = &table.group.as_ref()?.id;
-    let lives = || run.history.members.iter().filter(|life| life.group == *id);
-    let stored = Stored { group: id.clone(), since: lives().map(|life| life.began).min()? };
-    let refused = lives().filter_map(|life| life.refused.and(life.ended)).min();
-    let lost = rule::group::lost_what_it_stored(run, &stored, refused)?;
-    let so = "The coordinator no longer knows the group, and a member of KIP-848 gives up then (GROUP_ID_NOT_FOUND).";
-    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
-}
-
-/// Whether the group has had as many members as it may.
-fn full(run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
-    let limits = &run.plan.cluster.config.group;
-    let (setting, most) = match table.config.membership.as_ref()?.group_protocol {
-        GroupProtocol::Classic => ("group.max.size", limits.max_size),
-        GroupProtocol::Consumer => ("group.consumer.max.size", limits.consumer_max_size),
-    };
-    let id = &table.group.as_ref()?.id;
-    let started = run.history.members.iter().filter(|life| life.group == *id).count();
-    (started > most).then(|| {
-        Excuse::new(
-            format!("{setting}={most}"),
-            "A member gives up when its group is full. One that has died keeps its place until its session has ended.",
-        )
-    })
-}
-
-/// The setting because of which a coordinator takes no member.
-fn refused_by(error: ErrorCode, run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<String> {
-    let member = table.config.membership.as_ref()?;
-    Some(match error {
-        ErrorCode::InvalidSessionTimeout => {
-            format!("session.timeout.ms={}", member.session_timeout.as_millis())
-        }
-        ErrorCode::UnsupportedVersion if !run.plan.cluster.config.group.consumer_protocol => {
-            "group.coordinator.rebalance.protocols=classic".to_owned()
-        }
-        _ => return None,
-    })
 }

@@ -35,7 +35,7 @@ struct Log<'a> {
 
 impl<'a> FinishedRun<'a> {
     /// The log in which the coordinator of a group keeps it.
-    pub(super) fn log_of_group(&self, group: &str) -> TopicPartition {
+    pub(in crate::checker) fn log_of_group(&self, group: &str) -> TopicPartition {
         let home = partition_of_group(group, self.plan.cluster.config.group.offsets_topic_num_partitions);
         TopicPartition::new(TopicName::CONSUMER_OFFSETS, home.0)
     }
@@ -44,6 +44,28 @@ impl<'a> FinishedRun<'a> {
     pub(super) fn log_of_transactions(&self, id: &str) -> TopicPartition {
         let home = partition_of_group(id, self.plan.cluster.config.transaction.state_log_num_partitions);
         TopicPartition::new(TopicName::TRANSACTION_STATE, home.0)
+    }
+
+    /// By when something was in a log in which it counted at `counted`. A broker that was in sync then, though it had stopped and
+    /// was not back yet, had copied it before it stopped.
+    pub(super) fn copied_by(&self, log: &TopicPartition, counted: Instant) -> Instant {
+        let moves = || self.view.internal_moves.iter();
+        let in_sync = moves().rev().filter(|one| one.at <= counted).find_map(|one| match &one.what {
+            What::Event(
+                Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
+            ) if partition == log => Some(isr),
+            _ => None,
+        });
+        let gone_since = |broker: &NodeId| {
+            let mut own = self.view.happenings.iter().rev().filter(|one| one.node == Some(*broker));
+            let stop =
+                own.find(|one| one.at < counted && matches!(one.what, What::Crashed | What::PowerLost))?;
+            let back = moves().filter(|one| one.node == Some(*broker) && one.at > stop.at).find(
+                |one| matches!(&one.what, What::Event(Event::Recovered { partition, .. }) if partition == log),
+            )?;
+            (back.at > counted).then_some(stop.at)
+        };
+        in_sync.into_iter().flatten().filter_map(gone_since).min().unwrap_or(counted)
     }
 
     /// Excuses that something is gone at `until` that was stored in this log at `from`.

@@ -445,7 +445,7 @@ impl FinishedRun<'_> {
     }
 
     /// Excuses that a reader was given what only its leader took for committed: the controller had deposed that leader without
-    /// its knowing, and elected the next one uncleanly.
+    /// its knowing, and elected the next one uncleanly. Successors that never led, or had the record, do not count.
     pub(in crate::checker) fn read_before_unclean_election(&self, read: &Violation) -> Option<Excuse> {
         let (wanted, offset, at) = (read.partition.as_ref()?, read.offset?, read.at?);
         let moves = &self.partition(wanted)?.high_watermarks;
@@ -456,13 +456,20 @@ impl FinishedRun<'_> {
             What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted => Some(*epoch),
             _ => None,
         })?;
-        let next =
-            happenings().find_map(|it| match &it.what {
-                What::Event(Event::LeaderElected {
-                    partition, leader: Some(leader), epoch, reason, ..
-                }) if partition == wanted && *epoch > led && *leader != passed.broker => Some(*reason),
-                _ => None,
-            })?;
+        let began_without = |elected: LeaderEpoch| {
+            happenings().any(|it| {
+                matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, start, .. })
+                    if partition == wanted && *epoch == elected && *start <= offset)
+            })
+        };
+        let next = happenings().find_map(|it| match &it.what {
+            What::Event(Event::LeaderElected { partition, leader: Some(_), epoch, reason, .. })
+                if partition == wanted && *epoch > led =>
+            {
+                (*reason == ElectionReason::Unclean || began_without(*epoch)).then_some(*reason)
+            }
+            _ => None,
+        })?;
         (next == ElectionReason::Unclean).then(unclean)
     }
 

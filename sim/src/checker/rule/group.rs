@@ -140,7 +140,8 @@ pub(in crate::checker) fn lost_what_it_stored(
     stored: &Stored,
     until: Option<Instant>,
 ) -> Option<Excuse> {
-    run.coordinator_lost(&run.log_of_group(&stored.group), stored.since, until.unwrap_or(run.end))
+    let log = run.log_of_group(&stored.group);
+    run.coordinator_lost(&log, run.copied_by(&log, stored.since), until.unwrap_or(run.end))
 }
 
 /// The logs without which a group cannot commit.
@@ -360,6 +361,25 @@ mod tests {
         assert_eq!(allowed_by(&verdict), "min.insync.replicas=1");
         assert_eq!(lost(1, |sample| sample.happens(19, 1, What::PowerLost)), Verdict::Broken);
         assert_eq!(lost(2, |sample| sample.happens(59, 1, What::PowerLost)), Verdict::Broken);
+    }
+
+    #[test]
+    fn a_copy_may_go_with_the_power_before_its_commit_counts() {
+        let verdict = |min: usize, back: u64, in_sync: bool| {
+            lost(min, |sample| {
+                sample.happens(15, 3, What::PowerLost);
+                if !in_sync {
+                    sample.gambles_on_coordinator(17, 1, ElectionReason::LeaderLost);
+                }
+                let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+                let partition = TopicPartition::new("__consumer_offsets", home.0);
+                sample.happens(back, 3, What::Event(Event::Recovered { partition, end: Offset(0) }));
+            })
+        };
+        assert_eq!(allowed_by(&verdict(1, 30, true)), "min.insync.replicas=1");
+        assert_eq!(verdict(1, 18, true), Verdict::Broken, "it was back before the commit counted");
+        assert_eq!(verdict(1, 30, false), Verdict::Broken, "the commit counted without it");
+        assert_eq!(verdict(2, 30, true), Verdict::Broken, "one loss is not enough");
     }
 
     #[test]

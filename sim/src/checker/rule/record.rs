@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::config::ProducerConfig;
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
@@ -248,13 +249,37 @@ fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset
     let own = run.epoch_of_batch(wanted, offset, run.acknowledgements(wanted, offset, send).next()?);
     let here = state.appends.iter().filter(|append| holds(&append.batch, offset, None));
     let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
-    let newest = *between.last()?;
-    run.view.happenings.iter().find(|it| {
-        matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > newest)
-            && it.node.and_then(|node| state.held(node, offset, it.at)).is_some_and(|had| had.batch.epoch == own)
-    })?;
+    between.last().filter(|newest| led_with(run, wanted, offset, (own, **newest)))?;
     let excuses = between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch)));
     excuses.collect::<Option<Vec<_>>>()?.pop()
+}
+
+/// Whether what epoch `old` wrote at an offset was given up for what epoch `new` has there, however late a reader gets it: by an
+/// unclean election, or with too many of its copies, unless a still later leader had it again.
+pub(in crate::checker) fn superseded(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    (old, new): (LeaderEpoch, LeaderEpoch),
+) -> bool {
+    run.unclean_between(partition, old, new)
+        || old < new
+            && run.too_many_copies_lost(partition, offset, Some(old)).is_some()
+            && !led_with(run, partition, offset, (old, new))
+}
+
+/// Whether a leader of an epoch above `new` began with what epoch `old` wrote at an offset.
+fn led_with(
+    run: &FinishedRun<'_>,
+    wanted: &TopicPartition,
+    offset: Offset,
+    (old, new): (LeaderEpoch, LeaderEpoch),
+) -> bool {
+    let Some(state) = run.partition(wanted) else { return false };
+    run.view.happenings.iter().any(|it| {
+        matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > new)
+            && it.node.and_then(|node| state.held(node, offset, it.at)).is_some_and(|had| had.batch.epoch == old)
+    })
 }
 
 pub(super) fn repeats(config: &ProducerConfig) -> bool {
@@ -263,7 +288,6 @@ pub(super) fn repeats(config: &ProducerConfig) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::event::ElectionReason;
     use tribunal_engine::id::{NodeId, ProducerId};
 
@@ -359,6 +383,37 @@ mod tests {
         assert!(allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0))));
         assert!(!allowed(|sample| sample.power_cycle(2, 0)), "a copy was left");
         assert!(!allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.truncate(broker, 0))));
+    }
+
+    #[test]
+    fn a_reader_may_get_late_what_was_lost_with_too_many_copies() {
+        let verdict = |loses_it: fn(&mut Sample), then: fn(&mut Sample)| {
+            let mut sample = led();
+            write(&mut sample, 0, 1);
+            loses_it(&mut sample);
+            sample.elect(1, 1, &[1, 2]);
+            let sent = sample.tick();
+            [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 1));
+            sample.acknowledge(1, 0, 1, Acks::All, &[1, 2]);
+            sample.acked(0, 0);
+            sample.history.sends[0][1].invoked = sent;
+            then(&mut sample);
+            sample.reader("audit", &[(0, 0, 0)]);
+            sample.judged(Guarantee::OffsetMeansOneRecord)
+        };
+        let both: fn(&mut Sample) =
+            |sample| [1, 2].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+        let one: fn(&mut Sample) = |sample| {
+            sample.power_cycle(1, 0);
+            sample.truncate(2, 0);
+        };
+        assert_eq!(verdict(both, |_| {}), NOT_FLUSHED);
+        assert_eq!(verdict(one, |_| {}), "Broken", "a copy was left");
+        assert_eq!(
+            verdict(both, |sample| sample.elect(3, 2, &[3])),
+            "Broken",
+            "the newer record is the lost one"
+        );
     }
 
     #[test]

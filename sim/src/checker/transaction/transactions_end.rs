@@ -1,9 +1,9 @@
 //! `transactions-end`: no transaction stays open for ever.
 //!
 //! Source: KIP-98, KIP-890. When all is over a reader of committed records gets to the end of every partition, at the latest
-//! when the timeout of a forgotten transaction and the time until its coordinator looks have passed. An open transaction
-//! holds up all readers of committed records, and compaction. By then no coordinator has one left that it has not ended, or its
-//! producer could never begin another.
+//! when the timeout of a forgotten transaction and the time until its coordinator looks have passed, and a marker has been sent
+//! again. An open transaction holds up all readers of committed records, and compaction. By then no coordinator has one left
+//! that it has not ended, or its producer could never begin another.
 
 use super::super::found::Found;
 use super::super::rule::transaction;

@@ -22,9 +22,10 @@ use crate::scenario::plan::ConsumerPlan;
 pub struct GroupView {
     /// The partition of `__consumer_offsets` that its coordinator leads.
     pub home: Option<PartitionIndex>,
-    /// The broker that read that partition last, and when.
+    /// The broker that read that partition last.
     pub coordinator: Option<NodeId>,
-    loaded: Option<Instant>,
+    /// Each time that one has read it.
+    pub(crate) loads: Vec<Instant>,
     /// Name of its table in the scenario; empty for a group of nobody's.
     pub table: String,
     /// The partitions of its subscription.
@@ -43,6 +44,8 @@ pub struct GroupView {
     pub departures: Vec<Departure>,
     /// When its last member had left, and until when it had none.
     pub empty: Vec<(Instant, Option<Instant>)>,
+    /// How many members it had, by time.
+    sizes: Vec<(Instant, usize)>,
     /// Members that only a deposed coordinator has counted out. They have left if that gets into the log after all.
     perhaps_left: BTreeMap<String, LeaveReason>,
     /// Members that an assignment was stored without, and that came back because the log lost it: when they were out.
@@ -223,6 +226,13 @@ impl GroupView {
         !self.arrivals.iter().any(back)
     }
 
+    /// The most members that it had between the two.
+    pub(crate) fn most_members(&self, from: Instant, until: Instant) -> usize {
+        let first = self.sizes.partition_point(|(at, _)| *at <= from).saturating_sub(1);
+        let between = self.sizes.iter().skip(first).take_while(|(at, _)| *at <= until);
+        between.map(|(_, size)| *size).max().unwrap_or(0)
+    }
+
     /// When a member of this id left, if a coordinator has forgotten that after `since`.
     pub(crate) fn left_and_forgotten(&self, member: &str, since: Instant) -> Option<Instant> {
         self.forgotten.iter().find(|(id, out)| id == member && since < out.end).map(|(_, out)| out.start)
@@ -231,7 +241,7 @@ impl GroupView {
     /// A broker has read the partition of `__consumer_offsets` that the group belongs to. If anything is stored of the
     /// group, it has said so just before, with [`Event::GroupLoaded`].
     pub(super) fn moved(&mut self, at: Instant, coordinator: Option<NodeId>) {
-        if self.coordinator != coordinator || self.loaded != Some(at) {
+        if self.coordinator != coordinator || self.loads.last() != Some(&at) {
             self.restore(at, coordinator, &[], 0);
         }
     }
@@ -246,7 +256,8 @@ impl GroupView {
     ) {
         // With KIP-848 a coordinator tells of a change when it is committed. One that lost its place before that has told nothing.
         let went_on = self.stored_epoch.as_mut().is_some_and(|told| std::mem::replace(told, epoch) < epoch);
-        (self.coordinator, self.loaded) = (coordinator, Some(at));
+        self.coordinator = coordinator;
+        self.loads.push(at);
         let before = std::mem::replace(&mut self.members, members.iter().cloned().collect());
         let mut have_left = Vec::new();
         for member in before.keys().filter(|member| !self.members.contains_key(*member)) {
@@ -268,10 +279,11 @@ impl GroupView {
             self.perhaps_left.extend(undone.map(|departure| (departure.member, departure.why)));
         }
         self.departures.extend(have_left);
-        self.note_empty(at);
+        self.note_size(at);
     }
 
-    fn note_empty(&mut self, at: Instant) {
+    fn note_size(&mut self, at: Instant) {
+        self.sizes.push((at, self.members.len()));
         match self.empty.last_mut().filter(|(_, until)| until.is_none()) {
             Some((_, until)) if !self.members.is_empty() => *until = Some(at),
             None if self.members.is_empty() && !self.departures.is_empty() => self.empty.push((at, None)),
@@ -306,12 +318,12 @@ impl GroupView {
             Event::GroupMemberJoined { member, instance, .. } => {
                 self.members.insert(member.clone(), instance.clone());
                 self.arrivals.push(Arrival { at, member: member.clone(), instance: instance.clone() });
-                self.note_empty(at);
+                self.note_size(at);
             }
             Event::GroupMemberLeft { member, why, .. } => {
                 self.members.remove(member);
                 self.departures.push(Departure { at, member: member.clone(), why: *why });
-                self.note_empty(at);
+                self.note_size(at);
             }
             Event::GroupAssigned { epoch, assignments, .. } => {
                 self.assignments.push(Assigned {
