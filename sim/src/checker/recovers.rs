@@ -89,7 +89,7 @@ impl Checker for Recovers {
     }
 }
 
-/// How long the syncs take that `flush.messages` has heaped up on a leader's disk when the load is over.
+/// How long the syncs take that `flush.messages` has heaped up on the busiest disk when the load is over.
 fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
     for (partition, state) in &run.view.partitions {

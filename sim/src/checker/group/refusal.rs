@@ -2,12 +2,13 @@
 
 use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::error::ErrorCode;
+use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
 
 use super::Stored;
 use crate::checker::{Excuse, FinishedRun, rule};
 use crate::evidence::history::MemberLife;
-use crate::evidence::view::{Arrival, GroupView};
+use crate::evidence::view::{GroupView, What};
 use crate::scenario::plan::ConsumerPlan;
 
 /// What allows the first refusal with this error; `None` if nothing does.
@@ -70,34 +71,27 @@ impl Refusal<'_, '_> {
     fn name_was_taken(&self, error: ErrorCode) -> Option<Excuse> {
         let name = self.table.properties.get("group.instance.id")?;
         let instance = format!("{name}-{}", self.life.name.rsplit_once('-')?.1);
-        let is_another = |one: &&Arrival| {
-            one.instance.as_ref() == Some(&instance)
-                && one.at <= self.at
-                && self.life.ownerships.iter().all(|own| own.member != one.member)
+        let is_another = |member: &str, named: &Option<String>| {
+            named.as_ref() == Some(&instance) && self.life.ownerships.iter().all(|own| own.member != member)
         };
-        let mut others = self.view.arrivals.iter().filter(is_another);
         let sentence = if error == ErrorCode::FencedInstanceId {
-            if others.any(|one| one.at >= self.life.began) {
-                "A request to join that comes late makes a new member under the same name, and the one that runs gives up (FENCED_INSTANCE_ID)."
-            } else {
-                self.rebalance_was_not_stored().then_some(
-                    "A static member got a new id in a rebalance that was never stored. The next coordinator knows the old id, and the member gives up (FENCED_INSTANCE_ID).",
-                )?
-            }
+            // Also what a deposed coordinator has said, or the next one has undone.
+            let mut meanwhile =
+                self.run.view.happenings.iter().filter(|it| (self.life.began..=self.at).contains(&it.at));
+            meanwhile.find(|it| {
+                matches!(&it.what, What::Event(Event::GroupMemberJoined { member, instance, .. }) if is_another(member, instance))
+            })?;
+            "A static member gives up if the coordinator has another id under its name (FENCED_INSTANCE_ID): a request to join came late, or the id that it got in a rebalance was never stored."
         } else {
+            let mut others = self
+                .view
+                .arrivals
+                .iter()
+                .filter(|one| one.at <= self.at && is_another(&one.member, &one.instance));
             others.find(|one| !self.view.had_left(&one.member, self.life.began))?;
             "A static member of KIP-848 gives up if it starts again before the session of its predecessor has ended (UNRELEASED_INSTANCE_ID)."
         };
         Some(Excuse::new(format!("group.instance.id={name}"), sentence))
-    }
-
-    /// Whether the group went to another coordinator in the middle of a rebalance, while the member ran.
-    fn rebalance_was_not_stored(&self) -> bool {
-        let mut moves = self.view.loads.iter().filter(|at| (self.life.began..=self.at).contains(at));
-        moves.any(|moved| {
-            let last = self.view.rebalances.iter().rfind(|one| one.began < *moved);
-            last.is_some_and(|one| one.ended.is_none_or(|ended| *moved <= ended))
-        })
     }
 
     fn group_was_full(&self, protocol: GroupProtocol) -> Option<Excuse> {
@@ -151,14 +145,16 @@ mod tests {
 
     #[test]
     fn a_new_coordinator_fences_those_whose_rebalance_it_does_not_know() {
-        let fenced = |ended| {
+        let fenced = |joins: bool| {
             verdict(ErrorCode::FencedInstanceId, |sample| {
-                sample.rebalances(2_000, ended);
+                if joins {
+                    sample.joined(2_000, "new", Some("desk-0"));
+                }
                 sample.taken_up_by(3_000, 1, &["old"]);
             })
         };
-        assert_eq!(fenced(None), "group.instance.id=desk");
-        assert_eq!(fenced(Some(2_500)), "Broken");
+        assert_eq!(fenced(true), "group.instance.id=desk");
+        assert_eq!(fenced(false), "Broken");
     }
 
     #[test]

@@ -22,10 +22,9 @@ use crate::scenario::plan::ConsumerPlan;
 pub struct GroupView {
     /// The partition of `__consumer_offsets` that its coordinator leads.
     pub home: Option<PartitionIndex>,
-    /// The broker that read that partition last.
+    /// The broker that read that partition last, and when.
     pub coordinator: Option<NodeId>,
-    /// Each time that one has read it.
-    pub(crate) loads: Vec<Instant>,
+    loaded: Option<Instant>,
     /// Name of its table in the scenario; empty for a group of nobody's.
     pub table: String,
     /// The partitions of its subscription.
@@ -241,7 +240,7 @@ impl GroupView {
     /// A broker has read the partition of `__consumer_offsets` that the group belongs to. If anything is stored of the
     /// group, it has said so just before, with [`Event::GroupLoaded`].
     pub(super) fn moved(&mut self, at: Instant, coordinator: Option<NodeId>) {
-        if self.coordinator != coordinator || self.loads.last() != Some(&at) {
+        if self.coordinator != coordinator || self.loaded != Some(at) {
             self.restore(at, coordinator, &[], 0);
         }
     }
@@ -256,8 +255,7 @@ impl GroupView {
     ) {
         // With KIP-848 a coordinator tells of a change when it is committed. One that lost its place before that has told nothing.
         let went_on = self.stored_epoch.as_mut().is_some_and(|told| std::mem::replace(told, epoch) < epoch);
-        self.coordinator = coordinator;
-        self.loads.push(at);
+        (self.coordinator, self.loaded) = (coordinator, Some(at));
         let before = std::mem::replace(&mut self.members, members.iter().cloned().collect());
         let mut have_left = Vec::new();
         for member in before.keys().filter(|member| !self.members.contains_key(*member)) {
