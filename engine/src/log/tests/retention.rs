@@ -180,6 +180,19 @@ fn with_flush_messages_nothing_counts_before_it_is_durable() {
     assert_eq!(seen, [(0, 0), (2, 0), (2, 0), (2, 0), (4, 4)]);
 }
 
+/// Performs all that waits. Gives the durable end after each sync.
+fn synced_ends(bench: &mut Bench) -> Vec<i64> {
+    let mut seen = Vec::new();
+    while let Some((_, completion)) = bench.perform_one() {
+        let progress = bench.log.progress();
+        assert_eq!(progress.submitted(), progress.durable(), "none counts before it is on disk");
+        if matches!(completion, LogCompletion::Synced { .. }) {
+            seen.push(progress.durable().0);
+        }
+    }
+    seen
+}
+
 #[test]
 fn batches_that_come_during_a_flush_may_share_the_next_one() {
     let durable_after_each_sync = |sharing| {
@@ -188,15 +201,7 @@ fn batches_that_come_during_a_flush_may_share_the_next_one() {
         for salt in 0..4 {
             bench.append(1, salt, 0);
         }
-        let mut seen = Vec::new();
-        while let Some((_, completion)) = bench.perform_one() {
-            let progress = bench.log.progress();
-            assert_eq!(progress.submitted(), progress.durable(), "{sharing:?}");
-            if matches!(completion, LogCompletion::Synced { .. }) {
-                seen.push(progress.durable().0);
-            }
-        }
-        seen
+        synced_ends(&mut bench)
     };
     assert_eq!(durable_after_each_sync(Flushes::Each), [1, 2, 3, 4]);
     assert_eq!(durable_after_each_sync(Flushes::Shared), [1, 4]);
@@ -209,13 +214,5 @@ fn a_follower_does_not_sync_each_batch_of_a_fetch() {
         let sent = batch(1, base).with_position(Offset(base), LeaderEpoch(0));
         bench.log.append_as_follower(sent, &mut bench.io).expect("it follows the end");
     }
-    let mut seen = Vec::new();
-    while let Some((_, completion)) = bench.perform_one() {
-        let progress = bench.log.progress();
-        assert_eq!(progress.submitted(), progress.durable(), "none counts before it is on disk");
-        if matches!(completion, LogCompletion::Synced { .. }) {
-            seen.push(progress.durable().0);
-        }
-    }
-    assert_eq!(seen, [1, 4]);
+    assert_eq!(synced_ends(&mut bench), [1, 4]);
 }

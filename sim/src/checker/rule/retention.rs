@@ -1,8 +1,8 @@
 //! What a topic's retention takes: acknowledged records that are deleted because they are old, or too many.
 //!
-//! The excuse is proved by what producers sent, not by what brokers say of their logs: the age of the record, and the
-//! bytes that were written after it, with the markers of transactions and the copies that retries leave. Whole segments are deleted, and
-//! batches may be compressed: a log may keep more than the settings ask for, never less.
+//! The excuse is proved by what producers sent, not by the sizes that brokers give for their logs: the age of the record, and
+//! the bytes that were written after it, with the markers of transactions and the copies that retries leave. Whole segments are
+//! deleted, and batches may be compressed: a log may keep more than the settings ask for, never less.
 
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
@@ -85,17 +85,22 @@ impl FinishedRun<'_> {
                 matches!(&it.what, What::Event(Event::TransactionEnded { partition, at, .. }) if partition == wanted && *at >= deletion.log_start)
             });
             let markers = markers.count() as u64;
+            let (sends, sent) = before().filter(stays).fold((0, 0), |(sends, sent), send| (sends + 1, sent + bytes(send)));
+            let left = sent + markers * MARKER_BYTES;
+            if left >= limit {
+                return true;
+            }
             // Offsets beyond those of sends and markers hold copies, if a producer sends again and is not recognised.
             let appends = self.partition(wanted).into_iter().flat_map(|state| &state.appends);
             let newest = appends.take_while(|it| it.at <= deletion.at).map(|it| (it.batch.epoch, it.batch.last)).max();
             let offsets = newest.and_then(|(_, last)| u64::try_from(last.next().since(deletion.log_start)).ok());
-            let copies = offsets.unwrap_or(0).saturating_sub(before().filter(stays).count() as u64 + markers);
+            let copies = offsets.unwrap_or(0).saturating_sub(sends + markers);
             let may_be_copied = |send: &&Send| {
                 let writer = self.producer(send.record.producer).filter(|it| *it.topic == wanted.topic);
                 writer.is_some_and(|it| !it.config.enable_idempotence && repeats(it.config))
             };
             let largest = before().filter(may_be_copied).map(bytes).max().unwrap_or(0);
-            before().filter(stays).map(bytes).sum::<u64>() + copies * largest + markers * MARKER_BYTES >= limit
+            left + copies * largest >= limit
         })
     }
 }
