@@ -119,6 +119,11 @@ impl Leader {
         }
     }
 
+    /// Its log was still being cut when it was elected, and ends at `start`.
+    pub(super) fn start_at(&mut self, start: Offset) {
+        self.start = start;
+    }
+
     /// The committed ISR.
     #[must_use]
     pub fn isr(&self) -> &[NodeId] {

@@ -16,6 +16,8 @@ mod appending;
 mod follower;
 mod leader;
 mod reading;
+#[cfg(test)]
+mod tests;
 mod upkeep;
 
 use crate::config::TopicConfig;
@@ -73,6 +75,8 @@ pub struct Replica {
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     role: Role,
+    /// Why the log was cut last. A cut that has to read the log may take more records when it has.
+    cut_for: Option<TruncationReason>,
 }
 
 impl Replica {
@@ -99,6 +103,7 @@ impl Replica {
             leader_epoch: LeaderEpoch::NONE,
             partition_epoch: PartitionEpoch::NONE,
             role: Role::Follower(Follower::waiting()),
+            cut_for: None,
         }
     }
 
@@ -302,7 +307,11 @@ impl Replica {
         io: &mut LogIo,
         effects: &mut Effects,
     ) {
+        let cutting = self.log.is_cutting().then(|| self.log.end_offset());
         self.log.complete(completion, done, io);
+        if let Some(from) = cutting.filter(|_| !self.log.is_cutting()) {
+            self.cut_found(from, io, effects);
+        }
         self.note_compacted(effects);
         self.noted = self.noted.min(self.log.end_offset());
         if self.high_watermark > self.log.end_offset() {
@@ -313,11 +322,29 @@ impl Replica {
         }
     }
 
+    /// A cut to `from` had to read where the batches lie, and has done so. In a compacted log it may have ended far below.
+    fn cut_found(&mut self, from: Offset, io: &mut LogIo, effects: &mut Effects) {
+        let (partition, end) = (self.partition().clone(), self.log.end_offset());
+        if let Some(reason) = self.cut_for.filter(|_| end < from) {
+            effects.note(Event::Truncated { partition: partition.clone(), from, to: end, reason });
+        }
+        // It was elected meanwhile, and the cut took the entry of its epoch along. Followers need that to compare their
+        // logs, and never reach a start that lies behind the end.
+        let Role::Leader(leader) = &mut self.role else { return };
+        self.log.start_epoch(leader.epoch(), io);
+        if end < leader.start() {
+            leader.start_at(end);
+            let (epoch, isr) = (leader.epoch(), leader.isr().to_vec());
+            effects.note(Event::BecameLeader { partition, epoch, start: end, isr });
+        }
+    }
+
     fn truncate(&mut self, to: Offset, reason: TruncationReason, io: &mut LogIo, effects: &mut Effects) {
         let from = self.log.end_offset();
         if let Some(end) = self.log.truncate_to(to, io) {
             self.noted = self.noted.min(end);
             if end < from {
+                self.cut_for = Some(reason);
                 effects.note(Event::Truncated { partition: self.partition().clone(), from, to: end, reason });
             }
             if self.high_watermark > end {

@@ -34,6 +34,8 @@ impl Replica {
         self.check_epoch(current)?;
         match self.role {
             Role::Follower(_) if any_replica => Ok(()),
+            // Its end may still move down, below what a reader would be told or a follower counted for.
+            Role::Leader(_) if self.log.is_cutting() => Err(ErrorCode::NotLeaderOrFollower),
             _ => self.leader().map(|_| ()),
         }
     }

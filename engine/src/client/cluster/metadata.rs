@@ -89,10 +89,11 @@ impl Metadata {
         if answer.error.is_error() {
             known.partitions.values_mut().for_each(|partition| partition.leader = NodeId::NONE);
         } else {
-            if known.id != answer.id {
+            // The first answer tells the id, but not that the topic was created anew.
+            if known.id != answer.id && before.error.is_some() {
                 known.partitions.clear();
-                known.id = answer.id;
             }
+            known.id = answer.id;
             let partitions = answer.partitions.iter();
             let newer = partitions.map(|partition| {
                 let index = partition.partition;
@@ -126,6 +127,22 @@ impl Metadata {
         self.version += 1;
         if let Err(place) = topic.available.binary_search(&partition.partition) {
             topic.available.insert(place, partition.partition);
+        }
+    }
+
+    /// Notes that a partition has come to `epoch`. A leader of an earlier one is deposed, though it may not know: the partition
+    /// has none until an answer names that epoch or a later one (Kafka's `Metadata.updateLastSeenEpochIfNewer`).
+    pub(in crate::client) fn learn_epoch(&mut self, partition: &TopicPartition, epoch: LeaderEpoch) {
+        let topic = self.topics.entry(partition.topic.clone()).or_default();
+        let is_news = match topic.partitions.get(&partition.partition) {
+            Some(known) => epoch > known.epoch,
+            // The first answer may be out of date, too. After it, only answers say which partitions there are.
+            None => topic.error.is_none() && epoch != LeaderEpoch::NONE,
+        };
+        if is_news {
+            topic.partitions.insert(partition.partition, KnownPartition { leader: NodeId::NONE, epoch });
+            topic.available.retain(|index| *index != partition.partition);
+            self.version += 1;
         }
     }
 
@@ -218,6 +235,34 @@ mod tests {
         assert!(!metadata.adopt(&answer(1, 4)));
         let leader = Leader { broker: NodeId(2), epoch: LeaderEpoch(5) };
         assert_eq!(metadata.leader(&TopicPartition::new("orders", 0)), Some(leader));
+    }
+
+    #[test]
+    fn a_leader_from_before_an_epoch_that_was_seen_is_none() {
+        let partition = TopicPartition::new("orders", 0);
+        let leader = |metadata: &Metadata| metadata.leader(&partition).map(|leader| leader.broker.0);
+        let of_topic = |id: u128, leader, epoch| {
+            let mut answer = answer(leader, epoch);
+            answer.topics[0].id = TopicId(uuid::Uuid::from_u128(id));
+            answer
+        };
+        for was_answered in [true, false] {
+            let mut metadata = Metadata::default();
+            if was_answered {
+                metadata.adopt(&of_topic(7, 1, 4));
+            }
+            metadata.learn_epoch(&partition, LeaderEpoch(5));
+            metadata.adopt(&of_topic(7, 1, 4));
+            assert_eq!(leader(&metadata), None);
+            metadata.adopt(&of_topic(7, 2, 5));
+            for no_news in [LeaderEpoch::NONE, LeaderEpoch(4), LeaderEpoch(5)] {
+                metadata.learn_epoch(&partition, no_news);
+                assert_eq!(leader(&metadata), Some(2));
+            }
+            metadata.learn_epoch(&partition, LeaderEpoch(6));
+            metadata.adopt(&of_topic(8, 3, 0));
+            assert_eq!(leader(&metadata), Some(3), "a topic that was created anew");
+        }
     }
 
     #[test]

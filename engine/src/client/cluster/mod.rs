@@ -26,6 +26,7 @@ use super::outcome::ClientError;
 use super::signal::{Alarm, Signal};
 use crate::config::{ConsumerConfig, ProducerConfig};
 use crate::driver::{Clock as _, Platform, Spawner as _};
+use crate::epoch::LeaderEpoch;
 use crate::id::{Endpoint, NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{LeaderIdAndEpoch, MetadataBroker, MetadataRequest, MetadataResponse, TopicRef};
 use crate::rng::Rng;
@@ -228,6 +229,11 @@ impl<P: Platform> Cluster<P> {
         for (partition, leader) in leaders {
             state.metadata.learn_leader(&partition, leader, endpoints);
         }
+    }
+
+    /// Notes that a partition has come to `epoch`, so that no earlier leader is asked.
+    pub(in crate::client) fn learn_epoch(&self, partition: &TopicPartition, epoch: LeaderEpoch) {
+        self.shared.state.borrow_mut().metadata.learn_epoch(partition, epoch);
     }
 
     /// How to reach a broker now; `None` if it is not in the metadata. Opens a connection if there is none.

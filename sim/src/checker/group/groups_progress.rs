@@ -497,7 +497,8 @@ fn violation(standstill: Standstill) -> Violation {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::error::ErrorCode;
-    use tribunal_engine::event::ElectionReason;
+    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::id::ProducerId;
 
     use super::super::sample::GroupSample;
     use super::*;
@@ -653,6 +654,37 @@ mod tests {
         sample.committed(60, 0, 20, ("a", 1, 1));
         let finding = sample.finish(GroupsProgress);
         assert_eq!((finding.checked, finding.violated()), (2, 0));
+    }
+
+    #[test]
+    fn the_marker_of_a_transaction_is_nothing_to_read() {
+        // What leaders wrote behind the committed offset: where, in which epoch, and whether it is a marker.
+        let violated = |written: &[(i64, i32, bool)]| {
+            let mut sample = GroupSample::new();
+            without_timeouts(&mut sample);
+            sample.life("billing-0", "a");
+            let log = &mut sample.sample;
+            for &(offset, epoch, is_marker) in written {
+                let leader = epoch + 1;
+                log.append(leader, offset, offset, epoch, true);
+                if is_marker {
+                    let (partition, producer, at) = (log.partition.clone(), ProducerId(7), Offset(offset));
+                    log.event(
+                        leader,
+                        Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at },
+                    );
+                }
+            }
+            sample.high_watermark(1_000, 0, 12);
+            sample.committed(1_500, 0, 10, ("a", 1, 1));
+            sample.finish(GroupsProgress).violated()
+        };
+        assert_eq!(violated(&[(10, 0, true), (11, 0, true)]), 0);
+        assert_eq!(violated(&[(10, 0, false), (11, 0, true)]), 1, "a record before the marker");
+        assert_eq!(violated(&[(10, 0, true), (11, 0, false)]), 1, "a record behind it");
+        assert_eq!(violated(&[(10, 0, true), (11, 0, true), (11, 1, false)]), 1, "a record in its place");
+        assert_eq!(violated(&[(10, 0, true), (11, 1, false), (11, 0, true)]), 1, "a deposed leader's marker");
+        assert_eq!(violated(&[(10, 0, true), (11, 1, true), (11, 0, false)]), 0, "a deposed leader's record");
     }
 
     #[test]

@@ -3,18 +3,22 @@
 //!
 //! Records that were given up with a leader are no lag. Where nothing is committed yet, a group stands at the first record
 //! it was given, or at the log's start with `auto.offset.reset=earliest`.
+//!
+//! Who has nothing but markers of transactions ahead is not behind: no poll returns them, so no application has to commit them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::config::OffsetReset;
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::Group;
 use crate::evidence::history::{PositionReset, Reader};
-use crate::evidence::view::ClusterView;
+use crate::evidence::view::{Append, ClusterView, What};
 use crate::scenario::plan::Commit;
 
 /// The lag of a consumer over time.
@@ -41,7 +45,11 @@ struct Track {
     committed: Offset,
     /// When the end passed which offset, from the committed offset on.
     rises: std::collections::VecDeque<(Instant, Offset)>,
+    markers: Markers,
 }
+
+/// Where a log has markers of transactions, and of which leader epoch.
+type Markers = BTreeMap<Offset, LeaderEpoch>;
 
 enum Change {
     End(Offset),
@@ -70,6 +78,9 @@ impl Track {
     }
 
     fn records(&self) -> u64 {
+        if (self.committed.0..self.end.0).all(|offset| self.markers.contains_key(&Offset(offset))) {
+            return 0;
+        }
         u64::try_from(self.end.since(self.committed)).unwrap_or(0)
     }
 
@@ -120,8 +131,11 @@ impl Lag {
     ) -> Lag {
         let mut tracks: BTreeMap<&TopicPartition, Track> = BTreeMap::new();
         let mut changes: Vec<(Instant, &TopicPartition, Change)> = Vec::new();
+        let mut markers = markers(view);
         for (partition, committed) in starts {
-            let track = Track { end: Offset::ZERO, committed, rises: std::collections::VecDeque::new() };
+            let markers = markers.remove(partition).unwrap_or_default();
+            let track =
+                Track { end: Offset::ZERO, committed, rises: std::collections::VecDeque::new(), markers };
             tracks.insert(partition, track);
             let moves = view.partitions.get(partition).map_or(&[][..], |state| &state.readable);
             changes.extend(moves.iter().map(|(at, to)| (*at, partition, Change::End(*to))));
@@ -175,6 +189,31 @@ impl Lag {
         let ages = self.steps.iter().zip(ends).filter_map(|(step, end)| Some(end.since(step.oldest?)));
         Some((records, ages.max().unwrap_or(Duration::ZERO)))
     }
+}
+
+/// The markers of each partition, without those in whose place a later leader has put a record.
+fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
+    let mut all: BTreeMap<&TopicPartition, Markers> = BTreeMap::new();
+    for happening in &view.happenings {
+        let What::Event(Event::TransactionEnded { partition, at, .. }) = &happening.what else { continue };
+        let written = || view.partitions.get(partition)?.held(happening.node?, *at, happening.at);
+        let Some(Append { batch, .. }) = written() else { continue };
+        // A deposed leader may write its marker after its successor has.
+        let epoch = all.entry(partition).or_default().entry(*at).or_insert(batch.epoch);
+        *epoch = batch.epoch.max(*epoch);
+    }
+    for (partition, markers) in &mut all {
+        for Append { batch, .. } in
+            view.partitions.get(*partition).into_iter().flat_map(|state| &state.appends)
+        {
+            let older = markers.range(batch.base..=batch.last).filter(|(_, epoch)| **epoch < batch.epoch);
+            let replaced: Vec<Offset> = older.map(|(at, _)| *at).collect();
+            for at in replaced {
+                markers.remove(&at);
+            }
+        }
+    }
+    all
 }
 
 /// The positions that `auto.offset.reset`, or a log that was cut, gave to members.

@@ -396,15 +396,20 @@ impl FinishedRun<'_> {
                 ..
             }) if partition == wanted => {
                 let lost = self.lost_copies(wanted, state, offset, epoch, Some(happening.at))?;
-                lost.brokers.contains(leader).then_some((happening.at, lost))
+                lost.brokers.contains(leader).then_some((happening.at, *leader, lost))
             }
             _ => None,
         });
         // The offset may have been used several times: each election counts for the record that stood there then.
-        let taken = elections.find(|&(elected, _)| {
+        let taken = elections.find(|&(elected, leader, _)| {
             let earlier = || state.appends.iter().take_while(|append| append.at <= elected);
-            let epoch =
-                earlier().filter(|it| holds(&it.batch, offset, epoch)).last().map(|last| last.batch.epoch);
+            // That is the one which this leader lost, or the newest if it had a gap there. It need not be the last that
+            // was written: a deposed leader goes on writing at offsets that its successor has used.
+            let is_own = |cut: &&Cut| cut.broker == leader && cut.why == LOST_AT_RESTART && cut.at <= elected;
+            let mut own = state.cuts.iter().rev().filter(is_own).flat_map(|cut| &cut.lost);
+            let all = earlier().map(|it| &it.batch).filter(|batch| holds(batch, offset, epoch));
+            let stood = own.find(|batch| holds(batch, offset, epoch));
+            let epoch = stood.or_else(|| all.max_by_key(|batch| batch.epoch)).map(|batch| batch.epoch);
             let copies: Vec<&Append> =
                 earlier().filter(|it| epoch.is_some() && holds(&it.batch, offset, epoch)).collect();
             let Some(written) = copies.first() else { return false };
@@ -423,7 +428,7 @@ impl FinishedRun<'_> {
             let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node) || came_later(node);
             stops.filter_map(|stop| stop.node).filter(had_it).collect::<BTreeSet<_>>().len() >= min
         });
-        taken.map(|(_, lost)| {
+        taken.map(|(_, _, lost)| {
             if lost.files.is_some() {
                 return Excuse::new(
                     format!("min.insync.replicas={min}"),

@@ -587,6 +587,25 @@ fn each_election_of_a_last_known_leader_counts_for_the_record_that_was_there_the
     assert_eq!(second_time(What::Paused), Verdict::Broken);
 }
 
+#[test]
+fn what_a_deposed_leader_wrote_later_is_not_what_the_last_known_leader_lost() {
+    let judged = |crashed: &[i32]| {
+        let mut sample = Sample::new();
+        sample.elect(1, 1, &[1, 2]);
+        [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 1));
+        sample.append(3, 0, 0, 0, true);
+        for broker in crashed {
+            sample.process(*broker, What::Crashed);
+        }
+        sample.power_cycle(1, 0);
+        sample.elect_because(ElectionReason::LastKnownLeader, 1, 2, &[1]);
+        event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
+    };
+    assert_eq!(setting(&judged(&[2])), "log.flush.interval.messages (default)");
+    assert_eq!(judged(&[]), Verdict::Broken, "the other was eligible");
+    assert_eq!(judged(&[3]), Verdict::Broken, "the deposed leader never had the record");
+}
+
 /// What a violation of a property seen in the events is judged as.
 fn event_verdict(sample: &Sample, guarantee: Guarantee, at: bool, offset: i64) -> Verdict {
     let run = sample.outcome();

@@ -282,6 +282,8 @@ impl<P: Platform> Group<P> {
         for partition in partitions {
             let offset = fetched.partitions.iter().find(|one| one.partition == partition);
             let offset = offset.ok_or(ClientError::Incomplete(ApiKey::OffsetFetch))?;
+            // A deposed leader does not know this epoch, and its answer would reset the position (KIP-320).
+            self.cluster.learn_epoch(&partition, offset.leader_epoch);
             let position = Position { offset: offset.offset, leader_epoch: offset.leader_epoch };
             found.push((partition, Some(position).filter(|position| position.offset != Offset::NONE)));
         }

@@ -36,6 +36,7 @@ struct Script {
     commit: ErrorCode,
     commit_takes: Duration,
     committed: Offset,
+    committed_in: LeaderEpoch,
 }
 
 type Shared = Rc<RefCell<Script>>;
@@ -52,6 +53,7 @@ fn coordinator(cluster: &TestCluster) -> Shared {
         commit: ErrorCode::None,
         commit_takes: Duration::ZERO,
         committed: Offset(11),
+        committed_in: LeaderEpoch(0),
     }));
     let said = script.clone();
     cluster.broker(1, move |request| answer(&mut said.borrow_mut(), request));
@@ -117,7 +119,7 @@ fn answer_about_offsets(script: &Script, request: &Request) -> Answer {
             let fetched = FetchedOffset {
                 partition: partition(),
                 offset: script.committed,
-                leader_epoch: LeaderEpoch(0),
+                leader_epoch: script.committed_in,
                 metadata: None,
                 error: ErrorCode::None,
             };
@@ -197,6 +199,27 @@ fn a_member_starts_where_the_group_has_committed() {
         assert_eq!(offsets, [11, 12], "{protocol:?}");
         let assigned = ConsumerEvent::Assigned { partitions: vec![partition()], generation: 1 };
         assert_eq!(events, [assigned], "{protocol:?}");
+    }
+}
+
+#[test]
+fn a_member_does_not_read_from_a_leader_from_before_the_committed_offset() {
+    for protocol in PROTOCOLS {
+        for (known, at_once, later) in
+            [(0, vec![], vec![11, 12]), (1, vec![11, 12], vec![]), (2, vec![11, 12], vec![])]
+        {
+            let cluster = TestCluster::new(&[1]);
+            cluster.lead(0, 1, known);
+            coordinator(&cluster).borrow_mut().committed_in = LeaderEpoch(1);
+            let (consumer, moving) = (start(&cluster, &[protocol]), cluster.clone());
+            let offsets = cluster.platform.run(async move {
+                subscribe(&consumer, ());
+                let first = read(&consumer).await;
+                moving.lead(0, 1, 2);
+                (first, read(&consumer).await)
+            });
+            assert_eq!(offsets, (at_once, later), "{protocol:?}, epoch {known}");
+        }
     }
 }
 
@@ -328,6 +351,7 @@ fn a_member_that_is_closed_while_it_looks_for_the_coordinator_does_not_join_behi
             commit: ErrorCode::None,
             commit_takes: Duration::ZERO,
             committed: Offset(11),
+            committed_in: LeaderEpoch(0),
         }));
         cluster.broker(1, move |request| match (request, answer(&mut script.borrow_mut(), request)) {
             (Request::FindCoordinator(_), Answer::Now(found)) => Answer::After(WAIT, found),

@@ -1,0 +1,98 @@
+//! Cuts that have to read the log first, and what happens to the replica meanwhile.
+
+use super::*;
+use crate::config::{BrokerConfig, Properties};
+use crate::log::LogSettings;
+use crate::machine::Effect;
+use crate::message::{DivergingEpoch, FetchedPartition};
+use crate::record::{BatchBuilder, Compression, RecordBatch};
+use crate::storage::mem::MemoryDisk;
+use crate::time::Instant;
+
+const NOW: Now = Now { mono: Instant::START, wall: Timestamp(0) };
+
+/// The replica of broker 1 with its disk, and operations between them.
+struct Bench {
+    replica: Replica,
+    disk: MemoryDisk,
+    io: LogIo,
+    effects: Effects,
+}
+
+impl Bench {
+    /// A follower that was told to cut its log at `end`. It has more batches, of two records each, than it knows exactly.
+    fn cutting_at(end: i64) -> Bench {
+        let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default());
+        let mut io = LogIo::default();
+        for _ in 0..600 {
+            let mut batch = BatchBuilder::new(Compression::None);
+            batch.push(Timestamp(0), None, None, &[]);
+            batch.push(Timestamp(0), None, None, &[]);
+            log.append_as_leader(RecordBatch::parse(batch.build()).expect("built"), LeaderEpoch(0), &mut io);
+        }
+        let config = BrokerConfig::from_properties(&Properties::new()).expect("defaults").topic_defaults;
+        let (lag_time_max, variant) = (Duration::from_secs(30), ProtocolVariant::SAFE);
+        let settings = ReplicaSettings { broker: NodeId(1), lag_time_max, variant };
+        let replica = Replica::new(settings, TopicId::CLUSTER_METADATA, config, log);
+        let mut bench = Bench { replica, disk: MemoryDisk::new(), io, effects: Effects::default() };
+        bench.elect(2, 1);
+        bench.perform_all();
+        let asked = bench.replica.fetch_position().expect("all is written");
+        let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+        fetched.diverging_epoch = Some(DivergingEpoch { epoch: LeaderEpoch(0), end_offset: Offset(end) });
+        bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+        assert!(bench.replica.log().is_cutting());
+        bench
+    }
+
+    fn elect(&mut self, leader: i32, epoch: i32) {
+        let replicas = vec![NodeId(1), NodeId(2)];
+        let mut image = PartitionImage::new(replicas, vec![NodeId(leader)], Some(NodeId(leader)));
+        (image.leader_epoch, image.partition_epoch) = (LeaderEpoch(epoch), PartitionEpoch(epoch));
+        let config = self.replica.config();
+        self.replica.apply_metadata(NOW, &image, config, &mut self.io, &mut self.effects);
+    }
+
+    fn perform_all(&mut self) {
+        while !self.io.is_empty() {
+            let operations: Vec<_> = self.io.drain().collect();
+            for (op, completion) in operations {
+                let done = self.disk.perform(op).expect("a disk in memory does not fail");
+                self.replica.complete(NOW, completion, &done, &mut self.io, &mut self.effects);
+            }
+        }
+        self.replica.invariants();
+    }
+}
+
+#[test]
+fn a_cut_that_ends_lower_than_it_was_told_says_so() {
+    let cuts = |end: i64| -> Vec<(i64, i64)> {
+        let mut bench = Bench::cutting_at(end);
+        bench.perform_all();
+        let cut = |effect| match effect {
+            Effect::Note(Event::Truncated { from, to, .. }) => Some((from.0, to.0)),
+            _ => None,
+        };
+        bench.effects.drain().filter_map(cut).collect()
+    };
+    assert_eq!(cuts(5), [(1200, 5), (5, 4)]);
+    assert_eq!(cuts(4), [(1200, 4)], "a batch ends there");
+}
+
+#[test]
+fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
+    for end in [4, 5] {
+        let mut bench = Bench::cutting_at(end);
+        bench.elect(1, 2);
+        assert_eq!(bench.replica.check_reader(LeaderEpoch(2), false), Err(ErrorCode::NotLeaderOrFollower));
+        bench.perform_all();
+        assert_eq!(bench.replica.check_reader(LeaderEpoch(2), false), Ok(()));
+        assert_eq!(bench.replica.leader().map(Leader::start), Ok(Offset(4)), "cut at {end}");
+        let before = EpochEnd { epoch: LeaderEpoch(0), end: Offset(4) };
+        assert_eq!(bench.replica.end_offset_for(LeaderEpoch(1)), Some(before), "cut at {end}");
+    }
+    let mut bench = Bench::cutting_at(5);
+    bench.perform_all();
+    assert_eq!(bench.replica.log().latest_epoch(), Some(LeaderEpoch(0)), "a follower begins no epoch");
+}
