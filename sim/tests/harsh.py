@@ -30,6 +30,60 @@ HASTY = {
     "group.initial.rebalance.delay.ms": 100,
     "group.min.session.timeout.ms": 1000,
 }
+# For --wide: settings that lead into code which the defaults seldom reach. Those of one entry belong together.
+RARE = {
+    "cluster": [
+        {"metadata.log.max.record.bytes.between.snapshots": 600, "metadata.log.segment.ms": 1000, "metadata.max.retention.ms": 1000},
+        {"leader.imbalance.check.interval.seconds": 1},
+        {"replica.fetch.max.bytes": 200},
+        {"replica.fetch.response.max.bytes": 300},
+        {"replica.fetch.min.bytes": 2000, "replica.fetch.wait.max.ms": 200},
+        {"replica.socket.timeout.ms": 1000},
+        {"max.incremental.fetch.session.cache.slots": 1},
+        {"connections.max.idle.ms": 700},
+        {"controller.quorum.election.timeout.ms": 200, "controller.quorum.fetch.timeout.ms": 600},
+        {"log.roll.ms": 500},
+        {"offsets.load.buffer.size": 300, "transaction.state.log.load.buffer.size": 300},
+        {"offsets.commit.timeout.ms": 300},
+        {"offsets.topic.replication.factor": 2},
+        {"producer.id.expiration.ms": 1500, "producer.id.expiration.check.interval.ms": 300},
+        {"transactional.id.expiration.ms": 1500, "transaction.remove.expired.transaction.cleanup.interval.ms": 300},
+        {"log.flush.interval.ms": 300, "log.flush.scheduler.interval.ms": 100, "log.flush.offset.checkpoint.interval.ms": 500},
+        {"log.cleaner.io.buffer.size": 1000},
+        {"unclean.leader.election.enable": True},
+        {
+            "group.consumer.min.session.timeout.ms": 2000,
+            "group.consumer.session.timeout.ms": 2000,
+            "group.consumer.min.heartbeat.interval.ms": 300,
+            "group.consumer.heartbeat.interval.ms": 300,
+        },
+    ],
+    "topic": [
+        {"segment.ms": 200},
+        {"index.interval.bytes": 100},
+        {"compression.type": "zstd"},
+        {"delete.retention.ms": 500},
+        {"min.compaction.lag.ms": 1000},
+        {"message.timestamp.type": "LogAppendTime"},
+    ],
+    "producer": [
+        {"retries": 2},
+        {"batch.size": 300},
+        {"buffer.memory": 20000, "max.block.ms": 500},
+        {"metadata.max.age.ms": 500},
+        {"retry.backoff.ms": 5, "reconnect.backoff.ms": 5},
+        {"partitioner.ignore.keys": True},
+    ],
+    "consumer": [
+        {"max.partition.fetch.bytes": 200},
+        {"fetch.max.bytes": 300},
+        {"fetch.min.bytes": 3000},
+        {"max.poll.records": 3},
+        {"request.timeout.ms": 1000},
+        {"metadata.max.age.ms": 500},
+        {"isolation.level": "read_committed"},
+    ],
+}
 LEADER, FOLLOWER, FOLLOWERS = "leader(orders/0)", "any-follower(orders/0)", "followers(orders/0)"
 
 
@@ -120,7 +174,56 @@ def fault(draw, brokers, replicas, clients):
     return draw.choice(once + again) | what | {"optional": True}
 
 
-def scenario(number, load, duration):
+def rare_fault(draw, readers, clients):
+    """One fault of those that `fault` leaves out, often timed by the first one."""
+    lasts = {"for": draw.choice(["50ms..300ms", "300ms..1500ms", "1s..3s"])}
+    broker = draw.choice([LEADER, "any(all-brokers)", "any(isr(orders/0))"])
+    client = draw.choice(clients + [f"consumer {name}" for name in readers])
+    stops = draw.choice(["crash", "power-loss", "restart", "pause"])
+    cut = draw.choice([{}, {"cut": "one-way"}])
+    kinds = [
+        lasts | {"action": stops, "target": draw.choice(["all-brokers", "all-controllers"]), "stagger": "100ms..1s"},
+        lasts | {"action": stops, "target": draw.choice(["all-controllers", "any(all-controllers)"])},
+        lasts | {"action": "power-loss", "target": draw.choice(clients)},
+        lasts | cut | {"action": "partition", "side-a": draw.choice(["controller", "any(all-brokers)"]), "side-b": "rest"},
+        lasts | cut | {"action": "partition", "side-a": client, "side-b": broker},
+        lasts | cut | {"action": "partition", "side-a": broker, "side-b": client},
+        lasts | {"action": "stall-connections", "target": f"link({broker}, {draw.choice(['controller', 'all-brokers'])})"},
+        lasts | {"action": "disk-stall", "target": f"disk({broker})", "partition": "orders/0"},
+        lasts | {"action": draw.choice(["disk-read-error", "fsync-error"]), "target": f"disk({broker})", "share": "20%"},
+        lasts | {"action": "disk-full", "target": f"disk({broker})", "free": "1000B"},
+        lasts | {"action": "fsync-lies", "target": f"disk({broker})"},
+        {"action": "disk-corrupt", "target": f"disk({broker})"},
+    ]
+    if "billing" in readers:
+        kinds += [
+            {"action": "add", "target": "consumer billing"},
+            {"action": "remove", "target": "any(consumer billing)"},
+            lasts | {"action": "slow-work", "target": "any(consumer billing)", "factor": 100},
+        ]
+    return draw.choice([{"at": "1s..9s"}, {"every": "2s..5s"}, {"after": "f0 + 100ms"}, {"after": "f0.end + 20ms"}]) | draw.choice(kinds)
+
+
+def widen(draw, cluster, tables, clients):
+    """Adds rare settings, more clients and rare faults to a scenario."""
+    orders, writers, readers = tables["topic"]["orders"], tables["producer"], tables["consumer"]
+    for kind, owners in {"cluster": [cluster], "topic": [orders], "producer": writers.values(), "consumer": readers.values()}.items():
+        for owner in owners:
+            for settings in draw.sample(RARE[kind], draw.randint(0, len(RARE[kind]) // 3)):
+                owner["config"] |= settings
+    cluster["profile"] = draw.choice(["lan", "lan", "cloud-3az", "laptop"])
+    orders["partitions"] = draw.choice([orders["partitions"], 4])
+    for writer in writers.values():
+        writer |= draw.choice([{}, {}, {"count": 2}, {"value-size": "20B..900B"}, {"quota": "3kB/s"}])
+    if "atomic" in writers:
+        writers["atomic"]["transaction"] |= draw.choice([{}, {"wait": "5ms..400ms"}, {"same-id": True}])
+    if "billing" in readers:
+        readers["billing"] |= {"members": draw.choice([1, 2, 3]), "work": draw.choice(["0s", "1ms..10ms"])}
+    for index in range(draw.randint(1, 3)):
+        tables["fault"][f"r{index}"] = rare_fault(draw, readers, clients) | {"optional": True}
+
+
+def scenario(number, load, duration, wide):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -143,6 +246,8 @@ def scenario(number, load, duration):
     if "to" in readers.get("billing", {}):
         topics["invoices"] = {"partitions": 1, "replication": 3}
     tables = {"topic": topics, "producer": writers, "consumer": readers, "fault": faults}
+    if wide:
+        widen(draw, cluster, tables, clients)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -165,13 +270,14 @@ def main():
     parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
     parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
     parser.add_argument("--duration", default="10s", help="time under load (default: %(default)s)")
+    parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     asked = parser.parse_args()
     asked.out.mkdir(parents=True, exist_ok=True)
 
     def run(number):
         file = asked.out / f"{number}.toml"
-        file.write_text(scenario(number, asked.load, asked.duration))
+        file.write_text(scenario(number, asked.load, asked.duration, asked.wide))
         options = ["--seeds", asked.seeds, "--jobs", "1", "--no-advice", "--out", asked.out / str(number)]
         return file, subprocess.run([asked.tribunal, "run", file, *options], capture_output=True, text=True)
 

@@ -289,10 +289,12 @@ impl Broker {
         };
         let mut skipped = Vec::new();
         match slot.trim.apply(bytes).and_then(|bytes| replay(&mut hosted.shard, bytes, &mut skipped)) {
-            Ok(Some(next)) => loading.next = next,
+            // A damaged base offset must not send it back: it would come to the same batch for ever.
+            Ok(Some(next)) => loading.next = next.max(loading.next.next()),
             // Nothing is left between here and the end (KAFKA-9065).
             Ok(None) => loading.next = end.unwrap_or(loading.next),
-            // It cannot be read. Kafka's loader stops as well: what could be read counts.
+            // It cannot be read: what came before counts, as with Kafka's loader of transactions. That of groups checks no
+            // checksum: it takes a damaged record as it is, and serves no group of the partition if it cannot decode one.
             Err(error) => {
                 skipped.push((loading.next, error.to_string()));
                 loading.next = end.unwrap_or(loading.next);

@@ -89,6 +89,11 @@ impl OffsetIndex {
         self.entries.last().map_or(0, |entry| entry.position.into())
     }
 
+    /// The last offset of the last indexed batch.
+    pub(super) fn last_offset(&self) -> Option<Offset> {
+        self.entries.last().map(|entry| absolute(self.base, entry.last))
+    }
+
     /// Drops the entries of batches that reach `end` or lie behind it.
     pub(super) fn truncate(&mut self, end: Offset) {
         let kept = self.entries.partition_point(|entry| absolute(self.base, entry.last) < end);

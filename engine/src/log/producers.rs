@@ -156,12 +156,12 @@ impl PartitionLog {
         &mut self,
         disk: &D,
         index: usize,
-        from: Offset,
+        mut from: Offset,
     ) -> Result<(), DiskError> {
         let Some(segment) = self.segments.get(index).filter(|segment| segment.end > from) else {
             return Ok(());
         };
-        let (file, base, bytes) = (segment.file.clone(), segment.base, segment.bytes);
+        let (file, base, end, bytes) = (segment.file.clone(), segment.base, segment.end, segment.bytes);
         let (mut position, mut want) = (segment.offsets.floor(from), READ_BYTES);
         while position < bytes {
             let length = want.min(bytes - position);
@@ -169,9 +169,12 @@ impl PartitionLog {
             let mut read = 0;
             for batch in batches(content).map_while(Result::ok) {
                 read += batch.size() as u64;
-                if batch.base_offset() >= from
-                    && let Some(ended) = self.producers.take(&batch).filter(|ended| !ended.commit)
-                {
+                // The segment may not have been scanned, and no checksum covers a base offset.
+                if batch.base_offset() < from || batch.next_offset() > end {
+                    continue;
+                }
+                from = batch.next_offset();
+                if let Some(ended) = self.producers.take(&batch).filter(|ended| !ended.commit) {
                     self.remember_aborted(&ended, base);
                 }
             }

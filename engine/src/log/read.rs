@@ -133,6 +133,16 @@ impl PartitionLog {
         })
     }
 
+    /// How many bytes count for a reader that waits for some: those from `from` to `up_to`, `bytes_max` at most, whether
+    /// they are whole batches or not. If a later segment has some, they are as many as anybody waits for: a read
+    /// stays within one segment, so to wait would not bring more. Kafka's `DelayedFetch` counts that way.
+    pub(crate) fn bytes_waiting(&self, from: Offset, bytes_max: usize, up_to: Offset) -> usize {
+        if self.segment_of(from).is_some_and(|segment| segment.end < up_to.min(self.progress.submitted())) {
+            return usize::MAX;
+        }
+        self.read(from, usize::MAX, up_to).ok().flatten().map_or(0, |all| all.bytes.min(bytes_max))
+    }
+
     /// A plan by the exact places of the last batches; none if they do not reach back to `from`.
     fn plan_exactly(
         &self,
@@ -163,7 +173,8 @@ fn plan_sparsely(segment: &Segment, from: Offset, bytes_max: usize, bound: Offse
     let end = segment.offsets.boundary_from(wanted).unwrap_or(segment.bytes);
     let length = end.saturating_sub(position);
     let op = DiskOp::Read { file: segment.file.clone(), position, length };
-    let bytes = usize::try_from(length.min((first_ends - position).max(bytes_max as u64))).ok()?;
+    let bytes =
+        usize::try_from(length.min(first_ends.saturating_sub(position).max(bytes_max as u64))).ok()?;
     let wanted_up_to = segment.offsets.last_within(position.saturating_add(bytes_max as u64), bound);
     let wanted_up_to = wanted_up_to.unwrap_or(position).max(position);
     let search = BatchSearch { position, wanted_up_to, end, from, up_to: bound, bytes_max };

@@ -287,7 +287,7 @@ impl PartitionLog {
             return Ok(None);
         };
         let segment = Segment::new(&self.directory, base);
-        let loaded = load_segment(disk, segment, length, next, &mut self.tail).await?;
+        let loaded = load_segment(disk, segment, length, next, epochs, &mut self.tail).await?;
         if let Some(segment) = &loaded {
             for entry in epochs.entries().iter().filter(|entry| entry.start < segment.end) {
                 self.epochs.assign(entry.epoch, entry.start);

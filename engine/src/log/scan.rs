@@ -108,6 +108,7 @@ pub(super) async fn load_segment<D: Disk>(
     mut segment: Segment,
     length: u64,
     next: Option<Offset>,
+    epochs: &EpochCache,
     tail: &mut Tail,
 ) -> Result<Option<Segment>, DiskError> {
     // What the tail knows must reach up to the end of the log without a gap.
@@ -139,16 +140,30 @@ pub(super) async fn load_segment<D: Disk>(
         return Ok((length > 0 && !ends_early).then_some(segment));
     }
     segment.end = segment.base;
-    let mut behind = position;
+    let (mut behind, mut places) = (position, Vec::new());
     for head in batch_heads(&rest) {
         let Ok((at, head)) = head else { return Ok(None) };
-        let place = BatchPlace::of_head(&head, position.saturating_add(at as u64));
+        // No checksum covers a base offset, and the last one says where the log ends. A scan tells a gap from damage.
+        let follows = match segment.offsets.last_offset().filter(|_| at == 0) {
+            Some(indexed) => head.base >= segment.base && head.next == indexed.next(),
+            None => head.base == segment.end,
+        };
+        if !follows {
+            return Ok(None);
+        }
+        let place = BatchPlace::of_head(&head, position.saturating_add(at as u64), epochs);
         (segment.end, behind) = (place.next, place.end_position());
+        places.push(place);
+    }
+    // A log closed in order ends with a whole batch; whatever else is there must be scanned, with an empty tail.
+    if behind != length {
+        return Ok(None);
+    }
+    for place in places {
         tail.push(place);
     }
     segment.reopen(position);
-    // A log closed in order ends with a whole batch; whatever else is there must be scanned.
-    if behind == length { Ok(Some(segment)) } else { Ok(None) }
+    Ok(Some(segment))
 }
 
 /// The content of a file; none if it does not exist.

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use super::epoch_cache::EpochCache;
 use crate::epoch::LeaderEpoch;
 use crate::offset::Offset;
 use crate::record::{BatchHead, RecordBatch};
@@ -39,13 +40,14 @@ impl BatchPlace {
         }
     }
 
-    pub(super) fn of_head(head: &BatchHead, position: u64) -> Self {
+    /// The epoch is that of `epochs`, if they know one: the head's own may be damaged.
+    pub(super) fn of_head(head: &BatchHead, position: u64, epochs: &EpochCache) -> Self {
         BatchPlace {
             base: head.base,
             next: head.next,
             position,
             max_timestamp: head.max_timestamp,
-            epoch: head.epoch,
+            epoch: epochs.epoch_at(head.base).unwrap_or(head.epoch),
             size: u32::try_from(head.size).expect("a batch is below 2 GiB"),
         }
     }

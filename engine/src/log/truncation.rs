@@ -120,17 +120,24 @@ impl PartitionLog {
     }
 
     /// The batches around the cut are read: the first lies at `position`. If not even that one is there, the file is
-    /// damaged, and nothing of the segment is kept.
+    /// damaged, and nothing of the segment is kept. Nor is a batch whose head cannot be right, or anything behind it.
     pub(super) fn finish_cut(&mut self, position: u64, bytes: &Bytes, io: &mut LogIo) {
         let Some(end) = self.cutting.take() else { return };
         let mut kept = (self.active().base, 0);
         let mut rest = Vec::new();
         for head in batch_heads(bytes) {
             let Some((offset, head)) = head.ok().filter(|(_, head)| head.next <= end) else { break };
-            let place = BatchPlace::of_head(&head, position.saturating_add(offset as u64));
+            if head.base < kept.0 || offset.saturating_add(head.size) > bytes.len() {
+                break;
+            }
+            let place = BatchPlace::of_head(&head, position.saturating_add(offset as u64), &self.epochs);
             kept = (place.next, place.end_position());
             rest.push(place);
             self.tail.push(place);
+        }
+        if kept.0 < self.start {
+            // Only deleted records would be left, and a log cannot end before its start.
+            return self.restart_at(self.start, io);
         }
         self.cut_at(kept.0, kept.1, &rest, io);
         self.epochs.truncate_from(self.end_offset());

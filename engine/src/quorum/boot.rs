@@ -245,8 +245,16 @@ async fn read_batches<D: Disk>(
         let DiskDone::Read(bytes) = disk.execute(plan.op).await? else {
             return Err(DiskError::Io.into());
         };
-        for batch in batches(plan.trim.apply(bytes)?) {
+        // This log has no gaps, and no checksum covers a base offset. What does not lead on would be read for ever.
+        let mut read = batches(plan.trim.apply(bytes)?).peekable();
+        if read.peek().is_none() {
+            return Err(BatchError::OffsetRange { base: position.0 }.into());
+        }
+        for batch in read {
             let batch = batch?;
+            if !(batch.base_offset()..batch.next_offset()).contains(&position) {
+                return Err(BatchError::OffsetRange { base: batch.base_offset().0 }.into());
+            }
             position = batch.next_offset();
             // Damage is found now and not when the batch is committed.
             decode_batch(&batch, &mut Vec::new())?;

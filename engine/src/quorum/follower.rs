@@ -61,13 +61,21 @@ impl Quorum {
         let topic = FetchTopic { name: None, id: TopicId::CLUSTER_METADATA, partitions: vec![partition] };
         let request = FetchRequest {
             cluster_id: Some(self.settings.cluster_id.clone()),
-            max_wait: MAX_WAIT,
+            max_wait: self.fetch_wait(),
             min_bytes: 1,
             max_bytes: MAX_BYTES,
             replica_directory: if self.refuses() { DirectoryId::NONE } else { self.own_directory() },
             ..FetchRequest::new(self.settings.node, vec![topic])
         };
         self.fetch_with(leader, request, effects);
+    }
+
+    /// How long the leader may hold a fetch. Kafka's idle leader appends a record every 500 ms (`metadata.max.idle.interval.ms`),
+    /// so its followers hear from it within any timeout that is not shorter. Here there is no such record, and they ask for an
+    /// earlier answer instead. With a shorter timeout they depose every idle leader, as in Kafka.
+    fn fetch_wait(&self) -> Duration {
+        let timeout = self.settings.config.fetch_timeout;
+        if timeout < MAX_WAIT { MAX_WAIT } else { MAX_WAIT.min(timeout / 2) }
     }
 
     fn fetch_with(&mut self, leader: NodeId, request: impl Into<Request>, effects: &mut Effects) {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+
 use super::follower::Position;
 use super::role::{Fetcher, Role};
 use super::{DiskWait, Quorum};
@@ -14,6 +16,7 @@ use crate::message::{
     FetchPartition, FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, LeaderIdAndEpoch,
 };
 use crate::offset::Offset;
+use crate::record::batches;
 use crate::storage::{DiskDone, DiskOutcome};
 use crate::time::{Instant, Now};
 
@@ -28,6 +31,8 @@ pub(super) struct PlannedFetch {
     epoch: LeaderEpoch,
     /// Cuts the answer out of what is read.
     trim: ReadTrim,
+    offset: Offset,
+    by_voter: bool,
 }
 
 /// Fetches that wait for something new; one a connection.
@@ -163,7 +168,8 @@ impl Quorum {
         let up_to = if fetch.by_voter { self.released_end() } else { self.high_watermark };
         match self.log.read(fetch.offset, fetch.max_bytes, up_to) {
             Ok(Some(ReadPlan { op, trim, .. })) => {
-                let planned = PlannedFetch { context: fetch.context, epoch: self.election.epoch, trim };
+                let WaitingFetch { context, offset, by_voter, .. } = fetch;
+                let planned = PlannedFetch { context, epoch: self.election.epoch, trim, offset, by_voter };
                 let token = self.disk_token(DiskWait::Fetch(planned));
                 effects.push(Effect::Disk { token, op });
             }
@@ -181,18 +187,35 @@ impl Quorum {
         outcome: DiskOutcome,
         effects: &mut Effects,
     ) {
-        let PlannedFetch { context, epoch, trim } = planned;
+        let PlannedFetch { context, epoch, trim, offset, by_voter } = planned;
         if self.leading().is_none() || self.election.epoch != epoch {
             return self.refuse(&context, ErrorCode::NotLeaderOrFollower, effects);
         }
         let records = match outcome {
-            Ok(DiskDone::Read(bytes)) => trim.apply(bytes).ok(),
+            Ok(DiskDone::Read(bytes)) => {
+                let records = trim.apply(bytes).ok();
+                if !by_voter && !records.as_ref().is_some_and(|records| are_whole(records, offset)) {
+                    return self.pass_damage(&context, offset, effects);
+                }
+                records
+            }
             Ok(DiskDone::Done | DiskDone::InFile(_)) | Err(_) => None,
         };
         match records {
             Some(records) => respond(&context, FetchedPartition { records, ..self.nothing() }, effects),
             None => self.refuse(&context, ErrorCode::KafkaStorageError, effects),
         }
+    }
+
+    /// Brokers keep no copy of the log and read it again at each start, so damage in it would keep them out for good. The image in
+    /// memory is whole: they get a snapshot instead, which is written now if there is none that takes them further.
+    fn pass_damage(&mut self, context: &RequestContext, offset: Offset, effects: &mut Effects) {
+        let newest = self.newest_snapshot();
+        if newest.end_offset > offset {
+            return respond(context, FetchedPartition { snapshot: Some(newest), ..self.nothing() }, effects);
+        }
+        self.snapshots.make_due();
+        self.refuse(context, ErrorCode::KafkaStorageError, effects);
     }
 
     fn refuse(&mut self, context: &RequestContext, error: ErrorCode, effects: &mut Effects) {
@@ -212,6 +235,16 @@ impl Quorum {
             ..FetchedPartition::new(PartitionIndex(0))
         }
     }
+}
+
+/// Whether these are sound batches, one after the other from the one that holds `from`. No checksum covers their offsets.
+fn are_whole(records: &Bytes, from: Offset) -> bool {
+    let mut all = batches(records.clone());
+    let end = all.try_fold(from, |next, batch| {
+        let batch = batch.ok()?;
+        (batch.base_offset() <= next && next < batch.next_offset()).then(|| batch.next_offset())
+    });
+    end.is_some_and(|end| end > from) && all.rest().is_empty()
 }
 
 fn respond(context: &RequestContext, partition: FetchedPartition, effects: &mut Effects) {

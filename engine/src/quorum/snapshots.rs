@@ -113,6 +113,11 @@ impl Snapshots {
         self.bytes_since = 0;
     }
 
+    /// The next one is written as soon as there is anything new, however little.
+    pub(super) fn make_due(&mut self) {
+        self.bytes_since = u64::MAX;
+    }
+
     /// The newest on disk.
     pub(super) fn newest(&self) -> Option<SnapshotId> {
         self.files.keys().next_back().copied()

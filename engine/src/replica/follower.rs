@@ -170,10 +170,15 @@ impl Replica {
         }
         self.reconciled();
         for batch in batches(fetched.records.clone()) {
-            if batch.is_err() {
+            // No checksum covers the epoch. One that has not begun yet would keep this replica from ever writing
+            // as the leader. Kafka does not take such a batch either (KAFKA-18723).
+            let batch = batch
+                .ok()
+                .filter(|batch| self.check_epoch(batch.leader_epoch()) != Err(ErrorCode::UnknownLeaderEpoch));
+            if batch.is_none() {
                 self.note_damage(effects);
             }
-            let appended = batch.map_err(|_| ()).and_then(|batch| {
+            let appended = batch.ok_or(()).and_then(|batch| {
                 if batch.base_offset() > self.log.end_offset() {
                     // The leader's log was compacted below its high watermark, which may still be on its way back.
                     self.log.allow_gaps_before(fetched.high_watermark.max(batch.next_offset()), io);

@@ -81,6 +81,23 @@ fn a_cut_that_ends_lower_than_it_was_told_says_so() {
 }
 
 #[test]
+fn a_follower_takes_no_batch_of_a_later_epoch_than_its_leaders() {
+    for (epoch, end) in [(0, 5), (1, 5), (2, 4), (4096, 4)] {
+        let mut bench = Bench::cutting_at(4);
+        bench.perform_all();
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.push(Timestamp(0), None, None, &[]);
+        let batch = RecordBatch::parse(batch.build()).expect("built");
+        let asked = bench.replica.fetch_position().expect("all is written");
+        let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+        fetched.records = batch.with_position(Offset(4), LeaderEpoch(epoch)).to_bytes();
+        bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+        bench.perform_all();
+        assert_eq!(bench.replica.log().end_offset(), Offset(end), "epoch {epoch}");
+    }
+}
+
+#[test]
 fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
     for end in [4, 5] {
         let mut bench = Bench::cutting_at(end);

@@ -148,6 +148,35 @@ fn a_fetch_waits_for_the_bytes_it_asks_for_and_no_longer() {
 }
 
 #[test]
+fn bytes_that_do_not_fit_into_the_answer_count_for_a_fetch_that_waits() {
+    let is_answered = |offset: i64, max_bytes: i32, of_partition: i32| {
+        let mut cluster = cluster(&[], &[&[1]]);
+        produce(&mut cluster, 1, 0, &[1]);
+        produce(&mut cluster, 1, 0, &[2]);
+        let mut request = fetch(vec![FetchPartition { max_bytes: of_partition, ..wanted(0, offset) }]);
+        (request.min_bytes, request.max_bytes, request.max_wait) = (250, max_bytes, Duration::from_secs(10));
+        cluster.ask(1, 12, request.into()).is_some()
+    };
+    assert!(is_answered(0, 300, 1000) && is_answered(0, 1000, 300), "one batch fits, and two are there");
+    assert!(!is_answered(1, 300, 1000), "one batch is too little");
+    assert!(!is_answered(0, 1000, 200), "no more counts than the partition's limit");
+}
+
+#[test]
+fn a_fetch_from_an_older_segment_does_not_wait() {
+    let mut cluster = cluster(&[("log.roll.ms", "1000")], &[&[1]]);
+    produce(&mut cluster, 1, 0, &[1]);
+    produce(&mut cluster, 1, 0, &[5000]);
+    let patient = |offset| FetchRequest {
+        min_bytes: 2000,
+        max_wait: Duration::from_secs(10),
+        ..fetch(vec![wanted(0, offset)])
+    };
+    assert_eq!(offsets(&read(&mut cluster, 1, 12, patient(0))[0].records), [0]);
+    assert_eq!(cluster.ask(1, 12, patient(1).into()), None, "the last segment may still grow");
+}
+
+#[test]
 fn q29_a_session_is_told_only_what_is_new() {
     let mut cluster = cluster(&[], &[&[1], &[1], &[1]]);
     let mut first = fetch(vec![wanted(0, 0), wanted(1, 0), wanted(2, 0)]);

@@ -96,8 +96,9 @@ impl Checker for MetadataQuorumSafe {
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+        let at = violation.at?;
         // Of several controllers none may lead without the metadata, however many disks are lost.
-        run.quorum_lost_by(violation.at?).filter(|_| run.view.voters.len() == 1)
+        run.quorum_lost_by(at).filter(|_| run.view.voters.len() == 1).or_else(|| run.voter_forgot_by(at))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

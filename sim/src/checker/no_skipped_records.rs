@@ -94,7 +94,14 @@ impl Checker for NoSkippedRecords {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
         let by_retention = deleted(run, partition, offset..offset.next()).map(|(_, excuse)| excuse);
-        by_retention.or_else(|| run.after_unclean_election(violation))
+        // The record that the reader jumped to, or the one that the final read has in between.
+        let is_meant = |got, at: Option<Instant>| {
+            if at.is_some() { at == violation.at && got > offset } else { got == offset }
+        };
+        by_retention
+            .or_else(|| run.after_unclean_election(violation))
+            .or_else(|| run.moved_by_rot(violation, is_meant))
+            .or_else(|| run.misplaced(partition, offset))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

@@ -9,18 +9,22 @@
 //! time to settle and is not done is undecided. How long it took is measured, not judged (a scenario can demand it with
 //! `rto`). Nothing is demanded while faults last.
 //!
+//! No setting says how long a backlog of writes takes. If nothing else is pending and they still get through, the run is
+//! undecided, too. Sends that were only just made are no backlog: a group that works off its input may always have some.
+//!
 //! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::Instant;
 use tribunal_engine::variant::Flushes;
 
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation, rule};
-use crate::evidence::history::SendOutcome;
-use crate::evidence::view::GroupView;
+use crate::evidence::history::{Send, SendOutcome};
+use crate::evidence::view::{GroupView, Phase, What};
 use crate::scenario::Guarantee;
 
 /// The checker.
@@ -40,15 +44,16 @@ impl Checker for Recovers {
             Recovery::Pending(pending) => pending.as_slice(),
             // Whoever sends more than its quota waits for longer and longer, in a cluster that is well.
             Recovery::Unanswered(_) if over_quota(run) => &[][..],
+            Recovery::Unanswered(_) if writes(run, &[]) == Some(Writes::KeepUp) => &[][..],
             Recovery::Unanswered(sends) => std::slice::from_ref(sends),
         };
         let (given, needed) = (run.plan.settle_max(), run.plan.recovery_time() + time_for_syncs(run));
-        if let Some(first) = pending.first().filter(|_| given < needed) {
-            let reason = format!(
-                "after {} s {first}; with these settings recovery may take {} s: raise `settle` in [run]",
-                given.as_secs(),
-                needed.as_secs() + 1
-            );
+        if let Some(first) = pending.first().filter(|_| given < needed || writes(run, pending).is_some()) {
+            let why = match given < needed {
+                true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
+                false => "writes have heaped up and are still being worked off".to_owned(),
+            };
+            let reason = format!("after {} s {first}; {why}: raise `settle` in [run]", given.as_secs());
             return Finding {
                 undecided: Some(reason),
                 ..found.finding(self.guarantee(), partitions, "partitions")
@@ -57,9 +62,7 @@ impl Checker for Recovers {
         for what in pending {
             found.add(|| {
                 let mut partitions = run.view.partitions.keys().chain(run.view.internal_without_leader());
-                let partition = partitions.find(|partition| {
-                    what.strip_prefix(&partition.to_string()).is_some_and(|rest| rest.starts_with(':'))
-                });
+                let partition = partitions.find(|partition| is_about(what, partition));
                 let text = format!("still pending when the run ended: {what}");
                 Violation { at: Some(run.end), partition: partition.cloned(), ..Violation::saying(text) }
             });
@@ -75,7 +78,8 @@ impl Checker for Recovers {
             unrest.is_some_and(|unrest| violation.text.ends_with(&unrest))
         });
         run.quorum_lost()
-            .or_else(|| run.any_rot())
+            .or_else(|| run.rot_in_the_way(violation.partition.as_ref()))
+            .or_else(|| run.voter_cannot_start(violation))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
             .or_else(|| {
                 run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
@@ -87,6 +91,66 @@ impl Checker for Recovers {
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
         "the scenario has no partition".to_owned()
     }
+}
+
+/// Whether something that is pending is said of this partition.
+fn is_about(what: &str, partition: &TopicPartition) -> bool {
+    what.strip_prefix(&partition.to_string()).is_some_and(|rest| rest.starts_with(':'))
+}
+
+/// When the time to settle was over.
+fn settled(run: &FinishedRun<'_>) -> Option<Instant> {
+    run.view.happenings.iter().rfind(|it| it.what == What::Phase(Phase::FinalRead)).map(|it| it.at)
+}
+
+/// Whether a send had no outcome at a time. It may get one during the final read.
+fn was_open(send: &Send, at: Instant) -> bool {
+    send.invoked <= at
+        && send.completed.map_or(send.outcome == SendOutcome::Pending, |completed| completed > at)
+}
+
+/// How it stood with writes that still got through when the time to settle was over.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Writes {
+    /// Every send without an outcome was only just made.
+    KeepUp,
+    /// Some had waited for long, behind others.
+    HeapedUp,
+}
+
+/// `None` if something is pending that writes under way do not explain, or if any of them were stuck: nothing had moved
+/// for them in the last quarter of the time that recovery may take.
+fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
+    let over = settled(run)?;
+    let stretch = run.plan.recovery_time() / 4;
+    let is_recent = |at: Instant| at <= over && over.since(at) <= stretch;
+    let is_under_way = |what: &String| {
+        let is_lag = what.contains(" ends at ") || what.contains(": high watermark ");
+        let mut partitions = run.view.partitions.iter().filter(|(name, _)| is_lag && is_about(what, name));
+        what.ends_with("sends have no outcome")
+            || partitions.any(|(_, state)| state.readable.iter().any(|(at, _)| is_recent(*at)))
+    };
+    if !pending.iter().all(is_under_way) {
+        return None;
+    }
+    let sends = || run.history.load_sends().map(|(_, send)| send);
+    let served: BTreeSet<_> = sends()
+        .filter(|send| matches!(send.outcome, SendOutcome::Acknowledged { .. }))
+        .filter(|send| send.completed.is_some_and(is_recent))
+        .flat_map(|send| [(send.record.producer, send.placed), (send.record.producer, None)])
+        .collect();
+    let mut state = Writes::KeepUp;
+    for send in sends().filter(|send| was_open(send, over)) {
+        // An old send must be in a queue that moves. A new one may be its client's first for the partition.
+        let is_old = !is_recent(send.invoked);
+        if !served.contains(&(send.record.producer, send.placed.filter(|_| is_old))) {
+            return None;
+        }
+        if is_old {
+            state = Writes::HeapedUp;
+        }
+    }
+    Some(state)
 }
 
 /// How long the syncs take that `flush.messages` has heaped up on the busiest disk when the load is over.
@@ -113,14 +177,20 @@ fn over_quota(run: &FinishedRun<'_>) -> bool {
         let own = run.plan.producers.iter().find(|producer| producer.name == table);
         own.is_some_and(|producer| producer.exceeded_quota().is_some())
     };
-    let mut waiting = run.history.load_sends().filter(|(_, send)| send.outcome == SendOutcome::Pending);
+    let over = settled(run).unwrap_or(run.end);
+    let mut waiting = run.history.load_sends().filter(|(_, send)| was_open(send, over));
     waiting.all(|(info, _)| info.table.as_deref().is_some_and(is_over))
 }
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::id::PartitionIndex;
+    use tribunal_engine::message::Acks;
+    use tribunal_engine::offset::Offset;
+
     use super::*;
     use crate::checker::sample::Sample;
+    use crate::evidence::view::Happening;
 
     #[test]
     fn a_cluster_that_came_back_is_held() {
@@ -145,6 +215,70 @@ mod tests {
         assert_eq!(finding.violated(), 2);
         assert_eq!(finding.violations[0].partition, Some(sample.partition));
         assert_eq!(finding.violations[1].partition, None);
+    }
+
+    /// Violations, and whether it is undecided. The time to settle is over at second 50. A client's last write to
+    /// partition 0 was committed at `served`, and its send to `partition` has waited since `sent`.
+    fn with_an_open_send(recovery: Recovery, served: u64, sent: u64, partition: i32) -> (u64, bool) {
+        let second = |second: u64| Instant::START.after(Duration::from_secs(second));
+        let mut sample = Sample::new();
+        sample.plan.run.settle = sample.plan.recovery_time();
+        sample.recovery = recovery;
+        let producer = sample.producer(Acks::All);
+        sample.acked(producer, 0);
+        sample.unknown(producer);
+        sample.history.sends[0][0].completed = Some(second(served));
+        let open = &mut sample.history.sends[0][1];
+        (open.invoked, open.completed) = (second(sent), None);
+        (open.placed, open.outcome) = (Some(PartitionIndex(partition)), SendOutcome::Pending);
+        let state = sample.view.partitions.get_mut(&sample.partition).expect("the sample's partition");
+        state.readable.push((second(served), Offset(1)));
+        sample.view.take(&Happening { at: second(50), node: None, what: What::Phase(Phase::FinalRead) });
+        let finding = sample.finish(Recovers);
+        (finding.violated(), finding.undecided.is_some())
+    }
+
+    #[test]
+    fn a_send_that_ends_only_during_the_final_read_was_stuck() {
+        let mut sample = Sample::new();
+        sample.plan.run.settle = sample.plan.recovery_time();
+        sample.recovery = Recovery::Unanswered("1 sends have no outcome".to_owned());
+        let producer = sample.producer(Acks::All);
+        sample.unknown(producer);
+        let at = sample.tick();
+        sample.view.take(&Happening { at, node: None, what: What::Phase(Phase::FinalRead) });
+        sample.history.sends[0][0].completed = Some(sample.tick());
+        assert_eq!(sample.finish(Recovers).violated(), 1);
+    }
+
+    #[test]
+    fn writes_that_still_get_through_are_not_stuck() {
+        let (held, undecided, broken) = ((0, false), (0, true), (1, false));
+        let sends = || Recovery::Unanswered("1 sends have no outcome".to_owned());
+        assert_eq!(with_an_open_send(sends(), 48, 49, 1), held, "it was only just made");
+        assert_eq!(with_an_open_send(sends(), 48, 5, 0), undecided, "it waits for its turn");
+        assert_eq!(with_an_open_send(sends(), 48, 5, 1), broken, "only another partition is served");
+        assert_eq!(with_an_open_send(sends(), 20, 5, 0), broken, "nothing has moved for long");
+        assert_eq!(with_an_open_send(sends(), 20, 49, 0), broken, "its client tries in vain");
+        let pending = |what: &str| Recovery::Pending(vec![format!("orders/0: {what}")]);
+        for lag in ["broker 2 ends at 1, leader 1 at 2", "high watermark 1 below the log end 2"] {
+            assert_eq!(with_an_open_send(pending(lag), 48, 5, 0), undecided);
+            assert_eq!(with_an_open_send(pending(lag), 20, 55, 0), broken, "the partition stands still");
+        }
+        assert_eq!(with_an_open_send(pending("broker 2 is not in the ISR"), 48, 5, 0), broken);
+    }
+
+    #[test]
+    fn followers_that_wait_for_more_bytes_than_they_take_get_their_time() {
+        let seconds = |min_bytes: i32, max_bytes: i32| {
+            let mut plan = Sample::new().plan;
+            let usual = plan.recovery_time();
+            plan.cluster.config.replica_fetch_min_bytes = min_bytes;
+            plan.cluster.config.replica_fetch_max_bytes = max_bytes;
+            plan.recovery_time().saturating_sub(usual).as_secs()
+        };
+        assert_eq!(seconds(2000, 200), 500, "500 records and their markers, half a second each");
+        assert_eq!((seconds(1, 200), seconds(200, 200)), (0, 0), "who is behind is answered at once");
     }
 
     #[test]

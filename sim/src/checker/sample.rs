@@ -16,7 +16,7 @@ use tribunal_engine::time::{Instant, Timestamp};
 
 use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, What};
+use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, Rot, What};
 use crate::judge::promise::{Verdict, judge};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{self, Guarantee, Plan};
@@ -129,7 +129,7 @@ impl Sample {
         checker.allowed_by(&self.finished(), violation)
     }
 
-    fn finished(&self) -> FinishedRun<'_> {
+    pub(crate) fn finished(&self) -> FinishedRun<'_> {
         FinishedRun {
             plan: &self.plan,
             history: &self.history,
@@ -252,6 +252,29 @@ impl Sample {
     pub(crate) fn tick(&mut self) -> Instant {
         self.now += 1_000_000;
         Instant::from_nanos(self.now)
+    }
+
+    /// The only fault of the plan, with these keys, strikes brokers now. One of disks changes so many operations.
+    pub(crate) fn fault(&mut self, keys: &str, brokers: &[i32], struck: Option<u64>) {
+        self.plan.faults =
+            plan(&[("[run]", &format!("fault.one = {{ at = \"1s\", {keys} }}\n[run]"))]).faults;
+        let (name, began) = ("one".to_owned(), Some(self.tick()));
+        let targets = brokers.iter().map(|broker| format!("broker {broker}")).collect();
+        self.faults.push(FaultRecord { name, firing: None, strike: 0, began, ended: began, targets, struck });
+    }
+
+    /// Such a fault of their disks. Rot strikes the records of the partition.
+    pub(crate) fn disk_fault(&mut self, action: &str, brokers: &[i32], struck: u64) {
+        self.fault(&format!("action = \"{action}\", target = \"disk(all-brokers)\""), brokers, Some(struck));
+        for broker in brokers.iter().filter(|_| action == "disk-corrupt" && struck > 0) {
+            self.rots(*broker, "orders-0/0.log");
+        }
+    }
+
+    /// A bit rots in a file of a broker.
+    pub(crate) fn rots(&mut self, broker: i32, file: &str) {
+        let at = self.tick();
+        self.view.rot.push(Rot { at, node: NodeId(broker), file: file.into() });
     }
 
     /// Something happened to a process.

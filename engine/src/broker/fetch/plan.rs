@@ -76,6 +76,8 @@ pub(super) struct Plan {
     /// What to read, by index of the answer.
     pub(super) reads: Vec<(usize, ReadPlan)>,
     pub(super) bytes: usize,
+    /// What counts towards the bytes that the fetch waits for. The whole batches that fit into an answer may never be enough.
+    bytes_waiting: usize,
     /// Targets whose followers get nothing yet, because too much was copied of late.
     pub(super) held_back: Vec<Place>,
     /// There is something to say at once: an error, a divergence, another replica to ask.
@@ -85,7 +87,7 @@ pub(super) struct Plan {
 impl Plan {
     /// True if the answer should go out now.
     pub(super) fn is_ready(&self, limits: Limits) -> bool {
-        self.urgent || self.bytes >= limits.bytes_min
+        self.urgent || self.bytes.max(self.bytes_waiting) >= limits.bytes_min
     }
 
     /// Adds what a partition has to say.
@@ -139,11 +141,15 @@ impl Plan {
             return Ok(answer);
         }
         let left = limits.bytes_max.saturating_sub(self.bytes);
-        let wanted = usize::try_from(fetch.max_bytes).unwrap_or(0).min(left);
-        let read = replica
-            .log()
-            .read(fetch.fetch_offset, wanted, replica.read_bound(reader.bound()))
-            .map_err(|_| ErrorCode::OffsetOutOfRange)?;
+        let most = usize::try_from(fetch.max_bytes).unwrap_or(0);
+        let (wanted, bound) = (most.min(left), replica.read_bound(reader.bound()));
+        let log = replica.log();
+        let read = log.read(fetch.fetch_offset, wanted, bound).map_err(|_| ErrorCode::OffsetOutOfRange)?;
+        // Most readers wait for one byte, and any read is enough for them.
+        if read.is_some() && limits.bytes_min > 1 {
+            let waiting = log.bytes_waiting(fetch.fetch_offset, most, bound);
+            self.bytes_waiting = self.bytes_waiting.saturating_add(waiting);
+        }
         if let Some(read) = read.filter(|read| self.bytes == 0 || read.bytes <= wanted) {
             if reader.bound() == ReadBound::LastStableOffset {
                 let end = replica.read_bound(ReadBound::LastStableOffset);

@@ -310,6 +310,8 @@ fn read_batches(
     mut committed: Option<CommittedOnly>,
     fetched: &mut Fetched,
 ) -> Result<(), BatchError> {
+    // No checksum covers the offset of a batch. Like Kafka's consumer, this one never goes back within one fetch.
+    let mut next = position.offset;
     for batch in batches(bytes) {
         let batch = batch?;
         let is_shown = committed.as_mut().map_or(!batch.is_control(), |committed| committed.shows(&batch));
@@ -327,9 +329,10 @@ fn read_batches(
                         return Err(problem);
                     }
                 };
-                if record.offset < position.offset {
+                if record.offset < next {
                     continue;
                 }
+                next = record.offset.next();
                 fetched.records.push_back(ConsumedRecord {
                     partition: partition.clone(),
                     offset: record.offset,

@@ -171,6 +171,28 @@ fn an_offset_that_is_not_available_yet_is_asked_for_again() {
 }
 
 #[test]
+fn records_of_a_fetch_whose_offsets_go_back_are_dropped() {
+    for (second, read) in [(12, vec![10, 11, 12, 13]), (10, vec![10, 11, 13]), (76, vec![10, 11, 76])] {
+        let cluster = TestCluster::new(&[1]);
+        cluster.broker(1, move |request| {
+            let log = [batch(10, 3, &["a", "b"]), batch(second, 3, &["c"]), batch(13, 3, &["d"])].concat();
+            match asked(request) {
+                Some((Offset(10), _)) => fetched(request, ErrorCode::None, &Bytes::from(log)).into(),
+                _ => Answer::After(WAIT, fetched(request, ErrorCode::None, &Bytes::new())),
+            }
+        });
+        let consumer = start(&cluster, &[]);
+        let (records, position) = cluster.platform.run(async move {
+            consumer.seek(&partition(), Offset(10));
+            let records = consumer.poll(WAIT).await;
+            (records, consumer.position(&partition()))
+        });
+        assert_eq!(offsets(&records), read);
+        assert_eq!(position.map(|position| position.offset), Some(Offset(14)));
+    }
+}
+
+#[test]
 fn a_broken_batch_is_told_and_not_returned() {
     let cluster = TestCluster::new(&[1]);
     cluster.broker(1, |request| {

@@ -32,10 +32,12 @@ pub(in crate::log) struct Compaction {
     /// Base offset of the segment that is read.
     segment: Offset,
     position: u64,
+    /// Where the batches before that position end, at least.
+    next: Offset,
     want: u64,
 }
 
-/// The log cannot be compacted: what is read are no batches.
+/// The log cannot be compacted: what is read are no batches, or not those of their place.
 struct Unreadable;
 
 impl From<BatchError> for Unreadable {
@@ -66,6 +68,7 @@ impl Compaction {
             rewriting: None,
             segment,
             position,
+            next: segment,
             want: buffers.read_bytes,
         }
     }
@@ -84,6 +87,23 @@ impl Compaction {
 
     fn read_segment(&mut self, base: Offset) {
         (self.segment, self.position, self.want) = (base, 0, self.buffers.read_bytes);
+        self.next = base;
+    }
+
+    /// Follows the batches of a chunk through their segment; returns about where one is out of place. No checksum
+    /// covers a base offset: with a wrong one the wrong records would go, and the result would be no segment.
+    fn misplaced(&mut self, chunk: &Bytes, segment: &Segment) -> Option<Offset> {
+        let mut position = self.position;
+        for batch in batches(chunk.clone()).map_while(Result::ok) {
+            position += batch.size() as u64;
+            let next = batch.next_offset();
+            let fits = if position < segment.bytes { next < segment.end } else { next == segment.end };
+            if batch.base_offset() < self.next || !fits {
+                return Some(self.next);
+            }
+            self.next = next;
+        }
+        None
     }
 
     /// Notes the keys of a chunk; returns how many of its bytes are done with, and whether that was all to note. If
@@ -142,12 +162,17 @@ impl PartitionLog {
             return;
         }
         let Some(mut compaction) = self.compaction.running.take() else { return };
-        match self.take_chunk(&mut compaction, chunk, io) {
+        let misplaced =
+            self.segment_of(compaction.segment).and_then(|segment| compaction.misplaced(chunk, segment));
+        let taken =
+            if misplaced.is_some() { Err(Unreadable) } else { self.take_chunk(&mut compaction, chunk, io) };
+        match taken {
             Ok(true) => self.read_on(compaction, io),
             Ok(false) => {}
             Err(Unreadable) => {
                 self.compaction.given_up = true;
-                self.compaction.damaged = Some(first_damage(chunk).unwrap_or(compaction.segment));
+                let at = misplaced.or_else(|| first_damage(chunk));
+                self.compaction.damaged = Some(at.unwrap_or(compaction.segment));
                 compaction.discard(io);
             }
         }

@@ -268,6 +268,37 @@ fn a_log_with_a_batch_that_cannot_be_read_is_left_alone_and_it_is_told_where() {
 }
 
 #[test]
+fn a_log_with_a_damaged_base_offset_is_left_alone_too() {
+    let name = "00000000000000000000.log";
+    let compacted = |is_clean: bool, index: usize, flipped: u64| {
+        let mut bench = log_of(&[("a", V), ("b", V), ("a", V), ("b", V), ("c", V)]);
+        if is_clean {
+            // Then no keys are noted in this segment: it is read first when it is rewritten.
+            compact(&mut bench, 5, ALL);
+            for key in ["d", "e"] {
+                bench.log.append_as_leader(keyed(&[(key, V)]), LeaderEpoch(0), &mut bench.io);
+            }
+            bench.perform_all();
+        }
+        let position = index * batches_on(&bench.disk)[0].size();
+        bench.disk.damage(DIRECTORY, name, |content| {
+            for (byte, bits) in content[position..].iter_mut().zip(flipped.to_be_bytes()) {
+                *byte ^= bits;
+            }
+        });
+        let before = bench.disk.content(DIRECTORY, name);
+        compact(&mut bench, 5, ALL);
+        (bench.log.take_damaged().is_some(), bench.disk.content(DIRECTORY, name) == before)
+    };
+    for (is_clean, index) in [(false, 0), (false, 1), (true, 0), (true, 1)] {
+        for bit in 0..64 {
+            assert_eq!(compacted(is_clean, index, 1 << bit), (true, true), "batch {index} bit {bit}");
+        }
+        assert!(!compacted(is_clean, index, 0).0, "nothing is damaged");
+    }
+}
+
+#[test]
 fn a_follower_takes_a_gap_only_when_it_was_told_and_finds_it_again_after_a_crash() {
     let mut leader = log_of(&[("a", V), ("b", V), ("a", V), ("a", V), ("b", V), ("a", V), ("c", V)]);
     compact(&mut leader, 5, ALL);

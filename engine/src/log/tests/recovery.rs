@@ -170,6 +170,34 @@ fn a_bit_flipped_anywhere_cuts_the_log_before_the_batch_it_is_in() {
 }
 
 #[test]
+fn after_a_clean_shutdown_what_no_checksum_covers_of_the_last_batches_is_not_believed() {
+    let mut bench = Bench::with(LogSettings { index_interval_bytes: 100, ..LogSettings::default() });
+    for salt in 0..6 {
+        bench.append(2, salt, 1);
+    }
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    let (all, size) = (index_of(&bench.log), batch(2, 0).size());
+    for (damaged, position) in (4..6).flat_map(|damaged| (0..16).map(move |position| (damaged, position))) {
+        for bit in 0..8 {
+            let disk = bench.disk.fork();
+            disk.damage(DIRECTORY, SEGMENTS[0], |content| content[damaged * size + position] ^= 1 << bit);
+            let recovered = PartitionLog::recover(&disk, partition(), bench.settings, Shutdown::Clean);
+            let (log, _) = block_on(recovered).expect("nothing fails");
+            log.invariants();
+            // The checkpoint knows the epoch. A wrong offset or length makes it scan, and cut.
+            let known = if position < 12 { &all[..damaged] } else { &all[4..] };
+            assert_eq!(index_of(&log), known, "batch {damaged} byte {position} bit {bit}");
+        }
+    }
+    assert_eq!(
+        index_of(&bench.recover_clean()),
+        all[4..],
+        "a sound log is read from its last index entry on"
+    );
+}
+
+#[test]
 fn a_missing_segment_cuts_the_log_before_it() {
     let bench = Bench::with_three_segments();
     bench.disk.remove(DIRECTORY, SEGMENTS[1]);

@@ -43,6 +43,20 @@ fn a_cut_below_the_start_empties_the_log() {
 }
 
 #[test]
+fn a_cut_that_reads_a_damaged_base_offset_ends_before_that_batch_but_not_before_the_start() {
+    for (base, start, end) in [(4, 0, 6), (0, 0, 4), (68, 0, 4), (4, 5, 6), (0, 5, 5)] {
+        let mut bench = Bench::with_three_segments();
+        bench.log.tail.limit(1);
+        bench.log.advance_start(Offset(start), &mut bench.io);
+        bench.disk.damage(DIRECTORY, "00000000000000000004.log", |content| content[7] = base);
+        bench.truncate(6);
+        assert!(bench.log.is_cutting());
+        bench.perform_all();
+        assert_eq!(bench.log.end_offset(), Offset(end), "base {base}, start {start}");
+    }
+}
+
+#[test]
 fn a_cut_at_or_after_the_end_changes_nothing() {
     let mut bench = Bench::with_three_segments();
     assert_eq!((bench.truncate(12), bench.truncate(99)), (None, None));

@@ -1,6 +1,7 @@
 //! One behaviour of the quorum a test.
 
 use super::{FIRST, Voters};
+use crate::config::QuorumConfig;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::QuorumRole;
@@ -90,6 +91,20 @@ fn a_leader_without_a_majority_resigns_after_one_and_a_half_fetch_timeouts() {
     assert_eq!(voters.role(leader), QuorumRole::Leader);
     voters.run(Duration::from_millis(700));
     assert_ne!(voters.role(leader), QuorumRole::Leader);
+}
+
+#[test]
+fn an_idle_leader_stays_unless_the_fetch_timeout_is_below_half_a_second() {
+    let stays = |millis: u64| {
+        let fetch_timeout = Duration::from_millis(millis);
+        let config = QuorumConfig { fetch_timeout, ..Voters::default_config() };
+        let mut voters = Voters::with_config(3, ProtocolVariant::default(), config);
+        voters.run(seconds(10));
+        let epoch = voters.epoch(NodeId(FIRST));
+        voters.run(seconds(10));
+        voters.epoch(NodeId(FIRST)) == epoch
+    };
+    assert_eq!([400, 500, 2000].map(stays), [false, true, true]);
 }
 
 #[test]

@@ -5,9 +5,12 @@ use super::{Voters, block_on};
 use crate::config::{MetadataLogConfig, QuorumConfig};
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
-use crate::id::{ConnectionId, CorrelationId, NodeId};
+use crate::id::{ConnectionId, CorrelationId, NodeId, PartitionIndex, TopicId};
 use crate::machine::{Effect, RequestContext};
-use crate::message::{FetchSnapshotRequest, FetchSnapshotResponse, Response, SnapshotId};
+use crate::message::{
+    FetchPartition, FetchRequest, FetchSnapshotRequest, FetchSnapshotResponse, FetchTopic, Request, Response,
+    SnapshotId,
+};
 use crate::offset::Offset;
 use crate::quorum::{Quorum, QuorumError};
 use crate::time::Duration;
@@ -282,6 +285,13 @@ fn ask(
         position: 0,
     };
     change(&mut request);
+    match answer(voters, of, request.into())? {
+        Response::FetchSnapshot(response) => Some(response),
+        _ => None,
+    }
+}
+
+fn answer(voters: &mut Voters, of: NodeId, request: Request) -> Option<Response> {
     let context = RequestContext {
         connection: ConnectionId(u64::MAX),
         correlation: CorrelationId(0),
@@ -292,13 +302,49 @@ fn ask(
     };
     voters.answers.clear();
     voters.step(of, |quorum, now, effects| {
-        assert_eq!(quorum.on_request(now, context, request.into(), effects), None);
+        assert_eq!(quorum.on_request(now, context, request, effects), None);
     });
     while voters.perform(of) {}
     voters.answers.drain(..).find_map(|effect| match effect {
-        Effect::Respond { response: Some(Response::FetchSnapshot(response)), .. } => Some(response),
+        Effect::Respond { response, .. } => response,
         _ => None,
     })
+}
+
+#[test]
+fn a_broker_gets_a_snapshot_in_place_of_a_damaged_log() {
+    // What a broker is told that asks twice for the whole log, after a bit of this byte has turned over.
+    let told = |rotten: Option<usize>| {
+        let (mut voters, leader) = led(1, Voters::without_linger());
+        fill(&mut voters, leader, 3);
+        if let Some(byte) = rotten {
+            let name = files(&voters, leader, ".log").pop().expect("a segment");
+            voters.voters[&leader].disk.written.damage(DIRECTORY, &name, |content| content[byte] ^= 1);
+        }
+        [(); 2].map(|()| {
+            let partition = FetchPartition {
+                partition: PartitionIndex(0),
+                current_leader_epoch: LeaderEpoch::NONE,
+                fetch_offset: Offset::ZERO,
+                last_fetched_epoch: LeaderEpoch::NONE,
+                log_start_offset: Offset::NONE,
+                max_bytes: 1 << 20,
+            };
+            let topic = FetchTopic { name: None, id: TopicId::CLUSTER_METADATA, partitions: vec![partition] };
+            let request = FetchRequest::new(NodeId::NONE, vec![topic]);
+            let Some(Response::Fetch(response)) = answer(&mut voters, leader, request.into()) else {
+                panic!("no answer")
+            };
+            let partition = &response.topics[0].partitions[0];
+            (partition.error, partition.snapshot.map(|id| id.end_offset))
+        })
+    };
+    assert_eq!(told(None), [(ErrorCode::None, None); 2]);
+    // In the offset, the length and the checksum of the first batch.
+    for byte in [7, 9, 18] {
+        let expected = [(ErrorCode::KafkaStorageError, None), (ErrorCode::None, Some(Offset(4)))];
+        assert_eq!(told(Some(byte)), expected, "byte {byte}");
+    }
 }
 
 #[test]

@@ -54,6 +54,7 @@ impl Checker for CommitsNeverRegress {
         in_the_log
             .or_else(|| group::lost_what_it_stored(run, stored, violation.at))
             .or_else(|| group::came_late(run, stored, violation))
+            .or_else(|| run.misplaced(violation.partition.as_ref()?, violation.offset?))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -86,6 +86,7 @@ impl Checker for GroupsProgress {
         standstill.reason.excuse(run, table).or_else(|| {
             let table = Some(table).filter(|_| standstill.reason == Reason::Unknown)?;
             rule::group::waits_for_an_operator(run, table, standstill.until)
+                .or_else(|| run.stopped_by_rot(table, standstill.until))
                 .or_else(|| rule::group::waits_for_a_lost_end(run, table, standstill.until))
                 .or_else(|| run.quorum_lost_by(standstill.until))
         })
@@ -363,7 +364,7 @@ fn joined_in_vain(group: &Group<'_>, run: &FinishedRun<'_>, (from, until): (Inst
 /// Whether all that the group had not passed by then belongs to transactions that were aborted: it reads committed records.
 pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Instant) -> bool {
     let commits = || group.view.into_iter().flat_map(|view| &view.commits);
-    run.history.committed_read.is_some()
+    run.history.has_committed_read()
         && group.partitions.iter().all(|partition| {
             let own = commits().filter(|commit| commit.partition == *partition && commit.at < until);
             let resets = group.lives.iter().flat_map(|life| {

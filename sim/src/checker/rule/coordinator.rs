@@ -10,8 +10,8 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
-use super::copies::unclean;
-use super::{Excuse, TOO_SOON};
+use super::unclean::unclean;
+use super::{Excuse, ROT, TOO_SOON, blame_disk, broken_disk};
 use crate::evidence::view::{Gamble, What, partition_of};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
@@ -81,6 +81,8 @@ impl<'a> FinishedRun<'a> {
             .then(unclean)
             .or_else(|| self.lost_power(&log))
             .or_else(|| self.lost_its_files(&log))
+            .or_else(|| self.read_rot(&log))
+            .or_else(|| self.lost_to_rot(&log))
             .or_else(|| self.last_in_sync_came_back(&log))
     }
 
@@ -181,13 +183,64 @@ impl<'a> FinishedRun<'a> {
         Some(Excuse::new(setting, "Every copy of the coordinator's log was lost with its files."))
     }
 
+    /// A coordinator could not read its copy, in which bits had rotted. One copy is enough: it looks at no other.
+    fn read_rot(&self, log: &Log<'_>) -> Option<Excuse> {
+        let mut then = self.view.happenings.iter().filter(|one| log.from <= one.at && one.at <= log.until);
+        let stumbled = then.any(|one| {
+            matches!(&one.what, What::Event(Event::GroupRecordSkipped { partition, .. }) if *partition == log.name)
+                && one.node.is_some_and(|node| self.rotted(&log.name, node, one.at))
+        });
+        stumbled.then(|| {
+            blame_disk(ROT,
+                "Bits rotted in the log of a coordinator, which reads no other copy. Here it forgets all that follows the damage; Kafka's may also take the damaged record as it is, or not load at all.",
+            )
+        })
+    }
+
+    /// Copies were cut where bits had rotted: as many as a record needs, with those that lost their power. Or that of the last
+    /// known leader, which was taken because so many had stopped uncleanly (KIP-966).
+    fn lost_to_rot(&self, log: &Log<'_>) -> Option<Excuse> {
+        let cut = self.cut_by_rot(log, log.until);
+        if cut.is_empty() {
+            return None;
+        }
+        let struck =
+            |until: Instant, by: fn(&What) -> bool| &brokers_struck(self, log.from, until, by) & &log.holders;
+        let mut lost = cut;
+        if self.plan.cluster.config.topic_defaults.log.flush_messages != 1 {
+            lost.extend(struck(log.until, |what| *what == What::PowerLost));
+        }
+        let was_taken = log.gambles.iter().any(|gamble| {
+            let stopped = struck(gamble.at, |what| matches!(what, What::Crashed | What::PowerLost));
+            self.cut_by_rot(log, gamble.at).contains(&gamble.leader) && stopped.len() >= log.least.1
+        });
+        (lost.len() >= log.least.1 || was_taken).then(|| broken_disk(ROT))
+    }
+
+    /// The brokers on whose disks bits had rotted, and that came back by `until` with less of this log.
+    fn cut_by_rot(&self, log: &Log<'_>, until: Instant) -> BTreeSet<NodeId> {
+        let then = self.view.internal_moves.iter().filter(|one| log.from <= one.at && one.at <= until);
+        let cut = then.filter_map(|one| match &one.what {
+            // A process may die between its cut and the word of it: then the next one only misses the records.
+            What::Event(Event::RecoveryCut { partition, .. } | Event::LogShrank { partition, .. })
+                if *partition == log.name =>
+            {
+                one.node.filter(|node| log.holders.contains(node) && self.rotted(partition, *node, one.at))
+            }
+            _ => None,
+        });
+        cut.collect()
+    }
+
     /// Without eligible leader replicas it is enough that the last one in sync comes back without what it had.
     fn last_in_sync_came_back(&self, log: &Log<'_>) -> Option<Excuse> {
         let excuse = self.last_in_sync_lost()?;
         let flushes = self.plan.cluster.config.topic_defaults.log.flush_messages == 1;
         let has_lost = |broker: NodeId, at: Instant| {
             let dark = brokers_struck(self, log.from, at, |what| *what == What::PowerLost);
-            !flushes && dark.contains(&broker) || self.wiped(broker, log.from, at).is_some()
+            !flushes && dark.contains(&broker)
+                || self.wiped(broker, log.from, at).is_some()
+                || self.cut_by_rot(log, at).contains(&broker)
         };
         let mut in_sync = &[][..];
         let mut moves = self.view.internal_moves.iter().take_while(|happening| happening.at <= log.until);

@@ -1,5 +1,5 @@
-//! What really happened to a partition, as far as promises depend on it: unclean elections, and copies of records that
-//! went with the power of their machines, rotted on their disks, or were in files that are gone.
+//! Copies of records that went with the power of their machines, rotted on their disks, or were in files that are gone, and when
+//! that is enough to lose a record.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -12,7 +12,7 @@ use tribunal_engine::time::Instant;
 use tribunal_engine::variant::{EligibleLeaders, LastResort};
 
 use super::super::{FinishedRun, Violation};
-use super::{Excuse, TOO_SOON};
+use super::{Excuse, ROT, TOO_SOON, broken_disk};
 use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
@@ -34,34 +34,6 @@ struct LostCopies {
 }
 
 impl FinishedRun<'_> {
-    /// The unclean elections of the partition, the last first: their epochs and times.
-    fn unclean_elections(&self, wanted: &TopicPartition) -> impl Iterator<Item = (LeaderEpoch, Instant)> {
-        self.view.happenings.iter().rev().filter_map(move |happening| match &happening.what {
-            What::Event(Event::LeaderElected {
-                partition, epoch, reason: ElectionReason::Unclean, ..
-            }) if partition == wanted => Some((*epoch, happening.at)),
-            _ => None,
-        })
-    }
-
-    /// Whether one of them came after the first epoch and no later than the second.
-    pub(in crate::checker) fn unclean_between(
-        &self,
-        partition: &TopicPartition,
-        old: LeaderEpoch,
-        new: LeaderEpoch,
-    ) -> bool {
-        self.unclean_elections(partition).any(|(epoch, _)| old < epoch && epoch <= new)
-    }
-
-    /// The last of them.
-    pub(in crate::checker) fn unclean_election(
-        &self,
-        wanted: &TopicPartition,
-    ) -> Option<(LeaderEpoch, Instant)> {
-        self.unclean_elections(wanted).next()
-    }
-
     /// Whether the power of a broker failed between the cut of a replica at `at`, when it was read back, and the time
     /// it was read back before: a process that dies alone loses nothing that it has acknowledged. There may be several
     /// boots in between, none of which came far enough to have the replica.
@@ -85,31 +57,30 @@ impl FinishedRun<'_> {
     /// The fault that struck the log of a replica on its disk before `at`, if it is one that makes a copy worthless:
     /// rot, or a flush that failed or lied. A full, slow or unreadable disk takes nothing that was acknowledged.
     fn disk_fault(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> Option<DiskFaultKind> {
-        let name = format!("broker {broker}");
-        let struck = self.faults.iter().filter_map(|fault| {
-            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
-            let here = disk.partition.as_ref().is_none_or(|only| only == partition)
-                && matches!(disk.files, FileKind::All | FileKind::Log)
-                && fault.targets.contains(&name)
-                && fault.struck.is_some_and(|struck| struck > 0)
-                && fault.began.is_some_and(|began| began <= at);
-            here.then_some(disk.kind)
-        });
-        let harmful = struck.filter(|kind| {
-            matches!(
-                kind,
-                DiskFaultKind::Corrupt { .. }
-                    | DiskFaultKind::FsyncError { .. }
-                    | DiskFaultKind::FsyncLies { .. }
-            )
-        });
         // Rot needs no power loss to do harm, so no other fault may hide it.
-        harmful.min_by_key(|kind| !matches!(kind, DiskFaultKind::Corrupt { .. }))
+        if self.rotted(partition, broker, at) {
+            return Some(ROT);
+        }
+        self.bad_flushes(partition, broker).find(|(began, _)| *began <= at).map(|(_, kind)| kind)
     }
 
-    /// Whether bits rotted in the log of a replica before `at`.
-    fn rotted(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> bool {
-        matches!(self.disk_fault(partition, broker, at), Some(DiskFaultKind::Corrupt { .. }))
+    /// Since when flushes of a log have failed or lied on a broker's disk.
+    pub(super) fn bad_flushes(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+    ) -> impl Iterator<Item = (Instant, DiskFaultKind)> {
+        let name = format!("broker {broker}");
+        self.faults.iter().filter_map(move |fault| {
+            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
+            let here =
+                matches!(disk.kind, DiskFaultKind::FsyncError { .. } | DiskFaultKind::FsyncLies { .. })
+                    && disk.partition.as_ref().is_none_or(|only| only == log)
+                    && matches!(disk.files, FileKind::All | FileKind::Log)
+                    && fault.targets.contains(&name)
+                    && fault.struck.is_some_and(|struck| struck > 0);
+            Some((fault.began.filter(|_| here)?, disk.kind))
+        })
     }
 
     /// The fault by which a replica had lost files of the partition when it was read back at `at`.
@@ -435,6 +406,9 @@ impl FinishedRun<'_> {
                     "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), though its files are gone. Give a broker with a new disk no chance to lead: start it when the others are in sync.",
                 );
             }
+            if let Some(rot @ DiskFaultKind::Corrupt { .. }) = lost.disk_fault {
+                return broken_disk(rot);
+            }
             // A larger minimum loses them, too: no number of replicas protects what one of them had not flushed.
             Excuse::new(
                 self.flush_setting(wanted),
@@ -443,60 +417,8 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// Excuses what happens to a partition whose log an unclean election has rewritten.
-    pub(in crate::checker) fn after_unclean_election(&self, violation: &Violation) -> Option<Excuse> {
-        let mut elections = self.unclean_elections(violation.partition.as_ref()?);
-        elections.any(|(_, elected)| violation.at.is_none_or(|at| at >= elected)).then(unclean)
-    }
-
-    /// Excuses that a reader was given what only its leader took for committed: the controller had deposed that leader without
-    /// its knowing, and elected the next one uncleanly. Successors that never led, or had the record, do not count.
-    pub(in crate::checker) fn read_before_unclean_election(&self, read: &Violation) -> Option<Excuse> {
-        let (wanted, offset, at) = (read.partition.as_ref()?, read.offset?, read.at?);
-        let moves = &self.partition(wanted)?.high_watermarks;
-        let passed = moves.iter().find(|one| one.at <= at && one.to > offset)?;
-        let happenings = || self.view.happenings.iter();
-        let mut own = happenings().rev().filter(|it| it.node == Some(passed.broker) && it.at <= passed.at);
-        let led = own.find_map(|it| match &it.what {
-            What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted => Some(*epoch),
-            _ => None,
-        })?;
-        let began_without = |elected: LeaderEpoch| {
-            happenings().any(|it| {
-                matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, start, .. })
-                    if partition == wanted && *epoch == elected && *start <= offset)
-            })
-        };
-        let next = happenings().find_map(|it| match &it.what {
-            What::Event(Event::LeaderElected { partition, leader: Some(_), epoch, reason, .. })
-                if partition == wanted && *epoch > led =>
-            {
-                (*reason == ElectionReason::Unclean || began_without(*epoch)).then_some(*reason)
-            }
-            _ => None,
-        })?;
-        (next == ElectionReason::Unclean).then(unclean)
-    }
-
-    /// Excuses that a replica of the partition holds, or serves, what no other has: bits rotted on its disk.
-    pub(in crate::checker) fn rot(&self, violation: &Violation) -> Option<Excuse> {
-        let partition = violation.partition.as_ref()?;
-        let replicas = self.partition(partition)?.replicas.keys();
-        let at = violation.at.unwrap_or(Instant::from_nanos(u64::MAX));
-        let mut faults = replicas.filter(|broker| self.rotted(partition, **broker, at));
-        faults.next().map(|_| broken_disk(DiskFaultKind::Corrupt { bits: 1 }))
-    }
-
-    /// Excuses that the cluster does not come back by itself: bits rotted in a log that others have to read.
-    pub(in crate::checker) fn any_rot(&self) -> Option<Excuse> {
-        let end = Instant::from_nanos(u64::MAX);
-        let mut partitions = self.view.partitions.iter();
-        partitions
-            .any(|(name, state)| state.replicas.keys().any(|broker| self.rotted(name, *broker, end)))
-            .then(|| broken_disk(DiskFaultKind::Corrupt { bits: 1 }))
-    }
-
-    /// Excuses that the record at an offset was given up: by an unclean election, or with the power of too many machines.
+    /// Excuses that the record at an offset was given up: by an unclean election, with the power of too many machines, or because
+    /// readers cannot find it.
     pub(in crate::checker) fn given_up(&self, partition: &TopicPartition, offset: Offset) -> Option<Excuse> {
         self.given_up_since(partition, offset, Instant::START)
     }
@@ -508,12 +430,9 @@ impl FinishedRun<'_> {
         offset: Offset,
         since: Instant,
     ) -> Option<Excuse> {
-        self.unclean_since(partition, since).or_else(|| self.too_many_copies_lost(partition, offset, None))
-    }
-
-    /// Excuses that something is gone which was in the log at a time, by an unclean election.
-    pub(super) fn unclean_since(&self, partition: &TopicPartition, since: Instant) -> Option<Excuse> {
-        self.unclean_election(partition).filter(|(_, at)| *at >= since).map(|_| unclean())
+        self.unclean_since(partition, since)
+            .or_else(|| self.too_many_copies_lost(partition, offset, None))
+            .or_else(|| self.misplaced(partition, offset))
     }
 
     /// Excuses that committed records are gone: by an unclean election, or with the power of too many machines.
@@ -528,31 +447,5 @@ fn trusted(fault: FileLossKind) -> Excuse {
     Excuse::new(
         format!("{} after a clean stop", fault.name()),
         "A broker that stopped in good order stays eligible to lead (KIP-966): Kafka believes its .kafka_cleanshutdown, whatever became of its logs. Delete that file when you touch them.",
-    )
-}
-
-/// The excuse of a disk that broke its word, or its bits.
-fn broken_disk(fault: DiskFaultKind) -> Excuse {
-    Excuse::new(
-        format!("{} ({} hardware)", fault.name(), fault.hardware()),
-        match fault {
-            DiskFaultKind::FsyncLies { .. } => {
-                "The disk called durable what it had not written, and the power took it from as many replicas as the record could lose: no setting helps against that, only replicas whose disks keep their word."
-            }
-            DiskFaultKind::FsyncError { .. } => {
-                "A flush failed and the kernel forgot the pages it could not write: they went with the power, on as many replicas as the record could lose."
-            }
-            _ => {
-                "Bits rotted on the disk: Kafka finds it when it reads the log, cuts it there or serves nothing behind it, and does not repair it from another replica."
-            }
-        },
-    )
-}
-
-/// The excuse of an unclean election.
-pub(in crate::checker) fn unclean() -> Excuse {
-    Excuse::new(
-        "unclean.leader.election.enable=true",
-        "An unclean election made a replica leader that was not in sync: what it lacked was given up.",
     )
 }

@@ -145,7 +145,7 @@ pub(in crate::checker) fn lost_what_it_stored(
 }
 
 /// The logs without which a group cannot commit.
-fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
+pub(super) fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
     let mut logs: BTreeSet<_> = table.group.iter().map(|group| run.log_of_group(&group.id)).collect();
     logs.extend(transactions_of(run, table).map(|one| run.log_of_transactions(&one.id)));
     logs
@@ -171,7 +171,17 @@ pub(in crate::checker) fn waits_for_an_operator(
     let is_needed = |one: &TopicPartition| {
         logs.contains(one) || table.topics.contains(&one.topic) || writes_to(&one.topic)
     };
-    run.awaits_operator(is_needed, until)
+    run.awaits_operator(is_needed, until).or_else(|| {
+        // The only copy may be on a node that does not start before somebody has mended its files.
+        let own = run.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
+        let leaderless = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
+        leaderless.filter(|name| is_needed(name)).find_map(|name| {
+            run.voter_cannot_start(&Violation {
+                partition: Some(name.clone()),
+                ..Violation::saying(String::new())
+            })
+        })
+    })
 }
 
 /// Whether a coordinator may have lost by `until` how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
@@ -278,13 +288,14 @@ fn expired_while_empty(
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::event::{ElectionReason, Event, QuorumRole};
     use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
+    use tribunal_engine::time::{Duration, Instant};
 
     use crate::checker::group::sample::GroupSample;
-    use crate::evidence::view::What;
+    use crate::evidence::view::{Rot, What};
     use crate::judge::promise::{Verdict, judge};
     use crate::scenario::Guarantee;
 
@@ -392,6 +403,35 @@ mod tests {
     fn judged(sample: &GroupSample, guarantee: Guarantee) -> Verdict {
         let run = sample.sample.outcome();
         judge(&sample.sample.plan, &run, run.finding(guarantee).expect("every guarantee has a finding"))
+    }
+
+    #[test]
+    fn a_group_waits_for_a_partition_whose_node_cannot_read_its_spoiled_files() {
+        let verdict = |stop: What, is_led: bool| {
+            let mut sample = GroupSample::new();
+            sample.life("billing-0", "a");
+            let run = &mut sample.sample;
+            run.plan.cluster.config.broker_session_timeout = Duration::ZERO;
+            run.plan.consumers[0].config.request_timeout = Duration::ZERO;
+            run.plan.producers[0].config.request_timeout = Duration::ZERO;
+            for voter in 1..=3 {
+                let (role, epoch) = (QuorumRole::Unattached, LeaderEpoch(1));
+                run.event(voter, Event::QuorumRoleChanged { role, epoch, leader: None });
+            }
+            run.append(2, 0, 9, 0, false);
+            run.high_watermark(2, 10);
+            run.disk_fault("fsync-lies", &[1], 1);
+            for what in [stop, What::Started, What::DiskFailed, What::Started, What::DiskFailed] {
+                run.process(1, what);
+            }
+            if is_led {
+                run.elect(2, 1, &[2]);
+            }
+            judged(&sample, Guarantee::GroupsProgress)
+        };
+        assert_eq!(allowed_by(&verdict(What::PowerLost, false)), "fsync-lies (illegal hardware)");
+        assert_eq!(verdict(What::PowerLost, true), Verdict::Broken, "another broker leads");
+        assert_eq!(verdict(What::Crashed, false), Verdict::Broken, "the lies took nothing");
     }
 
     /// A member commits 5, sent at 10 ms, and 9, which the coordinator takes first.
@@ -523,6 +563,62 @@ mod tests {
         };
         assert_eq!(allowed_by(&elected(What::Crashed)), "min.insync.replicas=2");
         assert_eq!(elected(What::Paused), Verdict::Broken, "the other was eligible");
+    }
+
+    const ROT: &str = "disk-corrupt (rare hardware)";
+
+    /// Bits rot on the disks of these brokers before anything else happens. Gives the log of the group.
+    fn rots(sample: &mut GroupSample, brokers: &[i32]) -> TopicPartition {
+        let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+        let file = format!("__consumer_offsets-{}/0.log", home.0);
+        let rot =
+            |broker: &i32| Rot { at: Instant::START, node: NodeId(*broker), file: file.as_str().into() };
+        sample.sample.view.rot.extend(brokers.iter().map(rot));
+        TopicPartition::new("__consumer_offsets", home.0)
+    }
+
+    #[test]
+    fn a_coordinator_that_cannot_read_its_rotten_log_may_forget_a_commit() {
+        let verdict = |rotten: i32, when: u64, topic: &str| {
+            lost(2, |sample| {
+                let partition = TopicPartition::new(topic, rots(sample, &[rotten]).partition.0);
+                let (offset, reason) = (Offset(0), "checksum".to_owned());
+                sample.happens(when, 2, What::Event(Event::GroupRecordSkipped { partition, offset, reason }));
+            })
+        };
+        assert_eq!(allowed_by(&verdict(2, 30, "__consumer_offsets")), ROT);
+        assert_eq!(verdict(1, 30, "__consumer_offsets"), Verdict::Broken, "its own disk is sound");
+        assert_eq!(verdict(2, 15, "__consumer_offsets"), Verdict::Broken, "the commit came later");
+        assert_eq!(verdict(2, 30, "__transaction_state"), Verdict::Broken, "that is another log");
+    }
+
+    #[test]
+    fn a_commit_may_go_with_copies_that_are_cut_where_bits_rotted() {
+        let verdict = |rotten: &[i32], cut: &[i32], crashed: &[i32], taken: Option<i32>| {
+            lost(2, |sample| {
+                let log = rots(sample, rotten);
+                for broker in crashed {
+                    sample.happens(30, *broker, What::Crashed);
+                }
+                for broker in cut {
+                    let (partition, at, reason) = (log.clone(), Offset(0), "checksum mismatch");
+                    sample.happens(
+                        40,
+                        *broker,
+                        What::Event(Event::RecoveryCut { partition, at, bytes: 1, reason }),
+                    );
+                }
+                if let Some(leader) = taken {
+                    sample.gambles_on_coordinator(59, leader, ElectionReason::LastKnownLeader);
+                }
+            })
+        };
+        assert_eq!(allowed_by(&verdict(&[1, 2], &[1, 2], &[1, 2], None)), ROT);
+        assert_eq!(allowed_by(&verdict(&[1], &[1], &[1, 2], Some(1))), ROT);
+        assert_eq!(verdict(&[1], &[1, 2], &[1, 2], None), Verdict::Broken, "one cut has no reason");
+        assert_eq!(verdict(&[1, 2], &[], &[1, 2], Some(1)), Verdict::Broken, "the rot is in another log");
+        assert_eq!(verdict(&[1], &[1], &[1, 2], Some(2)), Verdict::Broken, "the leader had it");
+        assert_eq!(verdict(&[1], &[1], &[1], Some(1)), Verdict::Broken, "another was eligible");
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! The marker that ends a transaction is a record like others, and may be lost like them. The coordinator does not write it again:
-//! the transaction stays open, or ends as the next one of its producer does.
+//! the transaction stays open, or ends as the next one of its producer does. Readers learn of aborts from an index, which may rot.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,18 @@ impl FinishedRun<'_> {
         offset: Offset,
         until: Instant,
     ) -> bool {
-        let Some((_, one)) = self.transaction_of(record) else { return false };
+        self.transaction_of(record).and_then(|(_, one)| self.was_commit_at(one, wanted, offset, until))
+            == Some(false)
+    }
+
+    /// Whether that marker was a commit, if there was one.
+    fn was_commit_at(
+        &self,
+        one: &Transaction,
+        wanted: &TopicPartition,
+        offset: Offset,
+        until: Instant,
+    ) -> Option<bool> {
         let then = self.view.happenings.iter().filter(|it| (one.began..=until).contains(&it.at));
         let ends = then.filter_map(|it| match &it.what {
             What::Event(Event::TransactionEnded { partition, producer, committed, at, .. })
@@ -33,7 +44,27 @@ impl FinishedRun<'_> {
             _ => None,
         });
         // Of two at one offset, the later has replaced the other.
-        ends.rev().min_by_key(|(at, _)| *at).is_some_and(|(_, committed)| !committed)
+        ends.rev().min_by_key(|(at, _)| *at).map(|(_, committed)| committed)
+    }
+
+    /// Excuses that readers of committed records take a record at `offset` otherwise than the marker behind it says: the final
+    /// read does, or somebody who was `given` it at that time.
+    pub(super) fn misread(
+        &self,
+        one: &Transaction,
+        partition: &TopicPartition,
+        offset: Offset,
+        given: Option<Instant>,
+    ) -> Option<Excuse> {
+        let (since, excuse) = self.rotten_index(partition)?;
+        let shown = self.history.committed_read.as_ref().and_then(|read| read.shows(partition, offset));
+        let is_misread = if self.was_commit_at(one, partition, offset, self.end)? {
+            let mut log = self.history.final_reads.get(partition)?.iter();
+            shown == Some(false) && log.any(|(at, _)| *at == offset)
+        } else {
+            given.map_or(shown == Some(true), |at| since <= at)
+        };
+        is_misread.then_some(excuse)
     }
 
     /// Excuses that a record at `offset` counts otherwise than its producer was told, because the marker behind it is gone.
@@ -159,9 +190,63 @@ mod tests {
     use tribunal_engine::id::ProducerId;
 
     use super::*;
+    use crate::checker::sample::plan;
+    use crate::checker::transaction::no_aborted_read::NoAbortedRead;
     use crate::checker::transaction::sample::TransactionSample;
     use crate::checker::transaction::transactions_atomic::TransactionsAtomic;
     use crate::evidence::history::TransactionEnd;
+
+    const ROT: &str = "disk-corrupt (rare hardware)";
+
+    /// A record at offset 0 has a marker behind it. Then a bit rots in a file of broker 1 with that `ending`, which may read it back.
+    fn rotted(end: TransactionEnd, committed: bool, ending: &str, restarts: bool) -> TransactionSample {
+        let mut run = TransactionSample::new();
+        run.transaction(1, end);
+        let sample = &mut run.sample;
+        let committed_only = "topics = [\"orders\"]\nconfig = { \"isolation.level\" = \"read_committed\" }\n";
+        sample.plan = plan(&[("topics = [\"orders\"]\n", committed_only)]);
+        sample.log_is(&[(0, 0, 0)]);
+        let (partition, producer) = (sample.partition.clone(), ProducerId(7));
+        sample.event(1, Event::TransactionEnded { partition, producer, epoch: 1, committed, at: Offset(1) });
+        sample.rots(1, &format!("orders-0/0.{ending}"));
+        if restarts {
+            let partition = sample.partition.clone();
+            sample.event(1, Event::Recovered { partition, end: Offset::ZERO });
+        }
+        run
+    }
+
+    #[test]
+    fn a_rotten_index_lets_a_record_be_read_otherwise_than_its_marker_says() {
+        let setting = |mut run: TransactionSample, seen: &[i64]| {
+            run.committed_are(seen);
+            let finding = run.finish(TransactionsAtomic);
+            run.sample.allows(&TransactionsAtomic, &finding.violations[0]).map(|excuse| excuse.setting)
+        };
+        let shown = |committed, ending: &str, restarts| {
+            setting(rotted(TransactionEnd::Aborted(None), committed, ending, restarts), &[0])
+        };
+        assert_eq!(shown(false, "txnindex", true).as_deref(), Some(ROT));
+        assert_eq!(shown(true, "txnindex", true), None, "the marker is wrong");
+        assert_eq!(shown(false, "log", true), None, "the index is sound");
+        assert_eq!(shown(false, "txnindex", false), None, "nobody has read it");
+        let hidden = |committed| setting(rotted(TransactionEnd::Committed, committed, "txnindex", true), &[]);
+        assert_eq!(hidden(true).as_deref(), Some(ROT));
+        assert_eq!(hidden(false), None, "the marker is wrong");
+    }
+
+    #[test]
+    fn a_rotten_index_does_not_excuse_what_was_read_before() {
+        let setting = |second: u64| {
+            let mut run = rotted(TransactionEnd::Aborted(None), false, "txnindex", true);
+            run.committed_are(&[]);
+            run.audit_reads(&[0], second);
+            let finding = run.finish(NoAbortedRead);
+            run.sample.allows(&NoAbortedRead, &finding.violations[0]).map(|excuse| excuse.setting)
+        };
+        assert_eq!(setting(40).as_deref(), Some(ROT));
+        assert_eq!(setting(0), None);
+    }
 
     /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset
     /// 2, and after a power loss every replica ends at `end`.

@@ -6,16 +6,19 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use crate::evidence::history::RecordId;
+use crate::scenario::disk_fault::DiskFaultKind;
 
 pub(super) mod compaction;
 mod coordinator;
 mod copies;
+mod expiration;
 pub(super) mod group;
 mod marker;
 mod operator;
@@ -23,8 +26,10 @@ mod quorum;
 mod readership;
 pub(super) mod record;
 mod retention;
+mod rot;
 mod trail;
 pub(super) mod transaction;
+mod unclean;
 
 /// Follows the name of a fault in [`Excuse::setting`] if its moment allows the violation, and no setting.
 pub(crate) const TOO_SOON: &str = "before the ISR was complete again";
@@ -38,8 +43,37 @@ pub struct Excuse {
     pub sentence: String,
 }
 
+/// Stands for `disk-corrupt`, however many bits it has turned over.
+const ROT: DiskFaultKind = DiskFaultKind::Corrupt { bits: 1 };
+
+/// An excuse that names a fault of a disk, and no setting.
+fn blame_disk(fault: DiskFaultKind, sentence: &str) -> Excuse {
+    Excuse::new(format!("{} ({} hardware)", fault.name(), fault.hardware()), sentence)
+}
+
+/// The excuse of a disk that broke its word, or its bits.
+fn broken_disk(fault: DiskFaultKind) -> Excuse {
+    blame_disk(
+        fault,
+        match fault {
+            DiskFaultKind::FsyncLies { .. } => {
+                "The disk called durable what it had not written, and the power took it from as many replicas as the record could lose: no setting helps against that, only replicas whose disks keep their word."
+            }
+            DiskFaultKind::FsyncError { .. } => {
+                "A flush failed and the kernel forgot the pages it could not write: they went with the power, on as many replicas as the record could lose."
+            }
+            _ => {
+                "Bits rotted on the disk: Kafka finds it when it reads the log, cuts it there or serves nothing behind it, and does not repair it from another replica."
+            }
+        },
+    )
+}
+
 /// Where and when readers first saw each record of a partition.
 type FirstSeen = BTreeMap<RecordId, (Offset, Instant)>;
+
+/// The offsets of a log that readers miss or mistake, for each batch that is not at its place.
+type Shifted = Vec<RangeInclusive<Offset>>;
 
 /// What rules have worked out of a run. There may be a violation for each of its records: what takes a walk through all of
 /// them is done once.
@@ -53,6 +87,8 @@ pub struct Known<'a> {
     transactions: OnceCell<BTreeMap<RecordId, usize>>,
     /// What members have made of each record.
     results: OnceCell<BTreeMap<(&'a TopicPartition, Offset), Vec<RecordId>>>,
+    /// Where offsets of batches have rotted, for each replica.
+    shifted: OnceCell<Vec<(TopicPartition, Shifted)>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
 }

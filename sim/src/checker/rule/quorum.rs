@@ -1,22 +1,74 @@
-//! A quorum survives the loss of fewer than half of its disks.
+//! A quorum survives the loss of fewer than half of its disks. It does not survive one that forgets: Raft relies on voters that
+//! still have what they have acknowledged.
 
-use tribunal_engine::event::QuorumRole;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use tribunal_engine::event::{Event, QuorumRole};
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
-use super::super::FinishedRun;
-use super::Excuse;
+use super::super::{FinishedRun, Violation};
+use super::coordinator::brokers_struck;
+use super::{Excuse, ROT, blame_disk};
+use crate::evidence::view::What;
+use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
+/// So many elections while one broker waits for its registration are no ordinary failover.
+const MANY_ELECTIONS: usize = 10;
+
 impl FinishedRun<'_> {
     /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them; or the only
-    /// one has, and leads without the metadata.
+    /// one has, and leads without the metadata; or none leads for long enough to let a broker in.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
         self.quorum_lost_by(self.end)
     }
 
     /// The same, by the faults that had begun at a time.
     pub(in crate::checker) fn quorum_lost_by(&self, at: Instant) -> Option<Excuse> {
+        self.disks_lost_by(at).or_else(|| self.broker_locked_out(at))
+    }
+
+    /// A broker that started again could not register while one controller followed the other, and the cluster has not had its
+    /// time to recover since.
+    fn broker_locked_out(&self, at: Instant) -> Option<Excuse> {
+        if !self.plan.controllers_are_impatient() {
+            return None;
+        }
+        let happenings = || self.view.happenings.iter().filter(move |it| it.at <= at);
+        let starts: BTreeMap<NodeId, Instant> = happenings()
+            .filter(|it| it.what == What::Started)
+            .filter_map(|it| Some((it.node?, it.at)))
+            .collect();
+        let is_locked_out = |(node, started): (NodeId, Instant)| {
+            let registrations = happenings().filter_map(|it| match &it.what {
+                What::Event(Event::BrokerRegistered { broker, broker_epoch }) if *broker == node => {
+                    Some((it.at, *broker_epoch))
+                }
+                _ => None,
+            });
+            // The next controller may tell of the old registration once more.
+            let (before, after): (Vec<_>, Vec<_>) = registrations.partition(|(when, _)| *when < started);
+            let Some((_, old)) = before.last() else { return false };
+            let back = after.iter().find(|(_, epoch)| epoch > old).map_or(at, |(when, _)| *when);
+            let elections = happenings().filter(|it| (started..back).contains(&it.at)).filter(|it| {
+                matches!(it.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
+            });
+            elections.count() >= MANY_ELECTIONS && at.since(back) < self.plan.recovery_time()
+        };
+        let timeout = self.plan.cluster.config.quorum.fetch_timeout.as_millis();
+        starts.into_iter().any(is_locked_out).then(|| {
+            Excuse::new(
+                format!("controller.quorum.fetch.timeout.ms={timeout}"),
+                "An idle leader answers a fetch after 500 ms, and the other controllers depose it before. Each new one begins the sessions of all brokers anew: that of a dead broker does not end, and it cannot register when it starts again.",
+            )
+        })
+    }
+
+    /// Most controllers, or the only one, have lost their disks.
+    fn disks_lost_by(&self, at: Instant) -> Option<Excuse> {
         let replacements = self.faults.iter().filter(|fault| {
             let action = fault
                 .began
@@ -41,5 +93,191 @@ impl FinishedRun<'_> {
                 "Most controllers lost their disks, each before the others had copied the metadata again. None can prove to have all of it, so none is elected. Replace one disk at a time.",
             )
         })
+    }
+
+    /// The fault of its disk that may have spoiled a voter's files by the end of this time: bits rotted and it started within the
+    /// time, or flushes lied or failed and it lost its power. Disks of controllers that are no brokers have no faults.
+    fn spoiled(&self, voter: NodeId, time: &RangeInclusive<Instant>) -> Option<DiskFaultKind> {
+        let log = TopicPartition::cluster_metadata();
+        let rot =
+            self.rot_in(&log, "").filter(|rot| rot.node == voter).map(|rot| (rot.at, ROT, What::Started));
+        let flushes = self.bad_flushes(&log, voter).map(|(began, fault)| (began, fault, What::PowerLost));
+        rot.chain(flushes).find_map(|(began, fault, shown_by)| {
+            let shown = brokers_struck(self, began.max(*time.start()), *time.end(), |what| *what == shown_by);
+            shown.contains(&voter).then_some(fault)
+        })
+    }
+
+    /// Excuses that the quorum contradicts itself at a time: before the last election a voter came back with spoiled files. One that
+    /// has noticed its loss must not help the wrong candidate, and excuses nothing.
+    pub(crate) fn voter_forgot_by(&self, at: Instant) -> Option<Excuse> {
+        let mut earlier = self.view.happenings.iter().rev().filter(|it| it.at <= at);
+        let elected = earlier
+            .find(|it| {
+                matches!(it.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
+            })?
+            .at;
+        let noticed = brokers_struck(self, Instant::START, elected, |what| {
+            matches!(what, What::Event(Event::MetadataLost { .. }))
+        });
+        let mut unaware = self.view.voters.keys().filter(|voter| !noticed.contains(*voter));
+        let fault = unaware.find_map(|voter| self.spoiled(*voter, &(Instant::START..=elected)))?;
+        Some(blame_disk(
+            fault,
+            "A controller came back without metadata that it had acknowledged, and voted as if it had never had it. Kafka does not notice that: the controllers forgot what they had decided.",
+        ))
+    }
+
+    /// Excuses what is pending at the end for want of a node whose controller cannot read its spoiled files.
+    pub(in crate::checker) fn voter_cannot_start(&self, pending: &Violation) -> Option<Excuse> {
+        let fails_to_start = |voter: &NodeId| {
+            let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(*voter));
+            let ran = own.find(|it| matches!(it.what, What::Event(Event::QuorumRoleChanged { .. })))?.at;
+            let halts = self
+                .view
+                .happenings
+                .iter()
+                .filter(|it| it.node == Some(*voter) && it.at > ran && it.what == What::DiskFailed);
+            // A disk that fails ends a process once: it is started again when the disk is sound.
+            let again = halts.count() > 1;
+            Some((*voter, self.spoiled(*voter, &(ran..=self.end)).filter(|_| again)?))
+        };
+        let down: Vec<(NodeId, DiskFaultKind)> = self.view.voters.keys().filter_map(fails_to_start).collect();
+        let state = pending.partition.as_ref().and_then(|partition| self.view.partitions.get(partition));
+        let is_missed = |voter: NodeId| {
+            if pending.text.contains(": broker ") {
+                pending.text.contains(&format!(": broker {voter} "))
+            } else {
+                state.is_none_or(|state| state.replicas.contains_key(&voter))
+            }
+        };
+        let is_majority = down.len() > self.view.voters.len() / 2;
+        let (_, fault) = down.iter().find(|(voter, _)| is_majority || is_missed(*voter))?;
+        Some(blame_disk(
+            *fault,
+            "The disk has spoiled a controller's vote or its snapshot of the metadata. Kafka does not start then, and neither does the broker in the same process, until an operator mends the files.",
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
+    use tribunal_engine::offset::Offset;
+    use tribunal_engine::time::Duration;
+
+    use super::*;
+    use crate::checker::Recovery;
+    use crate::checker::metadata_quorum_safe::MetadataQuorumSafe;
+    use crate::checker::sample::Sample;
+    use crate::judge::promise::{Verdict, judge};
+    use crate::scenario::Guarantee;
+
+    const LIES: &str = "fsync-lies (illegal hardware)";
+
+    fn role(role: QuorumRole) -> Event {
+        Event::QuorumRoleChanged { role, epoch: LeaderEpoch(1), leader: None }
+    }
+
+    #[test]
+    fn a_short_fetch_timeout_excuses_only_while_elections_keep_a_broker_out() {
+        // Broker 2 starts again in the first second. After the elections a controller may tell of a registration.
+        let allowed = |timeout: u64, elections: usize, told: Option<i64>, second: u64| {
+            let registered =
+                |epoch: i64| Event::BrokerRegistered { broker: NodeId(2), broker_epoch: BrokerEpoch(epoch) };
+            let mut sample = Sample::new();
+            sample.plan.cluster.controllers = 3;
+            sample.plan.cluster.config.quorum.fetch_timeout = Duration::from_millis(timeout);
+            sample.event(100, registered(5));
+            sample.process(2, What::Started);
+            (0..elections).for_each(|_| sample.event(100, role(QuorumRole::Leader)));
+            if let Some(epoch) = told {
+                sample.event(100, registered(epoch));
+            }
+            let at = Instant::START.after(Duration::from_secs(second));
+            sample.finished().quorum_lost_by(at).map(|excuse| excuse.setting)
+        };
+        let setting = Some("controller.quorum.fetch.timeout.ms=400".to_owned());
+        assert_eq!(allowed(400, 10, None, 600), setting);
+        assert_eq!(allowed(400, 10, Some(5), 600), setting, "that was its old registration");
+        assert_eq!(allowed(400, 10, Some(9), 2), setting, "it has only just got in");
+        assert_eq!(allowed(400, 10, Some(9), 600), None, "there was time to recover");
+        assert_eq!(allowed(400, 2, None, 600), None, "a controller had time to let it in");
+        assert_eq!(allowed(500, 10, None, 600), None, "the setting does not explain the elections");
+    }
+
+    /// Three voters. A fault strikes the disk of the first, and then this happens to it.
+    fn struck(action: &str, then: &[What]) -> Sample {
+        let mut sample = Sample::new();
+        sample.plan.run.settle = sample.plan.recovery_time();
+        (1..=3).for_each(|voter| sample.event(voter, role(QuorumRole::Unattached)));
+        sample.disk_fault(action, &[1], 1);
+        if action == "disk-corrupt" {
+            sample.rots(1, "__cluster_metadata-0/0.log");
+        }
+        for what in then {
+            sample.process(1, what.clone());
+        }
+        sample
+    }
+
+    #[test]
+    fn metadata_may_be_lost_only_by_an_election_after_a_voter_came_back_with_spoiled_files() {
+        let allowed = |action: &str, then: &[What]| {
+            let mut sample = struck(action, then);
+            sample.event(3, role(QuorumRole::Leader));
+            sample.process(1, What::PowerLost);
+            sample.process(1, What::Started);
+            let violation = Violation { at: Some(sample.tick()), ..Violation::saying(String::new()) };
+            sample.allows(&MetadataQuorumSafe::default(), &violation).map(|excuse| excuse.setting)
+        };
+        let (crash, dark) = ([What::Crashed, What::Started], [What::PowerLost, What::Started]);
+        assert_eq!(allowed("disk-corrupt", &crash).as_deref(), Some("disk-corrupt (rare hardware)"));
+        assert_eq!(allowed("fsync-lies", &dark).as_deref(), Some(LIES));
+        assert_eq!(allowed("disk-corrupt", &[]), None, "it read its files only after the election");
+        assert_eq!(allowed("fsync-lies", &crash), None, "the page cache had everything");
+        assert_eq!(allowed("disk-full", &dark), None);
+        let noticed = What::Event(Event::MetadataLost { from: Offset(5), to: Offset(0) });
+        assert_eq!(allowed("disk-corrupt", &[What::Started, noticed]), None);
+    }
+
+    #[test]
+    fn what_comes_after_metadata_that_was_really_lost_has_the_same_excuse() {
+        let is_allowed = |lost_at: Option<u64>| {
+            let mut sample = struck("fsync-lies", &[What::PowerLost, What::Started]);
+            sample.event(3, role(QuorumRole::Leader));
+            // This is found at second 60.
+            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            let mut run = sample.outcome();
+            let quorum = run.findings.iter_mut().find(|it| it.guarantee == Guarantee::MetadataQuorumSafe);
+            quorum.expect("a finding").violations.extend(lost_at.map(|second| Violation {
+                at: Some(Instant::from_nanos(second * 1_000_000_000)),
+                ..Violation::saying(String::new())
+            }));
+            let finding = run.finding(Guarantee::Recovers).expect("a finding");
+            matches!(judge(&sample.plan, &run, finding), Verdict::Allowed { .. })
+        };
+        assert_eq!([Some(1), Some(61), None].map(is_allowed), [true, false, false]);
+    }
+
+    #[test]
+    fn a_node_that_cannot_read_its_spoiled_files_excuses_only_its_own_absence() {
+        let judged = |stop: What, last: What, pending: &str| {
+            let halts =
+                [stop, What::Started, What::DiskFailed, What::Started, What::DiskFailed, What::Started, last];
+            let mut sample = struck("fsync-lies", &halts);
+            sample.recovery = Recovery::Pending(vec![pending.to_owned()]);
+            sample.judged(Guarantee::Recovers)
+        };
+        let own = "orders/0: broker 1 is not in the ISR";
+        assert_eq!(judged(What::PowerLost, What::DiskFailed, own), LIES);
+        assert_eq!(judged(What::PowerLost, What::DiskFailed, "orders/0: no leader"), LIES);
+        assert_eq!(
+            judged(What::PowerLost, What::DiskFailed, "orders/0: broker 2 is not in the ISR"),
+            "Broken"
+        );
+        assert_eq!(judged(What::Crashed, What::DiskFailed, own), "Broken", "the lies took nothing");
+        let runs = What::Event(role(QuorumRole::Unattached));
+        assert_eq!(judged(What::PowerLost, runs, own), "Broken", "it has started");
     }
 }

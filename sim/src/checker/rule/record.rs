@@ -13,7 +13,7 @@ use tribunal_engine::time::Instant;
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
 use super::compaction::compacted_away;
-use super::copies::unclean;
+use super::unclean::unclean;
 use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
@@ -49,7 +49,8 @@ pub(in crate::checker) fn gone(
     let excuse = given.find_map(|given| acknowledged_and_gone(run, acks, partition, offset, given));
     let excuse = excuse
         .or_else(|| compacted_away(run, send, partition, offset))
-        .or_else(|| taken_for_a_retry(run, send, partition, offset))?;
+        .or_else(|| taken_for_a_retry(run, send, partition, offset))
+        .or_else(|| run.misplaced(partition, offset))?;
     // The minimum protects writes with acks=all only: a larger one alone would have saved nothing.
     let is_minimum = acks == Acks::Leader && excuse.setting.starts_with("min.insync.replicas=");
     Some(if is_minimum {
@@ -173,7 +174,9 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
             ));
         }
         let offsets = [pair.first.1, pair.second.1];
-        return offsets.into_iter().find_map(|offset| run.given_up(&pair.partition, offset));
+        let given_up = offsets.into_iter().find_map(|offset| run.given_up(&pair.partition, offset));
+        let before = Offset::ZERO..=pair.first.1;
+        return given_up.or_else(|| run.producer_forgotten(pair.first.0, &pair.partition, &before));
     }
     if config.acks == Acks::None {
         return Some(Excuse::new(
@@ -216,7 +219,9 @@ pub(in crate::checker) fn copy(run: &FinishedRun<'_>, copy: &Copy) -> Option<Exc
     let config = run.producer(copy.record.producer)?.config;
     if config.enable_idempotence {
         let places = [&copy.first, &copy.again];
-        return places.into_iter().find_map(|(partition, offset)| run.given_up(partition, *offset));
+        let given_up = places.into_iter().find_map(|(partition, offset)| run.given_up(partition, *offset));
+        let between = (copy.first.0 == copy.again.0).then_some(copy.first.1..=copy.again.1);
+        return given_up.or_else(|| run.producer_forgotten(copy.record, &copy.again.0, &between?));
     }
     repeats(config).then(|| {
         Excuse::new(
@@ -232,7 +237,7 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
     let (partition, offset) = (violation.partition.as_ref()?, violation.offset?);
     let Some(record) = violation.record else {
         // Readers see only what is committed: it must have been given up, and the offset used again.
-        return run.committed_records_given_up(violation);
+        return run.committed_records_given_up(violation).or_else(|| run.misplaced(partition, offset));
     };
     // The offset is free for another record exactly if the acknowledged one may be gone from it.
     let acks = run.history.producers.get(record.producer as usize)?.acks;

@@ -116,7 +116,7 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// The leader that a replica followed at a time.
-    fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
+    pub(super) fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
         let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(broker) && it.at <= at);
         own.find_map(|happening| match &happening.what {
             What::Event(Event::BecameFollower { partition, leader, .. }) if partition == wanted => {

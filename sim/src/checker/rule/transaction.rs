@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
@@ -53,6 +54,17 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     })
 }
 
+/// Whether the log is right, and the final read, or a reader who was `given` the record at that time, went by a rotten index.
+pub(in crate::checker) fn misread(
+    run: &FinishedRun<'_>,
+    torn: &Torn,
+    given: Option<Instant>,
+) -> Option<Excuse> {
+    let one = run.history.transactions.get(torn.transaction)?;
+    let mut places = [&torn.place].into_iter().chain(&torn.counted);
+    places.find_map(|(partition, offset)| run.misread(one, partition, *offset, given))
+}
+
 /// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it.
 pub(in crate::checker) fn stays_open(
     run: &FinishedRun<'_>,
@@ -85,8 +97,13 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     let table = run.plan.consumers.iter().find(|table| table.name == one.table)?;
     let (group, output) = (table.group.as_ref()?, table.output.as_ref()?);
     let (partition, offset) = (&one.place.0, one.place.1);
+    let results = run.results_of(partition, offset);
+    let mut sends = results.iter().filter_map(|record| run.history.send(*record));
+    let first = sends.clone().map(|send| send.invoked).min();
     let input_lost = || {
-        run.given_up(partition, offset).or_else(|| run.marker_of_record_lost(one.record?, partition, offset))
+        run.given_up(partition, offset)
+            .or_else(|| run.marker_of_record_lost(one.record?, partition, offset))
+            .or_else(|| run.misread(run.transaction_of(one.record?)?.1, partition, offset, first))
     };
     if one.is_aborted {
         let reads_all = (!table.config.read_committed).then(|| {
@@ -97,7 +114,6 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         });
         return reads_all.or_else(input_lost);
     }
-    let results = run.results_of(partition, offset);
     // A transaction that ended otherwise than its producer knows counts where it should not, or does not where it should.
     let ended_otherwise = (group.commit == Commit::InTransaction).then(|| {
         let mut theirs = results.iter().filter_map(|record| run.transaction_of(*record));
@@ -127,7 +143,11 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             "Without idempotence a request that was written but not answered is written again by the retry.",
         ));
     }
-    let mut sends = results.iter().filter_map(|record| run.history.send(*record));
+    if let ([only], 2..) = (results.as_slice(), one.results)
+        && let Some(excuse) = run.stored_again(*only)
+    {
+        return Some(excuse);
+    }
     if one.results == 0 {
         let was_given = run.history.members.iter().filter(|life| life.group == group.id).any(|life| {
             let mut given = life.deliveries.iter().filter(|given| given.offset == one.place.1);
@@ -144,7 +164,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         if let Some(excuse) = super::group::unprocessed(run, &skipped) {
             return Some(excuse);
         }
-    } else if let Some(first) = sends.clone().map(|send| send.invoked).min() {
+    } else if let Some(first) = first {
         // The offsets may have been lost after the first result.
         let stored = Stored { group: group.id.clone(), since: first };
         if let Some(excuse) = super::group::lost_what_it_stored(run, &stored, None) {
@@ -157,6 +177,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         deleted
             .or_else(|| record::gone(run, output.config.acks, send, partition, offset))
             .or_else(|| run.marker_of_record_lost(send.record, partition, offset?))
+            .or_else(|| run.misread(run.transaction_of(send.record)?.1, partition, offset?, None))
     });
     lost.or_else(input_lost)
 }

@@ -50,7 +50,7 @@ impl Checker for ExactlyOnceProcessing {
         let results = results(run);
         let mut checked = 0;
         let mut found = Found::default();
-        let is_read = run.history.committed_read.is_some();
+        let is_read = run.history.has_committed_read();
         let uncommitted = run.history.uncommitted();
         let groups = groups(run.plan, run.history, run.view);
         for group in groups.filter(|group| is_read && group.table.output.is_some()) {
@@ -118,9 +118,9 @@ impl Checker for ExactlyOnceProcessing {
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
-        match &run.history.committed_read {
-            Some(_) => "no group whose members write has passed a record".to_owned(),
-            None => "committed records were not read at the end".to_owned(),
+        match run.history.has_committed_read() {
+            true => "no group whose members write has passed a record".to_owned(),
+            false => "committed records were not read at the end".to_owned(),
         }
     }
 }
@@ -178,7 +178,7 @@ mod tests {
 
     use super::super::sample::TransactionSample;
     use super::*;
-    use crate::evidence::history::{Transaction, TransactionEnd};
+    use crate::evidence::history::{CommittedRead, Transaction, TransactionEnd};
 
     fn counted(results: &[(i64, i64)], seen: &[i64]) -> (u64, u64) {
         let mut sample = TransactionSample::new();
@@ -194,6 +194,17 @@ mod tests {
         assert_eq!(counted(&[(3, 0), (4, 1), (5, 2)], &[0, 1, 2, 3, 4, 5]), (3, 0));
         assert_eq!(counted(&[(3, 0), (4, 1)], &[0, 1, 2, 3, 4]), (3, 1));
         assert_eq!(counted(&[(3, 0), (4, 1), (5, 2), (6, 1)], &[0, 1, 2, 3, 4, 5, 6]), (3, 1));
+    }
+
+    #[test]
+    fn results_are_not_counted_if_the_final_read_did_not_come_to_its_end() {
+        let mut sample = TransactionSample::new();
+        sample.group_wrote(3, &[(3, 0), (4, 1), (5, 2)]);
+        sample.committed_are(&[0, 1, 2]);
+        assert_eq!(sample.finish(ExactlyOnceProcessing).violated(), 3, "it did, and found none");
+        sample.sample.history.committed_read = Some(CommittedRead::default());
+        let finding = sample.finish(ExactlyOnceProcessing);
+        assert_eq!((finding.checked, finding.violated()), (0, 0));
     }
 
     /// The setting that allows a second result, if both are of a member that commits in transactions, and the first of them took so

@@ -83,16 +83,17 @@ impl Checker for TransactionsAtomic {
                 false => record::taken_for_a_retry(run, send, partition, offset),
             })
             .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
+            .or_else(|| transaction::misread(run, torn, None))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
-        match &run.history.committed_read {
-            Some(_) if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
+        match run.history.has_committed_read() {
+            true if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
                 "all records of transactions were deleted, in a compacted log, or behind an open transaction"
                     .to_owned()
             }
-            Some(_) => "no record of a transaction was acknowledged".to_owned(),
-            None => "committed records were not read at the end".to_owned(),
+            true => "no record of a transaction was acknowledged".to_owned(),
+            false => "committed records were not read at the end".to_owned(),
         }
     }
 }

@@ -77,6 +77,12 @@ impl History {
         records.collect()
     }
 
+    /// Whether the final read of committed records came to its end. A damaged batch holds it up for good, and then the history only
+    /// says which transactions were open: that it has no record does not mean that there is none.
+    pub(crate) fn has_committed_read(&self) -> bool {
+        self.committed_read.as_ref().is_some_and(|read| !read.stable.is_empty())
+    }
+
     /// What somebody finds in a partition who reads it when all is over. A reader of committed records cannot be asked to have read
     /// one that was aborted: if it shows by then, its marker was lost, which is a matter of `transactions-atomic`.
     #[must_use]

@@ -19,6 +19,7 @@ use tribunal_engine::event::{BatchId, Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
+use tribunal_engine::storage::FileName;
 use tribunal_engine::time::Instant;
 
 pub use group::{AcceptedCommit, Arrival, Assigned, Departure, Expiration, Gamble, GroupView, Rebalance};
@@ -455,6 +456,17 @@ pub struct Leaderless {
     pub until: Option<Instant>,
 }
 
+/// A bit turned over on the disk of a node. No machine is told of that.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Rot {
+    /// When.
+    pub at: Instant,
+    /// On whose disk.
+    pub node: NodeId,
+    /// In which file.
+    pub file: FileName,
+}
+
 /// The cluster as seen from outside.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterView {
@@ -467,7 +479,7 @@ pub struct ClusterView {
     pub leaderless: Vec<Leaderless>,
     /// When one of those partitions got a leader that may lack what was committed, by time.
     pub internal_gambles: Vec<Gamble>,
-    /// Every change of their leaders, ISRs and eligible leaders, and what replicas had when they came back, in order.
+    /// Every change of their leaders, ISRs and eligible leaders, damage, and what replicas had when they came back, in order.
     pub internal_moves: Vec<Happening>,
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
@@ -478,6 +490,8 @@ pub struct ClusterView {
     /// What a person may ask about, in order: everything but appends, acknowledgements, high watermarks and commits of
     /// metadata and of offsets.
     pub happenings: Vec<Happening>,
+    /// Where bits rotted, by time.
+    pub rot: Vec<Rot>,
 }
 
 impl ClusterView {
@@ -555,7 +569,10 @@ impl ClusterView {
                         | Event::IsrChanged { .. }
                         | Event::EligibleLeadersChanged { .. }
                         | Event::LeaderAwaited { .. }
+                        | Event::BatchDamaged { .. }
                         | Event::Recovered { .. }
+                        | Event::RecoveryCut { .. }
+                        | Event::LogShrank { .. }
                 ) {
                     self.internal_moves.push(happening.clone());
                 }

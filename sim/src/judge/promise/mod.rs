@@ -15,6 +15,7 @@
 //! | | acks=all, fewer replicas did, even the only one in sync | broken: those that left the ISR are eligible to lead (KIP-966) |
 //! | | acks=all, as many replicas as `min.insync.replicas` stopped uncleanly (by a crash of the process alone, too) before one was back in sync, and the last known leader, elected then, had lost its copy with the power | allowed: the flush settings (KIP-966) |
 //! | | acks=all, the same with copies that were cut because bits had rotted | allowed: `disk-corrupt` |
+//! | | any acks, the offset of its batch rotted on a leader's disk, or that of an earlier one to a later place | allowed: `disk-corrupt`, also where readers skip it or disagree |
 //! | | acks=all, a full, slow, stalled or unreadable disk | broken: an error is told before anything is acknowledged |
 //! | | acks=all otherwise | broken |
 //! | | a compacted topic, and a later record of its key is there | not lost: `cleanup.policy=compact` keeps the last of each key |
@@ -36,6 +37,7 @@
 //! | | otherwise | broken |
 //! | record skipped | unclean election of the partition | allowed |
 //! | | otherwise | broken |
+//! | skipped, disagreed about, or read though never committed | a client got a record at an offset where no leader put it, after bits rotted in a log | allowed: `disk-corrupt` |
 //! | record of a group never processed | `commit = "before-processing"`, or auto-commit with processing in another task | allowed: at most once is what they promise |
 //! | | `auto.offset.reset=latest`, and the group never had a committed offset there | allowed |
 //! | | the same, after its offsets expired when it had been empty for so long | allowed: `offsets.retention.minutes` and `auto.offset.reset=latest` |
@@ -44,24 +46,29 @@
 //! | | an unclean election, or a loss with the power as above, took the record's place in the log | allowed |
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
+//! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs | allowed: `disk-corrupt` |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
 //! | | as many brokers with a copy as `min.insync.replicas` (of `__consumer_offsets`) lost their power, and nothing is flushed by count; an unclean election of `__consumer_offsets` | allowed: that setting |
 //! | | every broker with a copy lost its power, and nothing is flushed by count | allowed: the flush setting |
 //! | | as many stopped uncleanly, and the last known leader, elected then, had lost its copy with the power | allowed: `min.insync.replicas` (KIP-966) |
+//! | | the same with copies that were cut because bits had rotted; or a coordinator could not read its rotten copy | allowed: `disk-corrupt` |
 //! | | no eligible leader replicas, and the last one in sync lost its power or its files | allowed: `eligible.leader.replicas.version=0` |
 //! | | otherwise | broken |
 //! | committed offset goes back | the log it counts in lost records, as above | allowed |
 //! | | otherwise | broken |
 //! | transaction counts otherwise than its producer was told, or stays open | its marker was lost like a record; the log of its coordinator lost it like a commit | allowed: what allows that loss |
+//! | | it is read otherwise than its marker says, and a replica has read its indexes back after bits rotted | allowed: `disk-corrupt` |
 //! | two owners of a partition, a zombie's commit taken, an assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
 //! | two leaders in one epoch | anything | broken |
-//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | anything | broken: controllers sync before they count |
+//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | before the election a voter started after bits had rotted on its disk, or lost its power after flushes had lied or failed | allowed: that fault of the disk, which also allows lost records and what is violated from then on |
+//! | | otherwise | broken: controllers sync before they count |
 //! | replicas differ below the high watermark | while the cluster runs, after an unclean election or a loss with the power as above | allowed: followers cut what differs when they fetch |
 //! | | bits rotted in one of the logs | allowed: `disk-corrupt` |
 //! | | on the disks at the end, or otherwise | broken |
 //! | high watermark back | unclean election, or a loss with the power as above | allowed |
 //! | | otherwise | broken |
 //! | not recovered | bits rotted in a log: nothing repairs them | allowed: `disk-corrupt` |
+//! | | a node is missed that cannot start, because rot, or flushes that lied or failed, have spoiled the files of its controller | allowed: that fault of the disk |
 //! | | most controllers lost their disks | allowed: `controllers` |
 //! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
@@ -76,7 +83,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::checker::TOO_SOON;
 pub(crate) use crate::checker::no_acked_record_lost::risks;
-use crate::checker::{self, Excuse, Finding};
+use crate::checker::{self, Excuse, Finding, Violation};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{Guarantee, Plan};
 
@@ -138,7 +145,19 @@ pub fn judge(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
 fn judgement<'a>(plan: &Plan, run: &RunOutcome, finding: &'a Finding) -> Judgement<'a> {
     let checker = checker::of(finding.guarantee);
     let finished = run.finished(plan);
-    let excuse = |violation| checker.allowed_by(&finished, violation);
+    // Controllers that have forgotten what they decided elect replicas that are not in sync, and give epochs out again.
+    let contradicted =
+        run.finding(Guarantee::MetadataQuorumSafe).and_then(|quorum| quorum.violations.first()?.at);
+    let forgotten = contradicted.and_then(|since| Some((since, finished.voter_forgot_by(since)?)));
+    // These are dated by the acknowledgement, and the record may have gone at any later time.
+    let is_undated =
+        matches!(finding.guarantee, Guarantee::NoAckedRecordLost | Guarantee::OffsetMeansOneRecord);
+    let excuse = |violation: &Violation| {
+        checker.allowed_by(&finished, violation).or_else(|| {
+            let (since, excuse) = forgotten.as_ref()?;
+            (is_undated || violation.at.is_none_or(|at| at >= *since)).then(|| excuse.clone())
+        })
+    };
     let excuses: Vec<Option<Excuse>> = finding.violations.iter().map(excuse).collect();
     let verdict = match excuses.is_empty() {
         true => clean(plan, run, finding),

@@ -1,10 +1,12 @@
 //! One test for each row of the table.
 
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::NodeId;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
+use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
+use tribunal_engine::time::{Instant, Timestamp};
 
 use super::*;
 use crate::checker::sample::{Sample, plan};
@@ -266,19 +268,7 @@ fn a_loss_of_the_only_copy_that_min_insync_replicas_1_asked_for_names_that_setti
 
 /// A fault of the disk of each broker, before anything else happens, that struck so many operations.
 fn disk_fault(sample: &mut Sample, action: &str, struck: u64) {
-    let table = format!(
-        "topics = [\"orders\"]\n[fault.disk]\nat = \"1s\"\naction = \"{action}\"\ntarget = \"disk(all-brokers)\"\n"
-    );
-    sample.plan = plan(&[("topics = [\"orders\"]\n", &table)]);
-    sample.faults.push(FaultRecord {
-        firing: None,
-        strike: 0,
-        name: "disk".to_owned(),
-        began: Some(Instant::START),
-        ended: Some(Instant::from_nanos(u64::MAX)),
-        targets: (1..=3).map(|broker| format!("broker {broker}")).collect(),
-        struck: Some(struck),
-    });
+    sample.disk_fault(action, &[1, 2, 3], struck);
 }
 
 #[test]
@@ -291,6 +281,19 @@ fn a_loss_after_lying_flushes_and_the_power_loss_of_every_replica_names_the_lie(
     }
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
     assert_eq!(setting(&verdict), "fsync-lies (illegal hardware)");
+}
+
+#[test]
+fn a_loss_by_the_last_known_leader_whose_copy_rotted_names_the_rot() {
+    let mut sample = Sample::new();
+    disk_fault(&mut sample, "disk-corrupt", 1);
+    acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+    sample.process(1, What::Crashed);
+    sample.process(2, What::Crashed);
+    let partition = sample.partition.clone();
+    sample.event(1, Event::Recovered { partition, end: Offset(0) });
+    sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+    assert_eq!(setting(&verdict(&sample, Guarantee::NoAckedRecordLost)), "disk-corrupt (rare hardware)");
 }
 
 #[test]
@@ -319,6 +322,66 @@ fn rot_excuses_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
             let verdict = event_verdict(&sample, guarantee, false, 0);
             assert_eq!(matches!(verdict, Verdict::Allowed { .. }), allowed, "{action} {guarantee}");
         }
+    }
+}
+
+#[test]
+fn a_record_may_be_missing_where_the_offset_of_a_leaders_batch_has_rotted() {
+    let batch = |base: i64| {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(0), None, Some("a".as_bytes()), &[]);
+        let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
+        batch.with_position(Offset(base), LeaderEpoch(0))
+    };
+    // The broker wrote a batch at offset 1, and has it at `found` in the end.
+    let judged = |action: &str, broker: i32, found: i64, missing: i64| {
+        let mut sample = Sample::new();
+        disk_fault(&mut sample, action, 1);
+        sample.elect(1, 0, &[1, 2]);
+        let partition = sample.partition.clone();
+        sample.replica_logs.insert((partition.clone(), NodeId(broker)), batch(found).to_bytes());
+        sample.event(broker, Event::Appended { partition, batch: batch(1).id(), as_leader: broker == 1 });
+        sample.acknowledge(1, missing, 0, Acks::All, &[1, 2]);
+        let producer = sample.producer(Acks::All);
+        sample.acked(producer, missing);
+        sample.log_is(&[]);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged("disk-corrupt", 1, 0, 1), "disk-corrupt (rare hardware)");
+    assert_eq!(judged("disk-corrupt", 1, 3, 2), "disk-corrupt (rare hardware)");
+    assert_eq!(judged("disk-corrupt", 1, 3, 4), "Broken", "readers go on behind the wrong place");
+    assert_eq!(judged("disk-corrupt", 1, 0, 0), "Broken", "readers have passed the wrong place");
+    assert_eq!(judged("disk-corrupt", 1, 1, 1), "Broken", "the rot is elsewhere");
+    assert_eq!(judged("disk-corrupt", 2, 0, 1), "Broken", "that broker never led");
+    assert_eq!(judged("disk-full", 1, 0, 1), "Broken");
+}
+
+#[test]
+fn rot_excuses_a_record_that_is_read_where_no_leader_has_put_it() {
+    // Eight records are acknowledged, and six of them committed. The reader gets the first, and then another one.
+    let judged = |action: &str, (offset, sequence): (i64, u64), guarantee| {
+        let mut sample = Sample::new();
+        disk_fault(&mut sample, action, 1);
+        sample.elect(1, 0, &[1, 2]);
+        let producer = sample.producer(Acks::Leader);
+        for offset in 0..8 {
+            sample.append(1, offset, offset, 0, true);
+            sample.acked(producer, offset);
+        }
+        sample.high_watermark(1, 6);
+        sample.log_is(&[(0, 0, 0), (1, 0, 1), (2, 0, 2), (3, 0, 3), (4, 0, 4), (5, 0, 5)]);
+        sample.reader("audit", &[(0, 0, 0), (offset, 0, sequence)]);
+        sample.judged(guarantee)
+    };
+    let cases = [
+        (Guarantee::HighWatermarkNeverBack, (16385, 1), (7, 7)),
+        (Guarantee::NoSkippedRecords, (3, 1), (3, 3)),
+        (Guarantee::OffsetMeansOneRecord, (5, 1), (4, 1)),
+    ];
+    for (guarantee, moved, other) in cases {
+        assert_eq!(judged("disk-corrupt", moved, guarantee), "disk-corrupt (rare hardware)", "{guarantee}");
+        assert_eq!(judged("disk-full", moved, guarantee), "Broken", "{guarantee}: nothing rotted");
+        assert_eq!(judged("disk-corrupt", other, guarantee), "Broken", "{guarantee}: no bit explains it");
     }
 }
 
@@ -790,24 +853,12 @@ fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_unclean
 fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
     let judged = |action: &str, stop: What, is_strict: bool| {
         let mut sample = Sample::new();
-        let fault =
-            format!("fault.files = {{ at = \"1s\", action = \"{action}\", target = \"broker 1\" }}\n[run]");
-        sample.plan = plan(&[("[run]", &fault)]);
         if is_strict {
             sample.plan.protocol.last_resort = tribunal_engine::variant::LastResort::LongestLog;
         }
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         sample.process(1, stop);
-        let (name, began, targets) = ("files".to_owned(), Some(sample.tick()), vec!["broker 1".to_owned()]);
-        sample.faults.push(FaultRecord {
-            name,
-            firing: None,
-            strike: 0,
-            began,
-            ended: began,
-            targets,
-            struck: None,
-        });
+        sample.fault(&format!("action = \"{action}\", target = \"broker 1\""), &[1], None);
         sample.process(1, What::Started);
         sample.event(1, Event::Recovered { partition: sample.partition.clone(), end: Offset(0) });
         sample.elect_because(ElectionReason::EligibleReplicaReturned, 1, 1, &[1]);

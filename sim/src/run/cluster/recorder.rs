@@ -5,7 +5,7 @@ use std::cell::{Cell, Ref, RefCell};
 use tribunal_engine::event::Event;
 
 use crate::checker::Checker;
-use crate::evidence::view::{ClusterView, Happening, What, is_internal};
+use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
 
 /// The record of a run. Shared by everybody who has something to say.
 pub struct Recorder {
@@ -39,6 +39,11 @@ impl Recorder {
             checker.on_happening(&view, happening);
         }
         decisive
+    }
+
+    /// Notes where a bit has rotted.
+    pub(super) fn take_rot(&self, rot: Rot) {
+        self.view.borrow_mut().rot.push(rot);
     }
 
     /// What the happenings add up to.

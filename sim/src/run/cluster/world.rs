@@ -7,7 +7,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{Cluster, models};
-use crate::evidence::view::{ClusterView, What};
+use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
 use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
@@ -292,9 +292,14 @@ impl World for Cluster {
     fn break_disks(&mut self, hosts: &[Host], fault: &DiskFaultPlan) -> DiskFault {
         let scope = models::disk_scope(fault);
         let mut broken = DiskFault::default();
-        for host in self.host_ids(hosts) {
+        for (machine, host) in hosts.iter().zip(self.host_ids(hosts)) {
             if let DiskFaultKind::Corrupt { bits } = fault.kind {
-                broken.struck += self.simulation.corrupt_disk(host, &scope, bits).len() as u64;
+                for (file, _) in self.simulation.corrupt_disk(host, &scope, bits) {
+                    broken.struck += 1;
+                    if let Host::Node(node) = machine {
+                        self.recorder.take_rot(Rot { at: self.now(), node: *node, file });
+                    }
+                }
             } else if let Some(kind) = models::disk_fault(fault.kind) {
                 let id = self.simulation.disk_fault(host, kind, scope.clone());
                 if models::makes_operations_fail(fault.kind) {

@@ -14,6 +14,9 @@ const ROUND_TRIPS: u32 = 50;
 /// Time for work and disks.
 const SLACK: Duration = Duration::from_secs(5);
 
+/// A day: a cluster that needs longer than that has not recovered, whatever its settings.
+const WAITS_MAX_SECONDS: f64 = 86_400.0;
+
 impl Plan {
     /// The longest time the cluster, its clients and its groups may need to recover.
     #[must_use]
@@ -30,7 +33,27 @@ impl Plan {
         let backoffs = self.writers().map(|writer| writer.config.reconnect_backoff);
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();
         let backoff = backoff.unwrap_or_default();
-        broker.broker_session_timeout + quorum + clients + backoff + travel + SLACK
+        broker.broker_session_timeout + quorum + clients + backoff + travel + self.time_for_waits() + SLACK
+    }
+
+    /// How long a follower may wait while it copies all that was written. If it asks for more bytes than it takes of a partition,
+    /// each fetch is held for `replica.fetch.wait.max.ms`, however far behind it is, and may bring a single batch.
+    fn time_for_waits(&self) -> Duration {
+        let broker = &self.cluster.config;
+        if broker.replica_fetch_min_bytes <= broker.replica_fetch_max_bytes {
+            return Duration::ZERO;
+        }
+        let rate: f64 =
+            self.producers.iter().map(|table| table.rate.per_second() * f64::from(table.count)).sum();
+        // Each record may be a batch, and be followed by a marker.
+        let seconds =
+            2.0 * rate * self.run.duration.as_secs_f64() * broker.replica_fetch_wait_max.as_secs_f64();
+        Duration::from_secs_f64(seconds.min(WAITS_MAX_SECONDS))
+    }
+
+    /// Whether controllers give their leader up before it answers: it holds a fetch for 500 ms if it has nothing new.
+    pub(crate) fn controllers_are_impatient(&self) -> bool {
+        self.cluster.controllers > 1 && self.cluster.config.quorum.fetch_timeout < Duration::from_millis(500)
     }
 
     /// How long a transaction may stay open that nobody ends: its coordinator aborts it after its timeout, and looks for such

@@ -27,6 +27,7 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
         brokers_refuse(sink, plan, marks);
         too_large(sink, plan, marks);
         fenced_again_and_again(sink, plan, marks);
+        deposed_again_and_again(sink, plan, marks);
         never_flushed(sink, variants, plan, marks);
     }
 }
@@ -73,6 +74,18 @@ fn fenced_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     let problem =
         TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("ends before the next heartbeat");
     sink.push(span, problem.help(help));
+}
+
+/// Controllers that give their leader up before it answers.
+fn deposed_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
+    if !plan.controllers_are_impatient() {
+        return;
+    }
+    let timeout = plan.cluster.config.quorum.fetch_timeout.as_millis();
+    let message = format!("no controller stays active with controller.quorum.fetch.timeout.ms={timeout}");
+    let span = marks.get("cluster.config.controller.quorum.fetch.timeout.ms").copied().unwrap_or_default();
+    let problem = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("ends before the answer");
+    sink.push(span, problem.help("an idle leader answers a fetch after 500 ms: wait at least twice as long"));
 }
 
 /// Producers of which not a single record fits.

@@ -1,0 +1,201 @@
+//! Idempotence lasts as long as a partition knows the producer. It forgets one whose last batch is older than
+//! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51).
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+use tribunal_engine::variant::TransactionProtocol;
+
+use super::super::FinishedRun;
+use super::Excuse;
+use crate::evidence::history::{RecordId, Send};
+use crate::evidence::view::holds;
+
+impl FinishedRun<'_> {
+    /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
+    /// producer `within` these offsets, the partition had time to forget the producer.
+    pub(super) fn producer_forgotten(
+        &self,
+        record: RecordId,
+        partition: &TopicPartition,
+        within: &RangeInclusive<Offset>,
+    ) -> Option<Excuse> {
+        let config = &self.plan.cluster.config;
+        let expiration = config.producer_id_expiration;
+        if self.end.since(Instant::START) < expiration.max(config.producer_id_expiration_check_interval) {
+            return None;
+        }
+        let (appends, sent) = (&self.partition(partition)?.appends, self.history.send(record)?.invoked);
+        let written = |offset: Offset| {
+            let here = appends.iter().filter(|append| holds(&append.batch, offset, None));
+            here.min_by_key(|append| Reverse(append.batch.epoch))
+        };
+        let places = self.places_of_its_session(record, partition, within);
+        let is_silence = |((offset, last), next): ((&Offset, &RecordId), &Offset)| {
+            let next = written(*next).filter(|next| sent <= next.at && *offset < next.batch.base)?;
+            let stamped = match self.transaction_of(*last) {
+                // Where each transaction has its own epoch, the coordinator refuses what comes late.
+                Some(_) if self.plan.protocol.transactions == TransactionProtocol::EpochEach => return None,
+                // Nobody is forgotten in an open transaction: only a request that outlives its own is affected.
+                Some((_, one)) => self.marked(one, partition, *offset).filter(|ended| sent <= *ended)?,
+                None if self.history.broker_time.contains(&partition.topic) => written(*offset)?.at,
+                // The age of a batch counts from its timestamp, however long it has waited in the client.
+                None => self.history.send(*last)?.invoked,
+            };
+            // Timestamps are whole milliseconds.
+            Some(next.at.since(stamped) + Duration::from_millis(1) > expiration)
+        };
+        let mut neighbours = places.iter().zip(places.keys().skip(1));
+        neighbours.any(|pair| is_silence(pair) == Some(true)).then(|| {
+            Excuse::new(
+                format!("producer.id.expiration.ms={}", expiration.as_millis()),
+                "A partition forgets a producer whose last batch is older than producer.id.expiration.ms, and then takes a retry for a new batch, in any order. Keep it well above delivery.timeout.ms.",
+            )
+        })
+    }
+
+    /// Excuses that a record stands twice in a partition, wherever that is.
+    pub(super) fn stored_again(&self, record: RecordId) -> Option<Excuse> {
+        self.history.final_reads.iter().find_map(|(partition, log)| {
+            let mut places = log.iter().filter(|(_, one)| *one == Some(record)).map(|(offset, _)| *offset);
+            self.producer_forgotten(record, partition, &(places.next()?..=places.next_back()?))
+        })
+    }
+
+    /// What was written under the producer id of a record. Acknowledgements tell of what compaction or retention took.
+    fn places_of_its_session(
+        &self,
+        record: RecordId,
+        wanted: &TopicPartition,
+        within: &RangeInclusive<Offset>,
+    ) -> BTreeMap<Offset, RecordId> {
+        let history = self.history;
+        let place = |send: &Send| {
+            let (_, offset) = send.acknowledged().filter(|(partition, _)| *partition == wanted)?;
+            Some((offset?, send.record))
+        };
+        let acknowledged =
+            history.sends.get(record.producer as usize).into_iter().flatten().filter_map(place);
+        let read = history.final_reads.get(wanted).into_iter().flatten();
+        let all = acknowledged.chain(read.filter_map(|(offset, one)| Some((*offset, (*one)?))));
+        let session = |one: RecordId| (one.producer, history.session(one));
+        all.filter(|(offset, one)| within.contains(offset) && session(*one) == session(record)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::event::Event;
+    use tribunal_engine::id::ProducerId;
+    use tribunal_engine::message::Acks;
+
+    use super::*;
+    use crate::checker::sample::{Sample, plan};
+    use crate::evidence::history::{Transaction, TransactionEnd};
+    use crate::scenario::Guarantee;
+
+    const EXPIRED: &str = "producer.id.expiration.ms=100";
+
+    /// An idempotent producer has sent three records.
+    fn sent() -> Sample {
+        let mut sample = Sample::new();
+        sample.plan = plan(&[("\"enable.idempotence\" = false", "\"enable.idempotence\" = true")]);
+        sample.plan.cluster.config.producer_id_expiration = Duration::from_millis(100);
+        sample.plan.cluster.config.producer_id_expiration_check_interval = Duration::from_millis(10);
+        let producer = sample.producer(Acks::All);
+        sample.elect(1, 0, &[1, 2, 3]);
+        for _ in 0..3 {
+            sample.unknown(producer);
+        }
+        sample
+    }
+
+    /// The leader writes a batch after so many milliseconds.
+    fn write(sample: &mut Sample, after: u32, offset: i64) {
+        for _ in 0..after {
+            sample.tick();
+        }
+        sample.append(1, offset, offset, 0, true);
+    }
+
+    /// The same producer, whose records were written one by one: after how many milliseconds, and which.
+    fn written(log: &[(u32, u64)]) -> Sample {
+        let mut sample = sent();
+        let mut read = Vec::new();
+        for (offset, (after, record)) in (0..).zip(log) {
+            write(&mut sample, *after, offset);
+            read.push((offset, 0, *record));
+        }
+        sample.log_is(&read);
+        sample
+    }
+
+    #[test]
+    fn a_retry_may_be_stored_again_only_if_its_producer_may_be_forgotten() {
+        let verdict = |sample: &Sample| sample.judged(Guarantee::NoDuplicates);
+        assert_eq!(verdict(&written(&[(0, 0), (100, 0)])), EXPIRED);
+        assert_eq!(verdict(&written(&[(0, 0), (50, 0)])), "Broken");
+        let mut unchecked = written(&[(0, 0), (100, 0)]);
+        unchecked.plan.cluster.config.producer_id_expiration_check_interval = Duration::from_secs(600);
+        assert_eq!(verdict(&unchecked), "Broken", "no broker has looked");
+    }
+
+    #[test]
+    fn silence_counts_from_the_timestamp_of_the_last_batch() {
+        let verdict = |log: &[(u32, u64)], broker_time: bool| {
+            let mut sample = written(log);
+            sample.history.broker_time.extend(broker_time.then(|| sample.partition.topic.clone()));
+            sample.judged(Guarantee::NoDuplicates)
+        };
+        assert_eq!(verdict(&[(100, 0), (0, 0)], false), EXPIRED);
+        assert_eq!(verdict(&[(100, 0), (0, 0)], true), "Broken");
+        assert_eq!(verdict(&[(0, 0), (60, 1), (60, 0)], true), "Broken", "it wrote in between");
+        assert_eq!(verdict(&[(0, 0), (0, 1), (100, 0), (0, 1)], true), EXPIRED);
+    }
+
+    #[test]
+    fn records_may_change_places_only_if_their_producer_may_be_forgotten() {
+        let verdict = |log: &[(u32, u64)]| written(log).judged(Guarantee::OrderPerPartition);
+        assert_eq!(verdict(&[(0, 0), (100, 2), (0, 1)]), EXPIRED);
+        assert_eq!(verdict(&[(0, 1), (100, 0)]), EXPIRED, "compaction took the first copy");
+        assert_eq!(verdict(&[(0, 1), (0, 0), (100, 2)]), "Broken");
+    }
+
+    #[test]
+    fn a_transaction_is_written_again_only_long_after_its_end_and_in_the_same_epoch() {
+        let verdict = |protocol: TransactionProtocol, open: u32, ended: u32| {
+            let mut sample = sent();
+            sample.plan.protocol.transactions = protocol;
+            let (id, owner, began) = ("shop".to_owned(), (ProducerId(7), 0), Instant::START);
+            let (records, end) = (0..1, TransactionEnd::Committed);
+            let one = Transaction { id, owner, producer: 0, records, began, asked: None, ended: None, end };
+            sample.history.transactions.push(one);
+            write(&mut sample, 0, 0);
+            write(&mut sample, open, 1);
+            let (partition, producer, at) = (sample.partition.clone(), owner.0, Offset(1));
+            sample.event(1, Event::TransactionEnded { partition, producer, epoch: 0, committed: true, at });
+            write(&mut sample, ended, 2);
+            sample.log_is(&[(0, 0, 0), (2, 0, 0)]);
+            sample.judged(Guarantee::NoDuplicates)
+        };
+        assert_eq!(verdict(TransactionProtocol::EpochOfProducer, 0, 100), EXPIRED);
+        assert_eq!(verdict(TransactionProtocol::EpochOfProducer, 100, 0), "Broken");
+        assert_eq!(verdict(TransactionProtocol::EpochEach, 0, 100), "Broken");
+    }
+
+    #[test]
+    fn a_result_is_stored_again_only_if_it_stands_twice() {
+        let allowed = |log: &[(u32, u64)]| {
+            let sample = written(log);
+            let record = RecordId { producer: 0, sequence: 0 };
+            sample.outcome().finished(&sample.plan).stored_again(record).is_some()
+        };
+        assert!(allowed(&[(0, 0), (100, 0)]));
+        assert!(!allowed(&[(0, 0), (100, 1)]));
+    }
+}

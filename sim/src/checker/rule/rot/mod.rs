@@ -1,0 +1,73 @@
+//! Bits that rotted on a disk. They excuse only what the file that they struck can explain.
+
+mod offsets;
+mod standstill;
+
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::log::directory_of;
+use tribunal_engine::time::Instant;
+
+use super::super::{FinishedRun, Violation};
+use super::{Excuse, ROT, blame_disk, broken_disk};
+use crate::evidence::view::{Rot, What};
+
+impl FinishedRun<'_> {
+    /// The rot in those files of a log that have `kind` in their name: what compaction writes has another ending at first.
+    pub(super) fn rot_in(&self, log: &TopicPartition, kind: &str) -> impl Iterator<Item = &Rot> {
+        let of_kind = self.view.rot.iter().filter(move |rot| rot.file.name.contains(kind));
+        of_kind.filter(move |rot| rot.file.directory == directory_of(log))
+    }
+
+    /// Whether bits rotted in the records of a replica before `at`.
+    pub(super) fn rotted(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> bool {
+        self.rot_in(partition, ".log").any(|rot| rot.node == broker && rot.at <= at)
+    }
+
+    /// Since when a replica may go by a rotten index of aborted transactions, and the excuse. It reads the file only when it starts.
+    pub(super) fn rotten_index(&self, wanted: &TopicPartition) -> Option<(Instant, Excuse)> {
+        let read_back = self.rot_in(wanted, ".txnindex").filter_map(|rot| {
+            let mut later = self.view.happenings.iter().filter(|it| rot.at <= it.at && it.node == Some(rot.node));
+            later.find(|it| matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted))
+        });
+        let sentence = "Bits rotted on the disk, and the index of aborted transactions (.txnindex) has no checksum: readers of committed records get what was aborted, or miss what was not.";
+        Some((read_back.map(|it| it.at).min()?, blame_disk(ROT, sentence)))
+    }
+
+    /// Excuses that a replica of the partition holds, or serves, what no other has: bits rotted in its records.
+    pub(in crate::checker) fn rot(&self, violation: &Violation) -> Option<Excuse> {
+        let mut all = self.rot_in(violation.partition.as_ref()?, ".log");
+        all.any(|rot| violation.at.is_none_or(|at| rot.at <= at)).then(|| broken_disk(ROT))
+    }
+
+    /// Excuses that a partition, or anything else (`None`), does not come back by itself: bits rotted in records that others have to
+    /// read. Groups and transactions of any partition depend on the logs of their coordinators.
+    pub(in crate::checker) fn rot_in_the_way(&self, of: Option<&TopicPartition>) -> Option<Excuse> {
+        let own = self.view.partitions.keys().filter(|name| of.is_none_or(|of| of == *name));
+        let mut needed = own.chain(self.view.internal_leaders.keys());
+        needed.any(|log| self.rot_in(log, ".log").next().is_some()).then(|| broken_disk(ROT))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::checker::Recovery;
+    use crate::checker::sample::Sample;
+    use crate::scenario::Guarantee;
+
+    #[test]
+    fn a_partition_is_kept_from_recovering_only_by_rot_in_its_own_records() {
+        let judged = |file: &str| {
+            let mut sample = Sample::new();
+            let other = sample.view.partitions[&sample.partition].clone();
+            sample.view.partitions.insert(super::TopicPartition::new("orders", 1), other);
+            sample.plan.run.settle = sample.plan.recovery_time();
+            sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
+            sample.rots(1, file);
+            sample.judged(Guarantee::Recovers)
+        };
+        assert_eq!(judged("orders-0/0.log"), "disk-corrupt (rare hardware)");
+        assert_eq!(judged("orders-1/0.log"), "Broken");
+        assert_eq!(judged("orders-0/0.timeindex"), "Broken");
+    }
+}

@@ -1,0 +1,119 @@
+//! Rot in the offset of a batch. No checksum covers it, so brokers and clients take the batch for sound, at the wrong place.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::record::batches;
+use tribunal_engine::time::Instant;
+
+use super::super::{Excuse, ROT, Shifted, blame_disk};
+use crate::checker::{FinishedRun, Violation};
+use crate::evidence::history::RecordId;
+use crate::evidence::view::{Append, What, holds};
+
+impl FinishedRun<'_> {
+    /// Excuses that readers miss the record at an offset, or get another there: the offset of a leader's batch has rotted.
+    pub(in crate::checker) fn misplaced(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+        let all = self.known.shifted.get_or_init(|| {
+            let logs = self.replica_logs.iter();
+            logs.map(|((name, broker), log)| (name.clone(), self.shifted(name, *broker, log))).collect()
+        });
+        let mut here = all.iter().filter(|(name, _)| name == wanted).flat_map(|(_, shifted)| shifted);
+        here.any(|offsets| offsets.contains(&offset)).then(|| {
+            blame_disk(ROT,
+                "Bits rotted in the offset of a batch, which no checksum covers: a consumer takes its records at the wrong place, and drops what then seems to lie behind it.",
+            )
+        })
+    }
+
+    /// The batches that a broker, which led with a rotten disk, has there at another offset than it wrote them at: from their
+    /// true place to the end of the later of the two.
+    fn shifted(&self, wanted: &TopicPartition, broker: NodeId, log: &Bytes) -> Shifted {
+        let served = self.led_until(wanted, broker).is_some_and(|until| self.rotted(wanted, broker, until));
+        let Some(state) = self.partition(wanted).filter(|_| served) else { return Vec::new() };
+        let own = state.appends.iter().filter(|it| it.broker == broker);
+        let own: BTreeSet<(u32, Offset)> = own.map(|it| (it.batch.crc, it.batch.base)).collect();
+        let found = batches(log.clone()).flatten().map(|batch| batch.id());
+        let shifted = found.filter(|it| !own.contains(&(it.crc, it.base))).filter_map(|it| {
+            let (crc, base) = *own.range((it.crc, Offset::ZERO)..).next()?;
+            (crc == it.crc).then(|| base..=it.last.max(base.plus(it.last.since(it.base))))
+        });
+        shifted.collect()
+    }
+
+    /// When a broker was the leader of a partition for the last time.
+    fn led_until(&self, wanted: &TopicPartition, broker: NodeId) -> Option<Instant> {
+        let mut until = self.end;
+        for happening in self.view.happenings.iter().rev() {
+            if let What::Event(Event::LeaderElected { partition, leader, .. }) = &happening.what
+                && partition == wanted
+            {
+                if *leader == Some(broker) {
+                    return Some(until);
+                }
+                until = happening.at;
+            }
+        }
+        None
+    }
+
+    /// Excuses what follows from a record that a client got at an offset where no leader has put it, after bits
+    /// rotted in a log. `is_meant` says by offset and time which reads count; the final read has no time.
+    pub(in crate::checker) fn moved_by_rot(
+        &self,
+        violation: &Violation,
+        is_meant: impl Fn(Offset, Option<Instant>) -> bool,
+    ) -> Option<Excuse> {
+        let wanted = violation.partition.as_ref()?;
+        let rot = |at| self.rot(&Violation { at, ..violation.clone() });
+        rot(None)?;
+        let reads = self.history.readers.iter().flat_map(|reader| {
+            let here = reader
+                .reads
+                .iter()
+                .filter(move |it| reader.partitions.get(it.partition as usize) == Some(wanted));
+            here.map(|it| (it.offset, it.record, Some(it.at)))
+        });
+        let deliveries = self.history.members.iter().flat_map(|life| {
+            let here = life
+                .deliveries
+                .iter()
+                .filter(move |it| life.partitions.get(it.partition as usize) == Some(wanted));
+            here.map(|it| (it.offset, it.record, Some(it.at)))
+        });
+        let last = self.history.final_reads.get(wanted).into_iter().flatten().map(|it| (it.0, it.1, None));
+        let mut all = reads.chain(deliveries).chain(last);
+        let is_moved = all.any(|(offset, record, at)| {
+            is_meant(offset, at) && self.is_moved(wanted, offset, record, at) && rot(at).is_some()
+        });
+        is_moved.then(|| {
+            blame_disk(ROT,
+                "Bits rotted in the offset of a batch, which no checksum covers: Kafka hands its records out at the wrong offset, and consumers go on from there.",
+            )
+        })
+    }
+
+    /// Whether a record that was got at an offset belongs one flipped bit away, or no leader had written there.
+    fn is_moved(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        record: Option<RecordId>,
+        at: Option<Instant>,
+    ) -> bool {
+        let own = record.and_then(|record| {
+            let acknowledged = self.history.send(record).and_then(|send| send.acknowledged()?.1);
+            acknowledged.or_else(|| Some(self.sighting(partition, record)?.0))
+        });
+        let by_leader = |append: &Append| {
+            holds(&append.batch, offset, None)
+                && at.is_none_or(|at| append.at <= at)
+                && self.followed(partition, append.broker, append.at).is_none()
+        };
+        own.is_some_and(|own| own.0.abs_diff(offset.0).is_power_of_two())
+            || self.partition(partition).is_some_and(|state| !state.appends.iter().any(by_leader))
+    }
+}

@@ -1,0 +1,272 @@
+//! Rot that stops a consumer group for good. Nothing repairs a damaged batch: consumers and followers ask for it again and again.
+
+use bytes::Bytes;
+use tribunal_engine::config::OffsetReset;
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::message::Acks;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::record::{RecordBatch, batches};
+use tribunal_engine::time::Instant;
+
+use super::super::group::logs_of;
+use super::super::{Excuse, ROT, broken_disk};
+use crate::checker::FinishedRun;
+use crate::checker::group::lag::Lag;
+use crate::checker::group::{Group, groups};
+use crate::evidence::view::{PartitionView, What, partition_of};
+use crate::scenario::plan::ConsumerPlan;
+
+/// What a consumer comes to next in a log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Next {
+    Damage,
+    Record,
+    End,
+}
+
+/// Where a group stands in a partition, and how it reads there.
+struct Place {
+    position: Offset,
+    read_committed: bool,
+    /// A broker looks for the position from the entry of the index before it, and stumbles over damage so many bytes back.
+    index_interval: usize,
+}
+
+impl FinishedRun<'_> {
+    /// Excuses that a group stands still until then: wherever records wait, it has come to a damaged batch; or a log that it needs
+    /// commits nothing more.
+    pub(in crate::checker) fn stopped_by_rot(&self, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
+        let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
+        // The step that ends a standstill is no part of it.
+        let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
+        let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(&group, one, at));
+        let cannot_read = waiting.next() == Some(true) && waiting.all(|at_damage| at_damage);
+
+        let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
+        let is_written = |one: &&TopicPartition| output.is_some_and(|output| output.topic == one.topic);
+        let logs = logs_of(self, table);
+        let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
+        (cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))).then(|| broken_disk(ROT))
+    }
+
+    /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
+    fn waits_at_damage(&self, group: &Group<'_>, name: &TopicPartition, at: Instant) -> Option<bool> {
+        let alone = Group { partitions: vec![name.clone()], lives: group.lives.clone(), ..*group };
+        let lag = i64::try_from(Lag::of(&alone, self.view).at(at)).ok().filter(|lag| *lag > 0)?;
+        if self.needs_high_watermark_to_move(group.table, name) && self.followers_wait_at_damage(name, at) {
+            return Some(true);
+        }
+        let (state, config) = (self.partition(name)?, &group.table.config);
+        let (_, end) = state.readable.iter().rfind(|(since, _)| *since <= at)?;
+        let topic = self.plan.topics.iter().find(|topic| topic.name == name.topic)?;
+        let place = Place {
+            position: Offset(end.0 - lag),
+            read_committed: config.read_committed,
+            index_interval: usize::try_from(topic.config.log.index_interval_bytes).ok()?,
+        };
+        let next = |broker: NodeId| {
+            let log = self.replica_logs.get(&(name.clone(), broker))?;
+            Some(place.next_in(log, state.replicas.get(&broker)?.end()))
+        };
+        let leader = state.legitimate_leader().map(|(leader, _)| leader);
+        // A consumer that names its rack may be sent to a follower.
+        let is_asked = |broker: &NodeId| leader == Some(*broker) || !config.client_rack.is_empty();
+        let mut asked = state.replicas.keys().copied().filter(is_asked);
+        let at_damage =
+            asked.any(|broker| self.rotted(name, broker, at) && next(broker) == Some(Next::Damage));
+        (leader.and_then(next) != Some(Next::End)).then_some(at_damage)
+    }
+
+    /// Whether a consumer may not even get what lies below the high watermark while that stands still: it waits for the marker of a
+    /// transaction; or it is to begin at the end, which a new leader does not tell before all that it began with is committed.
+    fn needs_high_watermark_to_move(&self, table: &ConsumerPlan, name: &TopicPartition) -> bool {
+        let mut writers = self.plan.writers().filter(|writer| *writer.topic == name.topic);
+        if table.config.read_committed && writers.any(|writer| writer.config.transactional_id.is_some()) {
+            return true;
+        }
+        let Some((broker, leader)) = self.partition(name).and_then(PartitionView::legitimate_leader) else {
+            return false;
+        };
+        let mut own = self.view.happenings.iter().rev().filter(|one| one.node == Some(broker));
+        let start = own.find_map(|one| match &one.what {
+            What::Event(Event::BecameLeader { partition, start, .. }) if partition == name => Some(*start),
+            _ => None,
+        });
+        table.config.auto_offset_reset == OffsetReset::Latest && Some(leader.high_watermark) < start
+    }
+
+    /// Whether a log has too few replicas in sync at a time, and followers cannot copy what has rotted at its leader.
+    fn followers_wait_at_damage(&self, log: &TopicPartition, at: Instant) -> bool {
+        let (mut led_by, mut in_sync, mut is_told) = (None, 0, false);
+        let all = if log.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
+        for happening in all.iter().take_while(|happening| happening.at <= at) {
+            let What::Event(event) = &happening.what else { continue };
+            match event {
+                _ if partition_of(event) != Some(log) => {}
+                Event::BatchDamaged { file: None, .. } => is_told = true,
+                Event::LeaderElected { leader, isr, .. } => (led_by, in_sync) = (*leader, isr.len()),
+                Event::IsrChanged { isr, .. } => in_sync = isr.len(),
+                _ => {}
+            }
+        }
+        let config = &self.plan.cluster.config;
+        let least = match self.partition(log) {
+            Some(state) => state.min_insync_replicas,
+            None if log.topic.as_str() == TopicName::CONSUMER_OFFSETS => {
+                config.topic_defaults.min_insync_replicas
+            }
+            None => usize::try_from(config.transaction.state_log_min_isr).unwrap_or(0),
+        };
+        is_told && in_sync < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
+    }
+}
+
+impl Place {
+    /// What comes next in the bytes of a log that ends at `end`. Of a large log none may be kept: then the fault has to do as proof.
+    fn next_in(&self, log: &Bytes, end: Offset) -> Next {
+        // Places in the log: of the last damage, and of the last batch that the group has passed.
+        let (mut damage, mut passed) = (log.is_empty().then_some(0), 0);
+        let (mut byte, mut offset, mut next) = (0, Offset::ZERO, Next::End);
+        while byte < log.len() && next == Next::End {
+            // The checksum does not cover the offsets.
+            let fits = |batch: &RecordBatch| offset <= batch.base_offset() && batch.next_offset() <= end;
+            let Some(batch) = batches(log.slice(byte..)).next().and_then(Result::ok).filter(fits) else {
+                // Its length may be what has rotted, so the next batch may begin anywhere.
+                damage = Some(byte);
+                byte += 1;
+                continue;
+            };
+            offset = batch.next_offset();
+            if offset <= self.position {
+                passed = byte;
+            } else if self.is_given_a_record_of(&batch) {
+                next = Next::Record;
+            }
+            byte += batch.size();
+        }
+        if damage.is_some_and(|damage| passed <= damage + self.index_interval) { Next::Damage } else { next }
+    }
+
+    /// Whether that is certain: a transaction may have been aborted.
+    fn is_given_a_record_of(&self, batch: &RecordBatch) -> bool {
+        let is_hidden = batch.is_control() || self.read_committed && batch.is_transactional();
+        !is_hidden && batch.records().into_iter().flatten().flatten().any(|one| one.offset >= self.position)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::ElectionReason;
+    use tribunal_engine::record::{BatchBuilder, Compression};
+    use tribunal_engine::time::{Duration, Timestamp};
+
+    use super::*;
+    use crate::checker::group::sample::GroupSample;
+    use crate::scenario::Guarantee;
+
+    const ROT: &str = "disk-corrupt (rare hardware)";
+
+    /// Ten batches of one record each, and each longer than `index.interval.bytes`. A bit of these (batch, byte) is turned over.
+    fn disk(rot: &[(i64, usize)]) -> Bytes {
+        let batch = |base: i64| {
+            let mut builder = BatchBuilder::new(Compression::None);
+            builder.push(Timestamp(0), None, Some([7_u8; 5_000].as_slice()), &[]);
+            let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
+            let mut bytes = batch.with_position(Offset(base), LeaderEpoch(0)).to_bytes().to_vec();
+            for (_, byte) in rot.iter().filter(|(rotten, _)| *rotten == base) {
+                bytes[*byte] ^= 1;
+            }
+            bytes
+        };
+        (0..10).flat_map(batch).collect()
+    }
+
+    /// Broker 1 leads `orders/0`, where the group stands at 5 of 10 for a minute. Bits rot on the disk of `broker`.
+    fn stands_still(broker: i32, rot: &[(i64, usize)]) -> GroupSample {
+        let mut sample = GroupSample::new();
+        sample.life("billing-0", "a");
+        let run = &mut sample.sample;
+        run.plan.cluster.config.broker_session_timeout = Duration::ZERO;
+        run.plan.consumers[0].config.request_timeout = Duration::ZERO;
+        run.plan.producers[0].config.request_timeout = Duration::ZERO;
+        run.elect(1, 0, &[1, 2]);
+        run.append(1, 0, 9, 0, true);
+        run.high_watermark(1, 10);
+        run.replica_logs.insert((run.partition.clone(), NodeId(1)), disk(rot));
+        run.rots(broker, "orders-0/0.log");
+        sample.committed(20, 0, 5, ("a", 1, 1));
+        sample
+    }
+
+    #[test]
+    fn a_group_may_stand_still_at_a_rotten_batch_and_nowhere_else() {
+        let verdict = |broker: i32, rot: &[(i64, usize)]| {
+            stands_still(broker, rot).sample.judged(Guarantee::GroupsProgress)
+        };
+        for (byte, what) in [(100, "a value"), (9, "the length"), (3, "the offset")] {
+            assert_eq!(verdict(1, &[(5, byte)]), ROT, "{what}");
+            assert_eq!(verdict(1, &[(1, byte), (5, byte)]), ROT, "{what}, and before");
+            assert_eq!(verdict(1, &[(1, byte)]), "Broken", "{what}, long passed");
+            assert_eq!(verdict(1, &[(6, byte)]), "Broken", "{what}, behind a sound record");
+        }
+        assert_eq!(verdict(1, &[]), "Broken", "another file has rotted");
+        assert_eq!(verdict(2, &[(5, 100)]), "Broken", "no fault explains the damage");
+    }
+
+    #[test]
+    fn rot_in_one_partition_does_not_stop_a_group_in_another() {
+        let mut sample = stands_still(1, &[(5, 100)]);
+        let mut other = sample.sample.view.partitions[&sample.sample.partition].clone();
+        other.readable = vec![(Instant::START, Offset(10))];
+        sample.sample.view.partitions.insert(TopicPartition::new("orders", 1), other);
+        assert_eq!(sample.sample.judged(Guarantee::GroupsProgress), "Broken");
+    }
+
+    #[test]
+    fn a_new_leader_whose_followers_wait_at_damage_does_not_tell_where_its_log_ends() {
+        let verdict = |reset: OffsetReset, end: i64| {
+            let mut sample = stands_still(1, &[]);
+            let run = &mut sample.sample;
+            run.plan.consumers[0].config.auto_offset_reset = reset;
+            (10..end).for_each(|offset| run.append(1, offset, offset, 0, true));
+            run.elect(1, 1, &[1]);
+            run.event(
+                2,
+                Event::BatchDamaged { partition: run.partition.clone(), at: Offset(10), file: None },
+            );
+            run.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(OffsetReset::Latest, 12), ROT);
+        assert_eq!(verdict(OffsetReset::Latest, 10), "Broken", "all that it began with is committed");
+        assert_eq!(verdict(OffsetReset::Earliest, 12), "Broken", "it tells where its log begins");
+    }
+
+    #[test]
+    fn a_group_cannot_commit_while_rot_keeps_followers_out_of_the_isr() {
+        let verdict = |broker: i32, isr: &[i32], is_told: bool| {
+            let mut sample = stands_still(broker, &[]);
+            sample.sample.plan.cluster.config.topic_defaults.min_insync_replicas = 2;
+            let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+            let partition = TopicPartition::new("__consumer_offsets", home.0);
+            sample.sample.rots(broker, &format!("__consumer_offsets-{}/0.log", home.0));
+            if is_told {
+                let damaged = Event::BatchDamaged { partition: partition.clone(), at: Offset(3), file: None };
+                sample.happens(30, 3, What::Event(damaged));
+            }
+            let isr: Vec<NodeId> = isr.iter().copied().map(NodeId).collect();
+            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(2), ElectionReason::LeaderLost);
+            sample.happens(
+                40,
+                100,
+                What::Event(Event::LeaderElected { partition, leader, epoch, isr, reason }),
+            );
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(1, &[1], true), ROT);
+        assert_eq!(verdict(1, &[1, 2], true), "Broken", "enough are in sync");
+        assert_eq!(verdict(1, &[1], false), "Broken", "no follower has come to damage");
+        assert_eq!(verdict(2, &[1], true), "Broken", "the disk of the leader is sound");
+    }
+}
