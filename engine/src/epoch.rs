@@ -52,3 +52,8 @@ epoch! {
     /// Offset of the broker's registration record: tells one boot from the next (KIP-631, KIP-903).
     BrokerEpoch(i64)
 }
+
+impl LeaderEpoch {
+    /// No partition has had so many leaders: an epoch from here on is damage, and leaves too few after it.
+    pub(crate) const UNREACHED: LeaderEpoch = LeaderEpoch(1 << 30);
+}

@@ -252,6 +252,12 @@ fn write(name: &str, event: &Event, broker: &str) {
         Event::LeadersAwaited { partitions, of, failed } => {
             warn!("{name}: {}", awaited(partitions, of, failed, broker));
         }
+        // Nobody must be told to delete this folder.
+        Event::BatchDamaged { partition, at, .. } if *partition == TopicPartition::cluster_metadata() => {
+            error!(
+                "{name}: the metadata log of the active controller is damaged at offset {at}: what follows cannot be copied"
+            );
+        }
         Event::BatchDamaged { partition, at, file } => {
             let TopicPartition { topic, partition: index } = partition;
             let place = file.as_ref().map_or_else(

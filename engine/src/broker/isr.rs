@@ -108,7 +108,11 @@ impl Broker {
             alterations.push(PartitionAlteration {
                 topic: replica.topic_id(),
                 partition: partition.partition,
-                leader_epoch: replica.leader_epoch(),
+                leader_epoch: replica
+                    .leader()
+                    .ok()
+                    .and_then(Leader::wanted_epoch)
+                    .unwrap_or(replica.leader_epoch()),
                 new_isr,
                 leader_recovery_state: 0,
                 partition_epoch: replica.partition_epoch(),

@@ -170,6 +170,15 @@ impl Broker {
     /// The controllers sent a record that does not follow on what was read before: they have other metadata now. The broker closes
     /// its logs and ends.
     pub(super) fn give_metadata_up(&mut self, offset: Offset, reason: Unfit, effects: &mut Effects) {
+        // A served broker tells of it by the error that it ends with.
+        if !self.settings.variant.quorum_memory.notes_committed() {
+            let (controller, _) = self.controller();
+            effects.note(Event::MetadataRefused {
+                controller,
+                from: self.metadata_fetch.next_offset,
+                to: offset,
+            });
+        }
         let noted = &mut self.metadata_fetch.noted;
         (noted.refuses, noted.unfit) = (true, Some(UnfitMetadata { offset, reason }));
         self.close(false, effects);

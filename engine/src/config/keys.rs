@@ -113,7 +113,7 @@ const GENERAL: &[Key] = &[
         "controller.quorum.fetch.timeout.ms",
         integer(1, INT_MAX),
         "2000",
-        "A controller that could not fetch from the leader for so long tries to be elected. Below 500 no leader lasts.",
+        "A controller that could not fetch from the leader for so long tries to be elected. Below 500, several controllers keep no leader.",
     ),
     key(
         Broker,

@@ -5,6 +5,7 @@
 //! member may not join".
 
 use super::{Controller, Decision};
+use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::NodeId;
 use crate::message::{
@@ -23,6 +24,15 @@ impl Controller {
         let mut records = Vec::new();
         let mut partitions = Vec::new();
         for alteration in &request.partitions {
+            if let Some(state) = self.in_a_later_epoch(request.broker, alteration) {
+                partitions.push(altered(request.broker, alteration, &state));
+                records.push(MetadataRecord::Partition {
+                    topic: alteration.topic,
+                    partition: alteration.partition,
+                    state,
+                });
+                continue;
+            }
             match self.validate(request.broker, alteration) {
                 Ok((topic, current)) => {
                     let change = self.alteration(topic, alteration, current);
@@ -36,6 +46,22 @@ impl Controller {
         }
         let response = AlterPartitionResponse { error: ErrorCode::None, partitions }.into();
         Decision { records, response }
+    }
+
+    /// The partition in the epoch that its leader asks for, whose log is ahead of the metadata. Every election raises the partition
+    /// epoch too, so a later leader epoch with the present partition epoch can mean nothing else. Only served clusters ask.
+    fn in_a_later_epoch(&self, sender: NodeId, alteration: &PartitionAlteration) -> Option<PartitionImage> {
+        let current = self.image.topic_by_id(alteration.topic)?.partitions.get(&alteration.partition)?;
+        let asks = self.settings.variant.quorum_memory.notes_committed()
+            && current.leader == Some(sender)
+            && alteration.partition_epoch == current.partition_epoch
+            && alteration.leader_epoch > current.leader_epoch
+            && alteration.leader_epoch <= LeaderEpoch::UNREACHED;
+        asks.then(|| PartitionImage {
+            leader_epoch: alteration.leader_epoch,
+            partition_epoch: current.partition_epoch.next(),
+            ..current.clone()
+        })
     }
 
     fn validate(

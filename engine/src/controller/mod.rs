@@ -180,16 +180,16 @@ impl Controller {
         &self.quorum
     }
 
-    /// Why it has stopped by itself: its disk failed, or its log holds what cannot be applied.
+    /// Why it has stopped by itself: its disk failed, its log holds what cannot be applied, or its leader lacks what is committed.
     #[must_use]
     pub fn failure(&self) -> Option<QuorumError> {
         let unfit = self.unfit.clone();
         let unfit = unfit.map(|(offset, reason)| self.quorum.unfit(offset, reason));
-        self.quorum.failure().map(QuorumError::Disk).or(unfit)
+        self.quorum.failure().map(QuorumError::Disk).or(unfit).or_else(|| self.quorum.lost_by_leader())
     }
 
     fn has_failed(&self) -> bool {
-        self.quorum.failure().is_some() || self.unfit.is_some()
+        self.quorum.failure().is_some() || self.unfit.is_some() || self.quorum.lost_by_leader().is_some()
     }
 
     fn on_request(&mut self, now: Now, context: RequestContext, request: Request, effects: &mut Effects) {

@@ -3,7 +3,9 @@
 //!
 //! Each is noted with its end, by leader and followers alike, since all of it is in the log. On disk the notes lie beside
 //! the segment in which the transaction ends, in `00000000000000000000.txnindex`. They are synced with the segment, and
-//! written anew from the log where a crash may have taken some.
+//! written anew from the log where a crash may have taken some, or the scan at boot finds an abort that they lack.
+
+use std::ops::Range;
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 
@@ -64,6 +66,18 @@ impl AbortedIndex {
         let later = self.0.get(first..).unwrap_or_default();
         let ends = later.iter().find(|aborted| aborted.producer == batch.producer_id());
         batch.is_transactional() && ends.is_some_and(|aborted| aborted.first <= at)
+    }
+
+    /// Whether one ends at `offset`.
+    pub(super) fn ends_at(&self, offset: Offset) -> bool {
+        self.0.binary_search_by_key(&offset, |aborted| aborted.last).is_ok()
+    }
+
+    /// Puts them in order, and keeps those that end within `ends`. Of two with one end the one noted first stays.
+    pub(super) fn tidy(&mut self, ends: Range<Offset>) {
+        self.0.retain(|aborted| ends.contains(&aborted.last));
+        self.0.sort_by_key(|aborted| aborted.last);
+        self.0.dedup_by_key(|aborted| aborted.last);
     }
 
     /// The content of a file; none if there is nothing to say.
@@ -195,12 +209,10 @@ impl PartitionLog {
         self.aborted.0.clear();
         for base in &files {
             let content = read_file(disk, &self.aborted_file(*base)).await?;
-            let entries = Aborted::read(content.unwrap_or_default(), *base);
-            self.aborted.0.extend(entries.into_iter().filter(|it| self.start <= it.last && it.last < end));
+            self.aborted.0.extend(Aborted::read(content.unwrap_or_default(), *base));
         }
         // A crash may have left the notes of one segment in two files.
-        self.aborted.0.sort_unstable_by_key(|aborted| aborted.last);
-        self.aborted.0.dedup_by_key(|aborted| aborted.last);
+        self.aborted.tidy(self.start..end);
         Ok(files)
     }
 

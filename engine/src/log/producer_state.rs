@@ -472,12 +472,16 @@ impl ProducerStates {
     }
 
     /// Forgets the producers that wrote nothing for `expiration` (`producer.id.expiration.ms`, KIP-854), unless a
-    /// transaction of theirs is open.
+    /// transaction of theirs is open, or a cut may still open it again. Kafka reads the log back after a cut; here the entry is
+    /// all that knows, and without it the next end would abort nothing.
     pub fn expire(&mut self, now: Timestamp, expiration: Duration) {
         let expiration = i64::try_from(expiration.as_millis()).unwrap_or(i64::MAX);
         self.entries.retain(|_, entry| {
             let last = entry.last();
-            last.open_since().is_some() || now.0.saturating_sub(last.batch.timestamp.0) < expiration
+            let may_reopen = last.kind == Kind::Marker && last.batch.last_offset >= self.settled;
+            may_reopen
+                || last.open_since().is_some()
+                || now.0.saturating_sub(last.batch.timestamp.0) < expiration
         });
     }
 

@@ -3,7 +3,7 @@
 //! A snapshot is taken when a segment begins, and with a clean shutdown. Its name is the offset up to which it
 //! counts, so the snapshot at the base of the oldest segment holds what deleted segments said. Reading a log back
 //! starts with the latest one and takes in every batch behind it: nothing after a clean shutdown, at most the active
-//! segment otherwise.
+//! segment otherwise. Older ones are read only to find aborted transactions that their index has lost.
 
 use super::io::{LogCompletion, LogIo};
 use super::partition_log::PartitionLog;
@@ -122,10 +122,45 @@ impl PartitionLog {
         }
         self.snapshots = kept;
         let aborted = self.read_aborted(disk, from).await?;
+        self.complete_aborted(disk, base, from).await?;
         for index in 0..self.segments.len() {
             self.replay_segment(disk, index, from).await?;
         }
         self.restore_aborted(disk, &aborted).await
+    }
+
+    /// Reads the aborted transactions before `until` from the log, if the scan has met one that the files lack: a flush
+    /// may have failed or lied. Kafka writes the index of every segment anew that it scans. `base` is that of the oldest.
+    async fn complete_aborted<D: Disk>(
+        &mut self,
+        disk: &D,
+        base: Offset,
+        until: Offset,
+    ) -> Result<(), DiskError> {
+        let scanned: Vec<Offset> = self
+            .segments
+            .iter_mut()
+            .flat_map(|segment| std::mem::take(&mut segment.scanned_aborts))
+            .collect();
+        let ends = self.start..until;
+        let missing = scanned.into_iter().find(|end| ends.contains(end) && !self.aborted.ends_at(*end));
+        let Some(missing) = missing else { return Ok(()) };
+        // The latest snapshot knows more of the producers than a log that was compacted since.
+        let latest = std::mem::take(&mut self.producers);
+        let mut older: Vec<Offset> = self.snapshots.iter().copied().filter(|it| *it <= missing).collect();
+        let mut from = base;
+        while let Some(snapshot) = older.pop() {
+            if let Some(producers) = self.read_snapshot(disk, snapshot, base).await? {
+                (self.producers, from) = (producers, snapshot);
+                break;
+            }
+        }
+        for index in 0..self.segments.partition_point(|segment| segment.base < until) {
+            self.replay_segment(disk, index, from).await?;
+        }
+        self.producers = latest;
+        self.aborted.tidy(ends);
+        Ok(())
     }
 
     /// What a snapshot says; none if it says nothing about this log. Its offset and the epoch of the record before

@@ -13,8 +13,9 @@
 //! batch's epoch, so the checkpoint is the only witness against a damaged one. It is written before the first batch of
 //! an epoch, synced before that batch is, and written durably after a cut: a batch that contradicts it is damaged, was
 //! never synced, or was cut before a power loss and is back. Either way the log ends before it. Entries at the end of the log or beyond are dropped, as
-//! Kafka does at boot. If the checkpoint is missing or unreadable the batches alone decide; it is written anew
-//! wherever it differs from them, but for an epoch that begins at the end.
+//! Kafka does at boot. But the checkpoint has no checksum either: if it is missing or unreadable, or refuted by batches
+//! that agree with each other, the batches alone decide. It is written anew wherever it differs from them, but for an
+//! epoch that begins at the end.
 
 use super::checkpoint::Checkpoint;
 use super::epoch_cache::EpochCache;
@@ -22,8 +23,9 @@ use super::io::{LogCompletion, LogIo};
 use super::owner::{self, Owner};
 use super::partition_log::{EpochFile, PartitionLog};
 use super::recovery_point::{OwnPoint, RecoveryPoints};
-use super::scan::{SegmentScan, load_segment, read_file};
+use super::scan::{OLD_EPOCH, OTHER_EPOCH, SegmentScan, load_segment, read_file};
 use super::segment::Segment;
+use super::tail::Tail;
 use super::{EPOCH_CHECKPOINT, LogSettings};
 use crate::id::{TopicId, TopicPartition};
 use crate::offset::Offset;
@@ -33,6 +35,8 @@ use crate::storage::{Disk, DiskError, DiskOp, FileName, Progress};
 const GAP_BETWEEN_SEGMENTS: &str = "gap between segments";
 /// What is added to the names of segments behind one that is missing or damaged.
 const BEHIND_GAP: &str = ".behind-gap";
+/// By how much an epoch can be off whose last digit has rotted.
+const DIGIT_MAX: i32 = 9;
 
 /// How the last process that had the log ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,6 +56,14 @@ pub struct RecoveryCut {
     pub bytes: u64,
     /// What was wrong with the first of them.
     pub reason: &'static str,
+}
+
+/// How the reading of a log's segments ended.
+enum Reading {
+    /// They are in the log, up to a cut if there is one.
+    Done(Option<RecoveryCut>),
+    /// The epoch checkpoint is wrong. No file was changed.
+    EpochsRefuted,
 }
 
 /// What the small files beside the segments say.
@@ -110,12 +122,19 @@ impl PartitionLog {
             log.delete_segments(disk, &[gone]).await?;
         }
         let noted = owner.and_then(|topic| points.of(&log.partition, topic));
-        let notes = log.read_notes(disk, start, shutdown, noted).await?;
+        let mut notes = log.read_notes(disk, start, shutdown, noted).await?;
         let base = files.first().map_or(start, |(base, _)| *base);
         log = PartitionLog::starting_at(log.partition, settings, base);
         let mut cut = None;
         if !files.is_empty() {
-            cut = log.read_segments(disk, &files, &notes).await?;
+            cut = loop {
+                if let Reading::Done(cut) = log.read_segments(disk, &files, &notes).await? {
+                    break cut;
+                }
+                // Once more, as without a checkpoint: then there is none to refute.
+                (notes.epochs, notes.scan_from) = (None, Offset::ZERO);
+                log = PartitionLog::starting_at(log.partition, settings, base);
+            };
             let has_new_epoch = log.epochs.entries().last().is_some_and(|last| last.start >= notes.scan_from);
             if has_new_epoch && notes.epochs.is_some() {
                 // After a crash it may be in the page cache only. A power loss would bring back an older one, which disowns these batches.
@@ -235,14 +254,14 @@ impl PartitionLog {
         disk: &D,
         files: &[(Offset, u64)],
         notes: &Notes,
-    ) -> Result<Option<RecoveryCut>, DiskError> {
+    ) -> Result<Reading, DiskError> {
         let mut end = self.start_offset();
         self.segments.clear();
         for (index, (base, length)) in files.iter().enumerate() {
             let later = files.get(index + 1..).unwrap_or_default();
             if *base != end {
                 let bytes = self.set_segments_aside(disk, files.get(index..).unwrap_or_default()).await?;
-                return Ok(Some(RecoveryCut { at: end, bytes, reason: GAP_BETWEEN_SEGMENTS }));
+                return Ok(Reading::Done(Some(RecoveryCut { at: end, bytes, reason: GAP_BETWEEN_SEGMENTS })));
             }
             let next = later.first().map(|(base, _)| *base);
             if let Some(segment) = self.load(disk, *base, *length, next, notes).await? {
@@ -265,12 +284,57 @@ impl PartitionLog {
             end = segment.end;
             self.segments.push(segment);
             if let Some(reason) = damage {
+                if [OLD_EPOCH, OTHER_EPOCH].contains(&reason)
+                    && self.refutes_epochs(disk, files, notes, end).await?
+                {
+                    return Ok(Reading::EpochsRefuted);
+                }
                 let bytes = length.saturating_sub(kept) + self.set_segments_aside(disk, later).await?;
                 disk.execute(DiskOp::Truncate { file, length: kept }).await?;
-                return Ok(Some(RecoveryCut { at: end, bytes, reason }));
+                return Ok(Reading::Done(Some(RecoveryCut { at: end, bytes, reason })));
             }
         }
-        Ok(None)
+        Ok(Reading::Done(None))
+    }
+
+    /// Whether the epoch checkpoint is taken for wrong, and not the batch that contradicts it at `disputed`. In doubt
+    /// it is: the records have a checksum, and Kafka cuts none for its epoch.
+    async fn refutes_epochs<D: Disk>(
+        &self,
+        disk: &D,
+        files: &[(Offset, u64)],
+        notes: &Notes,
+        disputed: Offset,
+    ) -> Result<bool, DiskError> {
+        let Some(stored) = &notes.epochs else { return Ok(false) };
+        let (mut tail, mut found) = (Tail::default(), EpochCache::new());
+        for (base, length) in files {
+            let mut scan = SegmentScan {
+                segment: Segment::new(&self.directory, *base),
+                index_interval_bytes: self.settings.index_interval_bytes,
+                gaps_before: notes.gaps_before,
+                start: notes.start,
+                tail: &mut tail,
+                epochs: &mut found,
+                stored: None,
+            };
+            match scan.read(disk, *length).await? {
+                // The batches contradict each other, too.
+                Some(OLD_EPOCH) => return Ok(false),
+                Some(_) => break,
+                None => {}
+            }
+        }
+        found.truncate_before(notes.start);
+        // A checkpoint that only lacks the last epochs is not damaged: they were cut, or never synced.
+        if found.entries().starts_with(stored.entries()) {
+            return Ok(false);
+        }
+        // Nothing behind the last batch shows that its epoch is far too high.
+        let latest = found.latest().zip(stored.latest());
+        let leaps = latest.is_some_and(|(new, old)| new.0.saturating_sub(old.0) > DIGIT_MAX);
+        let witnesses = tail.iter().filter(|batch| batch.base >= disputed).count();
+        Ok(witnesses > usize::from(leaps))
     }
 
     /// A segment that needs no scan; none if it does. `next` is where the next one begins.

@@ -7,7 +7,7 @@ use super::index::{OffsetIndex, TimeIndex};
 use super::segment::Segment;
 use super::tail::{BatchPlace, Tail};
 use crate::offset::Offset;
-use crate::record::{BatchError, BatchHead, RecordBatch, batch_heads, batches};
+use crate::record::{BatchError, BatchHead, EndMarker, RecordBatch, batch_heads, batches};
 use crate::storage::{Disk, DiskDone, DiskError, DiskOp, FileName};
 use crate::time::Timestamp;
 
@@ -16,8 +16,8 @@ pub(super) const READ_BYTES: u64 = 1024 * 1024;
 
 const TOO_FAR: &str = "offset too far from the segment's base";
 const GAP: &str = "gap between batches";
-const OLD_EPOCH: &str = "older epoch than the batch before";
-const OTHER_EPOCH: &str = "epoch differs from the checkpoint";
+pub(super) const OLD_EPOCH: &str = "older epoch than the batch before";
+pub(super) const OTHER_EPOCH: &str = "epoch differs from the checkpoint";
 
 /// The scan of one segment file.
 pub(super) struct SegmentScan<'a> {
@@ -97,6 +97,9 @@ impl SegmentScan<'_> {
         let place = BatchPlace::of(batch, self.segment.bytes);
         self.segment.push(&place, self.index_interval_bytes);
         self.tail.push(place);
+        if EndMarker::of(batch).is_some_and(|marker| !marker.commit) {
+            self.segment.scanned_aborts.push(base);
+        }
         Ok(())
     }
 }
@@ -133,6 +136,10 @@ pub(super) async fn load_segment<D: Disk>(
         segment.first_timestamp = first.max_timestamp;
     }
     let rest = read_bytes(disk, &segment.file, position, length.saturating_sub(position)).await?;
+    // No checksum covers the time index, and retention deletes a segment by its last entry.
+    if batches(rest.clone()).map_while(Result::ok).any(|batch| batch.max_timestamp() > segment.newest.0) {
+        return Ok(None);
+    }
     if let Some(next) = next {
         // A sound batch ends the file before the next one begins: a file between them is missing. Other damage is told when it is read.
         let last = batches(rest).last().and_then(Result::ok);

@@ -32,6 +32,8 @@ pub(super) struct Segment {
     pub(super) newest: (Timestamp, Offset),
     /// Largest timestamp of its first batch.
     pub(super) first_timestamp: Timestamp,
+    /// Where the scan at boot found ends of aborted transactions, until they are compared with their index.
+    pub(super) scanned_aborts: Vec<Offset>,
     /// Bytes since the last entry of the indexes.
     unindexed: u64,
 }
@@ -48,6 +50,7 @@ impl Segment {
             times: TimeIndex::new(base),
             newest: (Timestamp::NONE, base),
             first_timestamp: Timestamp::NONE,
+            scanned_aborts: Vec::new(),
             unindexed: 0,
         }
     }

@@ -146,18 +146,29 @@ impl Quorum {
             Comparison::Parts(at) => return self.refuse_leader(now, at, effects),
         };
         self.regain(fetched.high_watermark);
-        for batch in batches(fetched.records.clone()).skip(known) {
-            let accepted = batch.ok().is_some_and(|batch| self.accept(batch, effects));
-            if !accepted {
-                self.pause(now);
-                break;
-            }
+        let mut all = batches(fetched.records.clone());
+        let accepted =
+            all.by_ref().skip(known).all(|batch| batch.is_ok_and(|batch| self.accept(batch, effects)));
+        // A leader sends whole batches only. One that seems to be cut short has a damaged length.
+        if !accepted || !all.rest().is_empty() {
+            self.note_damage(effects);
+            self.pause(now);
         }
         self.with_log(effects, crate::log::PartitionLog::sync);
         let end = self.log.end_offset();
         self.high_watermark = self.high_watermark.max(fetched.high_watermark.min(end));
         if let Role::Follower(following) = &mut self.role {
             following.has_all = fetched.high_watermark <= end;
+        }
+    }
+
+    /// The leader's log is damaged where ours ends. Told once, and asked for again and again, as in Kafka.
+    fn note_damage(&mut self, effects: &mut Effects) {
+        let (partition, at) = (self.log.partition().clone(), self.log.end_offset());
+        if let Role::Follower(following) = &mut self.role
+            && following.damaged_at.replace(at) != Some(at)
+        {
+            effects.note(Event::BatchDamaged { partition, at, file: None });
         }
     }
 
@@ -177,21 +188,15 @@ impl Quorum {
 
     /// Cuts the log to where it agrees with the leader's, one epoch at a time.
     ///
-    /// # Panics
-    /// If that lies below the high watermark: what is committed can part from no leader's log. A voter that notes what is
-    /// committed keeps its log and does not follow.
+    /// That lies below the high watermark only if voters have lost what they had acknowledged. Then this one keeps its log.
     fn on_divergence(&mut self, now: Now, diverging: DivergingEpoch, effects: &mut Effects) {
         let (start, from) = (self.log.start_offset(), self.log.end_offset());
         let ours = self.log.end_offset_for(diverging.epoch).map_or(start, |end| end.end);
         let to = ours.min(diverging.end_offset).max(start);
-        if to < self.high_watermark && self.settings.variant.quorum_memory.notes_committed() {
+        if to < self.high_watermark && !self.settings.variant.quorum_memory.may_cut_committed() {
             return self.refuse_leader(now, to, effects);
         }
-        if to < self.high_watermark {
-            let allowed = self.settings.variant.quorum_memory.may_cut_committed();
-            assert!(allowed, "the leader's log parts from ours at {to}, below the high watermark");
-            self.high_watermark = to;
-        }
+        self.high_watermark = self.high_watermark.min(to);
         self.with_log(effects, |log, io| log.truncate_to(to, io));
         self.drop_cut();
         self.compare_again();

@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::role::{Answer, Compared, Role};
-use super::{DiskWait, Quorum};
+use super::{DiskWait, Quorum, QuorumError};
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::{BatchId, Event};
@@ -68,6 +68,8 @@ pub(super) struct Memory {
     answers: BTreeMap<NodeId, Answer>,
     /// The epoch of the leader that it does not follow.
     refused: Option<LeaderEpoch>,
+    /// That leader, and where its log parts from what is committed.
+    lacking: Option<(NodeId, Offset)>,
     /// Voters whose logs part from its own below what is committed: they get no vote.
     parted: BTreeSet<NodeId>,
 }
@@ -92,6 +94,7 @@ impl Memory {
             fruitless: 0,
             answers: BTreeMap::new(),
             refused: None,
+            lacking: None,
             parted: BTreeSet::new(),
         }
     }
@@ -324,12 +327,21 @@ impl Quorum {
         }
     }
 
+    /// Why a voter that notes nothing must not go on: its leader lacks what is committed. Kafka's ends its process, too, and
+    /// follows after the next start, since it has forgotten its high watermark by then.
+    pub(crate) fn lost_by_leader(&self) -> Option<QuorumError> {
+        let (leader, to) = self.memory.lacking.filter(|_| !self.notes_committed())?;
+        let directory = format!("{} of controller {leader}", self.log.directory());
+        Some(QuorumError::Lost { directory, from: self.high_watermark, to })
+    }
+
     /// The leader has less than is committed: its log is an old copy, or was cut. This voter keeps its own.
     pub(super) fn refuse_leader(&mut self, now: Now, to: Offset, effects: &mut Effects) {
         let (epoch, from) = (self.election.epoch, self.high_watermark);
         let Role::Follower(following) = &mut self.role else { return };
         following.pause_until = now.mono.after(REFUSED_BACKOFF);
         self.memory.parted.insert(following.leader);
+        self.memory.lacking = Some((following.leader, to));
         if self.memory.refused.replace(epoch) != Some(epoch) {
             effects.note(Event::MetadataRefused { controller: following.leader, from, to });
         }

@@ -111,6 +111,8 @@ pub(super) struct Following {
     pub(super) snapshot: Option<SnapshotFetch>,
     /// Whether the leader has the last batch of this voter's log.
     pub(super) compared: Compared,
+    /// Where the leader's log is damaged, if that was told.
+    pub(super) damaged_at: Option<Offset>,
 }
 
 /// How far a follower is with comparing its last batch with that of the leader.
@@ -135,6 +137,7 @@ impl Following {
             pause_until,
             snapshot: None,
             compared,
+            damaged_at: None,
         }
     }
 }

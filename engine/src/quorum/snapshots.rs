@@ -84,6 +84,8 @@ pub(super) struct Snapshots {
     last_contained: Timestamp,
     /// When the last one was begun, or the voter booted.
     began: Instant,
+    /// The newest was damaged when it was read for somebody.
+    is_damaged: bool,
 }
 
 impl Snapshots {
@@ -96,6 +98,7 @@ impl Snapshots {
             bytes_since: 0,
             last_contained: Timestamp::NONE,
             began: Instant::START,
+            is_damaged: false,
         };
         let mut applied = Offset::ZERO;
         for StoredSnapshot { id, file, records } in stored {
@@ -111,6 +114,7 @@ impl Snapshots {
     pub(super) fn began(&mut self, now: Instant) {
         self.began = now;
         self.bytes_since = 0;
+        self.is_damaged = false;
     }
 
     /// The next one is written as soon as there is anything new, however little.
@@ -153,7 +157,7 @@ impl Quorum {
 
     fn may_snapshot(&self) -> bool {
         let newest = self.snapshots.newest().unwrap_or(SnapshotId::NONE);
-        self.snapshots.writing.is_empty() && self.applied > newest.end_offset
+        self.snapshots.writing.is_empty() && (self.applied > newest.end_offset || self.snapshots.is_damaged)
     }
 
     /// When a snapshot is due by time.
@@ -263,6 +267,7 @@ pub(super) struct PlannedPiece {
     snapshot: SnapshotId,
     size: u64,
     position: u64,
+    length: u64,
 }
 
 impl Quorum {
@@ -290,7 +295,10 @@ impl Quorum {
         };
         let length = u64::try_from(request.max_bytes).unwrap_or(0).clamp(1, size - position);
         let file = FileName::new(self.log.directory(), &name_of(snapshot));
-        let token = self.disk_token(DiskWait::Piece(PlannedPiece { context, snapshot, size, position }));
+        let token =
+            self.disk_token(DiskWait::Piece(PlannedPiece { context, snapshot, size, position, length }));
+        // With the first piece all of the file is looked at.
+        let length = if position == 0 { size } else { length };
         effects.push(Effect::Disk { token, op: DiskOp::Read { file, position, length } });
     }
 
@@ -304,10 +312,19 @@ impl Quorum {
         outcome: DiskOutcome,
         effects: &mut Effects,
     ) {
-        let PlannedPiece { context, snapshot, size, position } = planned;
-        let Ok(DiskDone::Read(bytes)) = outcome else {
+        let PlannedPiece { context, snapshot, size, position, length } = planned;
+        let Ok(DiskDone::Read(mut bytes)) = outcome else {
             return self.refuse_piece(context, *snapshot, ErrorCode::KafkaStorageError, effects);
         };
+        if *position == 0 && Snapshot::decode(bytes.clone()).is_err() {
+            // Brokers keep no copy, so it would keep them out for good. The image in memory is whole, and is written anew.
+            if self.snapshots.newest() == Some(*snapshot) && self.snapshots.writing.is_empty() {
+                self.snapshots.is_damaged = true;
+                self.snapshots.make_due();
+            }
+            return self.refuse_piece(context, *snapshot, ErrorCode::SnapshotNotFound, effects);
+        }
+        bytes.truncate(usize::try_from(*length).unwrap_or(usize::MAX));
         let response = FetchSnapshotResponse {
             error: ErrorCode::None,
             snapshot: *snapshot,

@@ -86,7 +86,7 @@ impl Replica {
 
     fn leader_that_appends(&self) -> Result<LeaderEpoch, ErrorCode> {
         let epoch = self.leader()?.epoch();
-        if self.log.is_cutting() { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(epoch) }
+        if self.is_unsettled_leader() { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(epoch) }
     }
 
     fn append_checked(

@@ -28,6 +28,8 @@ pub struct Follower {
     caught_up: bool,
     /// Where the leader has sent something that is damaged.
     damaged_at: Option<Offset>,
+    /// Where this leader made it cut records last.
+    cut_at: Option<Offset>,
 }
 
 /// The state of a follower when it asked; an answer to another state is void.
@@ -45,7 +47,7 @@ impl Follower {
     }
 
     pub(super) fn of(leader: Option<NodeId>, now: Instant, reconciled: bool) -> Follower {
-        Follower { leader, pause_until: now, reconciled, caught_up: false, damaged_at: None }
+        Follower { leader, pause_until: now, reconciled, caught_up: false, damaged_at: None, cut_at: None }
     }
 
     /// True if its log was compared with that of `leader` in an earlier epoch.
@@ -138,7 +140,18 @@ impl Replica {
             return;
         }
         if let Some(diverging) = fetched.diverging_epoch.filter(|_| !fetched.error.is_error()) {
-            return self.on_divergence(diverging, io, effects);
+            let from = self.log.end_offset();
+            self.on_divergence(diverging, io, effects);
+            // What it has copied from this leader parts from the leader's own log only if a batch there has a damaged offset.
+            let to = self.log.end_offset();
+            if let Role::Follower(follower) = &mut self.role
+                && to < from
+                && follower.cut_at.replace(to) == Some(to)
+            {
+                self.note_damage(effects);
+                self.pause_fetching(now.mono.after(backoff));
+            }
+            return;
         }
         if late {
             return;
@@ -169,7 +182,8 @@ impl Replica {
             return self.pause_fetching(now.mono.after(backoff));
         }
         self.reconciled();
-        for batch in batches(fetched.records.clone()) {
+        let mut all = batches(fetched.records.clone());
+        for batch in &mut all {
             // No checksum covers the epoch. One that has not begun yet would keep this replica from ever writing
             // as the leader. Kafka does not take such a batch either (KAFKA-18723).
             let batch = batch
@@ -195,6 +209,11 @@ impl Replica {
                 batch: id,
                 as_leader: false,
             });
+        }
+        // A leader sends the first batch whole (KIP-74). One that seems to be cut short has a damaged length.
+        if !fetched.records.is_empty() && all.rest().len() == fetched.records.len() {
+            self.note_damage(effects);
+            return self.pause_fetching(now.mono.after(backoff));
         }
         let caught_up = fetched.high_watermark <= self.log.end_offset();
         if let Role::Follower(follower) = &mut self.role {

@@ -29,6 +29,8 @@ pub struct Leader {
     replicas: Vec<NodeId>,
     isr: Vec<NodeId>,
     proposal: Option<Proposal>,
+    /// The epoch that it asks for, because its log has seen its own already. It serves nobody meanwhile.
+    wanted_epoch: Option<LeaderEpoch>,
     /// Replicas whose broker is fenced: the high watermark does not wait for them to join (KAFKA-15021).
     fenced: Vec<NodeId>,
     followers: BTreeMap<NodeId, Progress>,
@@ -102,6 +104,7 @@ impl Leader {
             replicas: image.replicas.clone(),
             isr: image.isr.clone(),
             proposal: None,
+            wanted_epoch: None,
             fenced: Vec::new(),
             followers: others.map(|replica| (replica, progress(replica))).collect(),
         }
@@ -112,11 +115,25 @@ impl Leader {
         self.replicas.clone_from(&image.replicas);
         self.isr.clone_from(&image.isr);
         self.proposal = None;
+        if let Some(epoch) = self.wanted_epoch {
+            self.ask_for(epoch);
+        }
         // A replica that was removed and comes again starts from nothing (docs/bugs.md B17).
         self.followers.retain(|follower, _| image.replicas.contains(follower));
         for replica in image.replicas.iter().filter(|replica| **replica != me) {
             self.followers.entry(*replica).or_insert_with(|| Progress::new(None));
         }
+    }
+
+    /// Asks the controller for a later epoch. That travels as a proposal, and no other is made before it is decided.
+    pub(super) fn ask_for(&mut self, epoch: LeaderEpoch) {
+        self.wanted_epoch = Some(epoch);
+        self.proposal = Some(Proposal { isr: Vec::new(), sent: false });
+    }
+
+    /// The epoch that it has asked for, if it cannot lead in its own.
+    pub(crate) fn wanted_epoch(&self) -> Option<LeaderEpoch> {
+        self.wanted_epoch
     }
 
     /// Its log was still being cut when it was elected, and ends at `start`.

@@ -252,7 +252,10 @@ impl Replica {
         match &mut self.role {
             Role::Leader(leader) if !new_epoch => leader.isr_committed(self.settings.broker, image),
             _ => {
-                self.log.start_epoch(image.leader_epoch, io);
+                let wanted = self.epoch_beyond_the_log(image.leader_epoch);
+                if wanted.is_none() {
+                    self.log.start_epoch(image.leader_epoch, io);
+                }
                 if self.settings.variant.leader_start == LeaderStart::EpochSynced {
                     self.log.sync_epochs(io);
                 }
@@ -260,8 +263,11 @@ impl Replica {
                 if self.settings.variant.producer_state == Guard::Off {
                     self.log.forget_producers();
                 }
-                self.role =
-                    Role::Leader(Leader::elected(&self.settings, image, self.log.end_offset(), now.mono));
+                let mut leader = Leader::elected(&self.settings, image, self.log.end_offset(), now.mono);
+                if let Some(epoch) = wanted {
+                    leader.ask_for(epoch);
+                }
+                self.role = Role::Leader(leader);
                 let (partition, epoch) = (self.partition().clone(), image.leader_epoch);
                 let (start, isr) = (self.log.end_offset(), image.isr.clone());
                 effects.note(Event::BecameLeader { partition, epoch, start, isr });
@@ -271,6 +277,19 @@ impl Replica {
         let (isr, partition_epoch) = (image.isr.clone(), image.partition_epoch);
         effects.note(Event::IsrCommitted { partition: self.partition().clone(), isr, partition_epoch });
         self.maybe_advance_high_watermark(now, effects);
+    }
+
+    /// The first epoch that the log has not seen, if it has records of the one `given` or a later one. That happens when an operator
+    /// lets a served cluster go on with older metadata. Epochs in a log must not go back: recovery would cut it, and so would followers.
+    fn epoch_beyond_the_log(&self, given: LeaderEpoch) -> Option<LeaderEpoch> {
+        let last =
+            self.log.epoch_of_last_record().filter(|last| (given..LeaderEpoch::UNREACHED).contains(last))?;
+        self.settings.variant.quorum_memory.notes_committed().then(|| last.next())
+    }
+
+    /// Whether it leads, but may neither write nor be read yet: its log may still end lower, or it waits for a later epoch.
+    fn is_unsettled_leader(&self) -> bool {
+        self.leader().is_ok_and(|leader| self.log.is_cutting() || leader.wanted_epoch().is_some())
     }
 
     fn follow(&mut self, now: Now, leader: Option<NodeId>, io: &mut LogIo, effects: &mut Effects) {
@@ -331,7 +350,9 @@ impl Replica {
         // It was elected meanwhile, and the cut took the entry of its epoch along. Followers need that to compare their
         // logs, and never reach a start that lies behind the end.
         let Role::Leader(leader) = &mut self.role else { return };
-        self.log.start_epoch(leader.epoch(), io);
+        if leader.wanted_epoch().is_none() {
+            self.log.start_epoch(leader.epoch(), io);
+        }
         if end < leader.start() {
             leader.start_at(end);
             let (epoch, isr) = (leader.epoch(), leader.isr().to_vec());

@@ -34,8 +34,7 @@ impl Replica {
         self.check_epoch(current)?;
         match self.role {
             Role::Follower(_) if any_replica => Ok(()),
-            // Its end may still move down, below what a reader would be told or a follower counted for.
-            Role::Leader(_) if self.log.is_cutting() => Err(ErrorCode::NotLeaderOrFollower),
+            _ if self.is_unsettled_leader() => Err(ErrorCode::NotLeaderOrFollower),
             _ => self.leader().map(|_| ()),
         }
     }

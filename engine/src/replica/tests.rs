@@ -98,6 +98,53 @@ fn a_follower_takes_no_batch_of_a_later_epoch_than_its_leaders() {
 }
 
 #[test]
+fn a_follower_tells_of_a_batch_whose_length_reaches_beyond_the_response() {
+    for (flipped, told) in [(0, 0), (1, 1)] {
+        let mut bench = Bench::cutting_at(4);
+        bench.perform_all();
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.push(Timestamp(0), None, None, &[]);
+        let batch = RecordBatch::parse(batch.build()).expect("built");
+        let mut bytes = batch.with_position(Offset(4), LeaderEpoch(1)).to_bytes().to_vec();
+        bytes[9] ^= flipped;
+        let asked = bench.replica.fetch_position().expect("all is written");
+        let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+        fetched.records = bytes.into();
+        bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+        let is_told = |effect: &Effect| matches!(effect, Effect::Note(Event::BatchDamaged { .. }));
+        assert_eq!(bench.effects.drain().filter(is_told).count(), told);
+    }
+}
+
+#[test]
+fn a_follower_that_must_cut_what_it_has_just_copied_tells_of_damage_and_waits() {
+    let mut bench = Bench::cutting_at(4);
+    let backoff = Duration::from_secs(1);
+    let mut answer = |records: Option<Offset>| {
+        bench.perform_all();
+        let asked = bench.replica.fetch_position().expect("all is written");
+        let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+        if let Some(base) = records {
+            let mut batch = BatchBuilder::new(Compression::None);
+            batch.push(Timestamp(0), None, None, &[]);
+            let batch = RecordBatch::parse(batch.build()).expect("built");
+            fetched.records = batch.with_position(base, LeaderEpoch(0)).to_bytes();
+        } else {
+            fetched.diverging_epoch = Some(DivergingEpoch { epoch: LeaderEpoch(0), end_offset: Offset(4) });
+        }
+        bench.replica.on_fetched(NOW, asked, &fetched, backoff, &mut bench.io, &mut bench.effects);
+        let Role::Follower(follower) = bench.replica.role() else { panic!("it follows") };
+        let waits = follower.pause_until() > NOW.mono;
+        (
+            waits,
+            bench.effects.drain().any(|effect| matches!(effect, Effect::Note(Event::BatchDamaged { .. }))),
+        )
+    };
+    assert_eq!(answer(Some(Offset(68))), (false, false), "compaction may have left the gap");
+    assert_eq!(answer(None), (true, true));
+}
+
+#[test]
 fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
     for end in [4, 5] {
         let mut bench = Bench::cutting_at(end);

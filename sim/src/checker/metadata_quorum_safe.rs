@@ -3,7 +3,8 @@
 //! Source: ElectionSafety and LogMatching of the KRaft specification (W15), SingleLeader and ConsistentCommittedData
 //! of Kafka's `RaftEventSimulationTest` (W16); M1 (committed metadata lost) and M2 (replaced). Every voter says when
 //! it takes a role and when it learns that a batch is committed. A voter that restarts and leads its old epoch on is
-//! a second leader of it: it has forgotten what it did there (KAFKA-10527).
+//! a second leader of it: it has forgotten what it did there (KAFKA-10527). A node that ends because the leader lacks what
+//! it knows to be committed counts, too: it starts again, and nothing else may show the loss.
 //!
 //! Why not stricter: leaders of different epochs may overlap in time, and a voter may learn late what is committed.
 //! Batches that a voter has only as part of a snapshot are not compared.
@@ -91,14 +92,29 @@ impl Checker for MetadataQuorumSafe {
         }
     }
 
-    fn finish(&mut self, _run: &FinishedRun<'_>) -> Finding {
-        self.found.finding(self.guarantee(), self.checked, "elections and commits")
+    fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
+        // Nodes that note what is committed keep it, and wait for an operator.
+        if !run.plan.protocol.quorum_memory.notes_committed() {
+            for happening in &run.view.happenings {
+                if let (Some(node), What::Event(Event::MetadataRefused { controller, to, .. })) =
+                    (happening.node, &happening.what)
+                {
+                    let text = format!(
+                        "controller {controller} leads without metadata that node {node} knows to be committed"
+                    );
+                    self.found.add(|| violation(happening, node, Some(*to), text));
+                }
+            }
+        }
+        let mut finding = self.found.finding(self.guarantee(), self.checked, "elections and commits");
+        finding.violations.sort_by_key(|one| one.at);
+        finding
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let at = violation.at?;
         // Of several controllers none may lead without the metadata, however many disks are lost.
-        run.quorum_lost_by(at).filter(|_| run.view.voters.len() == 1).or_else(|| run.voter_forgot_by(at))
+        run.quorum_lost_by(at).filter(|_| run.view.voters.len() == 1).or_else(|| run.voter_forgot(violation))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -108,6 +124,8 @@ impl Checker for MetadataQuorumSafe {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::variant::ProtocolVariant;
+
     use super::*;
     use crate::checker::sample::Sample;
 
@@ -159,6 +177,20 @@ mod tests {
             leads(sample, 100, 1);
         });
         assert_eq!(violated, 1);
+    }
+
+    #[test]
+    fn a_node_that_ends_because_its_leader_lacks_what_is_committed_is_found() {
+        let violated = |protocol: ProtocolVariant| {
+            violations(|sample| {
+                sample.plan.protocol = protocol;
+                sample.event(
+                    101,
+                    Event::MetadataRefused { controller: NodeId(100), from: Offset(9), to: Offset(4) },
+                );
+            })
+        };
+        assert_eq!([ProtocolVariant::SAFE, ProtocolVariant::SERVED].map(violated), [1, 0]);
     }
 
     #[test]

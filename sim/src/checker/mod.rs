@@ -78,6 +78,8 @@ pub enum Case {
     Overdue(String, Instant),
     /// A record of a transaction counts and should not, or the other way round.
     Torn(transaction::Torn),
+    /// This transaction of the history was committed after another producer had taken its `transactional.id`.
+    Zombie(usize),
     /// Not exactly one result of a record counts.
     Miscounted(transaction::exactly_once_processing::Miscounted),
 }

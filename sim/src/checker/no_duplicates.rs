@@ -158,6 +158,18 @@ mod tests {
     }
 
     #[test]
+    fn a_final_read_that_starts_again_finds_no_duplicate() {
+        let violated = |offset: i64| {
+            let mut sample = Sample::of_two_producers(&[(0, 0, 0), (1, 0, 1)]);
+            let first = Some(RecordId { producer: 0, sequence: 0 });
+            sample.history.read_at_the_end(sample.partition.clone(), Offset(offset), first);
+            sample.finish(NoDuplicates).violated()
+        };
+        assert_eq!(violated(0), 0);
+        assert_eq!(violated(2), 1, "it stands at another offset, too");
+    }
+
+    #[test]
     fn records_of_others_are_not_judged() {
         let mut sample = Sample::new();
         sample.log_is(&[]);

@@ -100,7 +100,7 @@ impl Checker for NoSkippedRecords {
         };
         by_retention
             .or_else(|| run.after_unclean_election(violation))
-            .or_else(|| run.moved_by_rot(violation, is_meant))
+            .or_else(|| run.moved_by_rot(violation, offset..=Offset(i64::MAX), is_meant))
             .or_else(|| run.misplaced(partition, offset))
     }
 

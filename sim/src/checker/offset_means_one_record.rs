@@ -254,7 +254,7 @@ impl Checker for OffsetMeansOneRecord {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         record::disagreement(run, violation)
-            .or_else(|| run.moved_by_rot(violation, |offset, _| Some(offset) == violation.offset))
+            .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, |_, _| true))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -78,7 +78,7 @@ impl Checker for Recovers {
             unrest.is_some_and(|unrest| violation.text.ends_with(&unrest))
         });
         run.quorum_lost()
-            .or_else(|| run.rot_in_the_way(violation.partition.as_ref()))
+            .or_else(|| run.rot_in_the_way(violation))
             .or_else(|| run.voter_cannot_start(violation))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
             .or_else(|| {
@@ -106,7 +106,7 @@ fn settled(run: &FinishedRun<'_>) -> Option<Instant> {
 /// Whether a send had no outcome at a time. It may get one during the final read.
 fn was_open(send: &Send, at: Instant) -> bool {
     send.invoked <= at
-        && send.completed.map_or(send.outcome == SendOutcome::Pending, |completed| completed > at)
+        && (send.outcome == SendOutcome::Pending || send.completed.is_some_and(|ended| ended > at))
 }
 
 /// How it stood with writes that still got through when the time to settle was over.

@@ -353,6 +353,15 @@ impl Sample {
         self.event(broker, Event::Truncated { partition, from, to, reason });
     }
 
+    /// A broker stops in good order. When it is back it sets its log aside, and begins an empty one.
+    pub(crate) fn comes_back_without_its_log(&mut self, broker: i32) {
+        self.process(broker, What::Stopped);
+        self.process(broker, What::Started);
+        let (partition, directory) = (self.partition.clone(), "orders-0.1-stray".to_owned());
+        self.event(broker, Event::ReplicaSetAside { partition, end: Offset(1), directory });
+        self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
+    }
+
     /// A machine loses power and comes back with its log up to `end`.
     pub(crate) fn power_cycle(&mut self, broker: i32, end: i64) {
         self.process(broker, What::PowerLost);

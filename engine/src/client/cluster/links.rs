@@ -1,7 +1,7 @@
 //! The connections of a client: at most one for each broker and bootstrap endpoint, opened when needed.
 //!
-//! A connection that was lost or refused is opened again no sooner than `reconnect.backoff.ms`, which doubles with
-//! each failure up to `reconnect.backoff.max.ms`.
+//! A connection that was lost or refused is opened again no sooner than `reconnect.backoff.ms` after that, which doubles with
+//! each failure in a row up to `reconnect.backoff.max.ms`.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -42,15 +42,16 @@ struct Link {
     failures: u32,
     /// Connections in a row that were never open: each gives the next one more time, as in Kafka's `ClusterConnectionStates`.
     setups_failed: u32,
-    was_open: bool,
     not_before: Instant,
     last: ConnectionError,
 }
 
 impl Link {
     /// Its connection ended: one that was never open took too little time to open, or there is nobody.
-    fn note_end(&mut self) {
-        let was_open = std::mem::take(&mut self.was_open);
+    fn note_end(&mut self, was_open: bool) {
+        if was_open {
+            self.failures = 0;
+        }
         self.setups_failed = if was_open { 0 } else { self.setups_failed.saturating_add(1) };
     }
 }
@@ -84,32 +85,30 @@ impl<P: Platform> Links<P> {
             connection: None,
             failures: 0,
             setups_failed: 0,
-            was_open: false,
             not_before: now,
             last: ConnectionError::Closed,
         });
         if link.endpoint != *endpoint {
             link.endpoint = endpoint.clone();
             link.connection = None;
-            (link.failures, link.setups_failed, link.was_open) = (0, 0, false);
+            (link.failures, link.setups_failed) = (0, 0);
             link.not_before = now;
         }
         let mut lost = false;
         if let Some(connection) = &link.connection {
             match connection.status() {
                 Status::Opening => return (Route::Opening(connection.clone()), false),
-                Status::Open => {
-                    (link.failures, link.was_open) = (0, true);
-                    return (Route::Open(connection.clone()), false);
-                }
+                Status::Open => return (Route::Open(connection.clone()), false),
                 Status::Closed(why) => {
                     let backoff = Backoff {
                         base: self.config.reconnect_backoff,
                         max: self.config.reconnect_backoff_max,
                     };
-                    link.not_before = now.after(backoff.after(link.failures, &mut self.rng));
+                    // Nobody may have looked at it while it was open, nor for long since.
+                    let (was_open, ended) = (connection.has_opened(), connection.lost_at().unwrap_or(now));
+                    link.note_end(was_open);
+                    link.not_before = ended.after(backoff.after(link.failures, &mut self.rng));
                     link.failures = link.failures.saturating_add(1);
-                    link.note_end();
                     link.last = why;
                     link.connection = None;
                     lost = true;
@@ -166,17 +165,13 @@ mod tests {
             connection: None,
             failures: 0,
             setups_failed: 0,
-            was_open: true,
             not_before: Instant::START,
             last: ConnectionError::Closed,
         };
-        let after = [0, 1, 2].map(|_| {
-            link.note_end();
+        let after = [true, false, false, true].map(|was_open| {
+            link.note_end(was_open);
             link.setups_failed
         });
-        assert_eq!(after, [0, 1, 2]);
-        link.was_open = true;
-        link.note_end();
-        assert_eq!(link.setups_failed, 0);
+        assert_eq!(after, [0, 1, 2, 0]);
     }
 }

@@ -8,6 +8,7 @@ use crate::client::test_broker::{Answer, TOPIC, TestCluster};
 use crate::client::test_platform::TestPlatform;
 use crate::driver::Clock as _;
 use crate::id::{NodeId, TopicName, TopicPartition};
+use crate::message::FindCoordinatorRequest;
 use crate::rng::Rng;
 use crate::time::Duration;
 
@@ -89,6 +90,34 @@ fn after_an_answer_without_brokers_it_asks_again_though_nobody_waits() {
         later.platform.sleep(Duration::from_secs(2)).await;
     });
     assert_eq!(test.metadata_asked(1), 2);
+}
+
+/// So it goes with a member's heartbeats if the broker closes idle connections sooner: each has a connection of its own.
+#[test]
+fn a_backoff_counts_from_the_loss_and_does_not_grow_while_connections_open() {
+    let connects_again = |wait: u64| {
+        let test = TestCluster::new(&[1]);
+        test.broker(1, |_| Answer::Close);
+        let (cluster, endpoint) = (start(&test), test.bootstrap().remove(0));
+        let clock = test.platform.clone();
+        test.platform.run(async move {
+            cluster.refreshed().await;
+            let mut opened = 0;
+            for _ in 0..4 {
+                if let Ok(connection) = cluster.connect_coordinator(NodeId(1), &endpoint).await {
+                    opened += 1;
+                    let keys = vec!["g".to_owned()];
+                    let request = FindCoordinatorRequest { key_type: FindCoordinatorRequest::GROUP, keys };
+                    let call = connection.call(request.into(), Duration::from_secs(1));
+                    assert!(matches!(call.await, Ok(Err(_))), "the broker closes it");
+                }
+                clock.sleep(Duration::from_millis(wait)).await;
+            }
+            opened
+        })
+    };
+    // The first backoff is 50 ms, a fifth more or less.
+    assert_eq!((connects_again(70), connects_again(10)), (4, 1));
 }
 
 #[test]

@@ -113,6 +113,8 @@ struct Waiting {
 struct State {
     status: Status,
     versions: Option<ApiVersionsResponse>,
+    /// When it failed or was lost.
+    lost_at: Option<Instant>,
     correlation_next: i32,
     /// Encoded and not yet taken by the task.
     outgoing: BytesMut,
@@ -169,6 +171,7 @@ impl Connection {
         let state = State {
             status: Status::Opening,
             versions: None,
+            lost_at: None,
             correlation_next: 0,
             outgoing: BytesMut::new(),
             queued: 0,
@@ -198,6 +201,16 @@ impl Connection {
     /// Where the connection stands.
     pub(super) fn status(&self) -> Status {
         self.handle.shared.state.borrow().status.clone()
+    }
+
+    /// Whether it is open, or ever was.
+    pub(super) fn has_opened(&self) -> bool {
+        self.handle.shared.state.borrow().versions.is_some()
+    }
+
+    /// When it failed or was lost.
+    pub(super) fn lost_at(&self) -> Option<Instant> {
+        self.handle.shared.state.borrow().lost_at
     }
 
     /// Ends when the connection is open.

@@ -55,6 +55,7 @@ pub(super) async fn run<P: Platform>(
             }
         }
     };
+    shared.state.borrow_mut().lost_at = Some(platform.clock().now().mono);
     shared.close(&why);
 }
 

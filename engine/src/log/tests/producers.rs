@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::id::ProducerId;
 use crate::log::producer_state::{BATCHES_KEPT, ProducerSnapshotError};
+use crate::record::EndMarker;
 use crate::time::Duration;
 
 /// A batch of `count` records of producer `id`.
@@ -114,6 +115,31 @@ fn a_producer_silent_for_the_expiration_is_forgotten() {
     assert!(check(&bench, 0, 9, 1).is_err());
     bench.log.expire_producers(Timestamp(1007), Duration::from_millis(1000));
     assert_eq!(check(&bench, 0, 9, 1), Ok(Checked::New));
+}
+
+#[test]
+fn a_producer_is_not_forgotten_while_the_end_of_its_transaction_may_be_cut() {
+    let abort = EndMarker { commit: false, coordinator_epoch: 0 }.batch(ProducerId(1), 1, Timestamp(7));
+    let expired = |high_watermark: i64| {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(7), None, Some(b"value"), &[]);
+        builder.set_producer(ProducerId(1), 0, 0);
+        builder.set_transactional();
+        let mut bench = Bench::new(1 << 20);
+        append(&mut bench, &RecordBatch::parse(builder.build()).expect("built"));
+        append(&mut bench, &abort);
+        bench.perform_all();
+        bench.log.settle_producers(Offset(high_watermark));
+        bench.log.expire_producers(Timestamp(1007), Duration::from_millis(1000));
+        bench
+    };
+    assert!(expired(2).log.producers().is_empty(), "the end is committed");
+    let mut bench = expired(1);
+    bench.truncate(1);
+    bench.perform_all();
+    assert!(bench.log.producers().is_in_transaction(ProducerId(1), 0));
+    append(&mut bench, &abort);
+    assert_eq!(bench.log.aborted_within(Offset(0), Offset(2)).len(), 1);
 }
 
 #[test]

@@ -161,6 +161,11 @@ fn a_bit_flipped_anywhere_cuts_the_log_before_the_batch_it_is_in() {
                 disk.damage(DIRECTORY, name, |content| content[position] ^= 1 << bit);
                 let (log, cut) = recover(&disk, bench.settings);
                 let damaged = segment * 2 + position / size;
+                // These leave the epochs in order: the checkpoint may as well be what is damaged.
+                if position % size == 15 && [(0, 0), (2, 1), (3, 0), (3, 1)].contains(&(damaged, bit)) {
+                    assert_eq!((log.end_offset(), cut), (Offset(12), None));
+                    continue;
+                }
                 assert_eq!(log.end_offset(), boundaries[damaged].0, "{name} byte {position} bit {bit}");
                 assert_eq!(cut.map(|cut| cut.at), Some(log.end_offset()));
                 assert_eq!(cut.map(|cut| cut.bytes), Some(((6 - damaged) * size) as u64));
@@ -234,6 +239,43 @@ fn a_missing_or_damaged_checkpoint_is_written_anew_from_the_batches() {
         assert_eq!((log.epochs(), cut), (bench.log.epochs(), None));
         assert_eq!(bench.checkpoint(), whole);
     }
+}
+
+#[test]
+fn a_bit_flipped_anywhere_in_the_checkpoint_cuts_nothing() {
+    let mut bench = Bench::with_three_segments();
+    bench.append(2, 6, 5);
+    bench.perform_all();
+    for position in 0..bench.checkpoint().len() {
+        for bit in 0..8 {
+            let disk = bench.disk.fork();
+            disk.damage(DIRECTORY, EPOCH_CHECKPOINT, |content| content[position] ^= 1 << bit);
+            let (log, cut) = recovers_for_good(&disk, bench.settings);
+            assert_eq!((log.end_offset(), cut), (Offset(14), None), "byte {position} bit {bit}");
+            assert_eq!(log.epochs(), bench.log.epochs());
+        }
+    }
+}
+
+#[test]
+fn a_wrong_epoch_of_segments_that_need_no_scan_cuts_nothing_behind_them() {
+    let mut bench = Bench::with_three_segments();
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    // Only the last segment is scanned: it is too small for an index.
+    bench.disk.write(DIRECTORY, EPOCH_CHECKPOINT, b"0\n2\n1 0\n7 6\n");
+    assert_eq!(bench.recover_clean().end_offset(), Offset(12));
+    assert_eq!(bench.checkpoint(), "0\n2\n1 0\n3 6\n");
+}
+
+#[test]
+fn the_last_batch_alone_does_not_refute_the_checkpoint_with_an_epoch_that_is_far_too_high() {
+    let mut bench = Bench::with_three_segments();
+    bench.append(2, 6, 5);
+    bench.perform_all();
+    bench.disk.damage(DIRECTORY, "00000000000000000012.log", |content| content[12] = 1);
+    let (log, cut) = bench.recover();
+    assert_eq!((cut.map(|cut| cut.at), log.latest_epoch()), (Some(Offset(12)), Some(LeaderEpoch(3))));
 }
 
 #[test]

@@ -168,6 +168,29 @@ fn a_log_closed_in_order_with_a_damaged_index_is_scanned_all_the_same() {
 }
 
 #[test]
+fn a_time_index_that_has_rotted_makes_no_segment_older_than_it_is() {
+    let mut bench = Bench::with_three_segments();
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    for (index, segment) in bench.log.segments.iter().enumerate() {
+        for bit in 0..64 {
+            let disk = bench.disk.fork();
+            disk.damage(DIRECTORY, &segment.time_index_file().name, |content| {
+                content[bit / 8] ^= 1 << (bit % 8);
+            });
+            let log = Bench { disk, ..Bench::with(bench.settings) }.recover_clean();
+            assert!(log.segments[index].newest.0 >= segment.newest.0, "segment {index} bit {bit}");
+            assert_eq!(log.end_offset(), Offset(12));
+        }
+    }
+    // A scan would cut the log at this damage.
+    bench.disk.damage(DIRECTORY, &bench.log.segments[0].file.name, |content| {
+        *content.last_mut().expect("batches") ^= 1;
+    });
+    assert_eq!(bench.recover_clean().end_offset(), Offset(12), "a sound index is believed");
+}
+
+#[test]
 fn with_flush_messages_nothing_counts_before_it_is_durable() {
     let mut bench = Bench::with(LogSettings { flush_messages: 3, ..LogSettings::default() });
     bench.append(2, 1, 0);

@@ -203,6 +203,32 @@ impl Model {
     }
 }
 
+#[test]
+fn aborts_that_their_files_lack_are_read_from_the_segments_that_are_scanned() {
+    for lost in [&[".txnindex"][..], &[".txnindex", ".snapshot"][..]] {
+        let mut model = Model::new(150);
+        for commit in [true, false, true, false, true] {
+            model.step(Step::Write { producer: 1, key: 0, count: 2 });
+            model.step(Step::Write { producer: 2, key: 1, count: 1 });
+            model.step(Step::End { producer: 1, commit });
+            model.step(Step::End { producer: 2, commit: !commit });
+        }
+        model.step(Step::Commit(100));
+        let before = model.bench.disk.files(DIRECTORY);
+        let latest = model.bench.log.snapshot_file(model.bench.log.active().base);
+        for (name, _) in &before {
+            if lost.iter().any(|ending| name.ends_with(*ending)) && name.as_str() != &*latest.name {
+                model.bench.disk.remove(DIRECTORY, name);
+            }
+        }
+        model.step(Step::Restart { clean: false });
+        model.check();
+        // The files are back, for a start that does not scan those segments.
+        model.step(Step::Restart { clean: true });
+        model.check();
+    }
+}
+
 proptest! {
     #[test]
     fn readers_of_committed_records_find_them_all_and_no_others(

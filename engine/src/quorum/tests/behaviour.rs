@@ -94,15 +94,20 @@ fn a_leader_without_a_majority_resigns_after_one_and_a_half_fetch_timeouts() {
 }
 
 #[test]
-fn an_idle_leader_stays_unless_the_fetch_timeout_is_below_half_a_second() {
+fn followers_wait_for_an_idle_leader_unless_the_fetch_timeout_is_below_half_a_second() {
     let stays = |millis: u64| {
         let fetch_timeout = Duration::from_millis(millis);
         let config = QuorumConfig { fetch_timeout, ..Voters::default_config() };
         let mut voters = Voters::with_config(3, ProtocolVariant::default(), config);
         voters.run(seconds(10));
-        let epoch = voters.epoch(NodeId(FIRST));
-        voters.run(seconds(10));
-        voters.epoch(NodeId(FIRST)) == epoch
+        let roles = |voters: &Voters| voters.ids().into_iter().map(|id| voters.role(id)).collect::<Vec<_>>();
+        let first = roles(&voters);
+        (0..2000).all(|_| {
+            voters.wait(Duration::from_millis(1));
+            let is_same = roles(&voters) == first;
+            voters.run(Duration::from_millis(1));
+            is_same
+        })
     };
     assert_eq!([400, 500, 2000].map(stays), [false, true, true]);
 }
@@ -233,7 +238,7 @@ fn nobody_can_use_up_the_epochs_of_a_quorum() {
 #[test]
 fn records_linger_and_are_committed_together() {
     for count in [1, 3] {
-        let config = super::QuorumConfig { append_linger: seconds(1), ..Voters::default_config() };
+        let config = QuorumConfig { append_linger: seconds(1), ..Voters::default_config() };
         let (mut voters, leader) = super::led(count, ProtocolVariant::SAFE, config);
         let before = voters.quorum(leader).high_watermark();
         voters.append(leader);

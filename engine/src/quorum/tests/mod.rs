@@ -457,7 +457,10 @@ impl Voters {
         match event {
             Event::MetadataSnapshotWritten { .. } => self.written += 1,
             Event::MetadataSnapshotLoaded { .. } => self.loaded += 1,
-            Event::MetadataLost { .. } | Event::MetadataAwaited { .. } | Event::MetadataRefused { .. } => {
+            Event::MetadataLost { .. }
+            | Event::MetadataAwaited { .. }
+            | Event::MetadataRefused { .. }
+            | Event::BatchDamaged { .. } => {
                 self.told.push((id, event.clone()));
             }
             _ => {}

@@ -137,16 +137,22 @@ fn elect_a_voter_that_lacks_a_committed_record(
     voters.cut.clear();
 }
 
-#[test]
-#[should_panic(expected = "below the high watermark")]
-fn a_voter_rather_stops_than_cuts_what_it_knows_to_be_committed() {
-    let (mut voters, leader, behind, wiped) = led_with(WITHOUT_DIRECTORIES, Voters::without_linger());
-    elect_a_voter_that_lacks_a_committed_record(&mut voters, leader, behind, wiped);
+/// The voters that must not go on, when all have heard of the leader.
+fn stopped(voters: &mut Voters) -> Vec<NodeId> {
     voters.run(millis(5000));
+    voters.ids().into_iter().filter(|id| voters.quorum(*id).lost_by_leader().is_some()).collect()
 }
 
 #[test]
-#[should_panic(expected = "below the high watermark")]
+fn a_voter_rather_stops_than_cuts_what_it_knows_to_be_committed() {
+    let (mut voters, leader, behind, wiped) = led_with(WITHOUT_DIRECTORIES, Voters::without_linger());
+    elect_a_voter_that_lacks_a_committed_record(&mut voters, leader, behind, wiped);
+    let committed = voters.quorum(leader).high_watermark();
+    assert_eq!(stopped(&mut voters), [leader]);
+    assert_eq!(voters.quorum(leader).high_watermark(), committed);
+}
+
+#[test]
 fn a_voter_rather_stops_than_cuts_what_its_snapshot_holds_even_after_a_restart() {
     let defaults = Voters::without_linger();
     let log = MetadataLogConfig { snapshot_bytes: 1, ..defaults.log };
@@ -154,5 +160,5 @@ fn a_voter_rather_stops_than_cuts_what_its_snapshot_holds_even_after_a_restart()
     elect_a_voter_that_lacks_a_committed_record(&mut voters, leader, behind, wiped);
     voters.crash(leader);
     voters.start(leader);
-    voters.run(millis(5000));
+    assert_eq!(stopped(&mut voters), [leader]);
 }

@@ -312,6 +312,22 @@ fn answer(voters: &mut Voters, of: NodeId, request: Request) -> Option<Response>
 }
 
 #[test]
+fn a_voter_gets_no_snapshot_in_place_of_a_damaged_log_and_tells_of_the_damage_once() {
+    for (flipped, told) in [(0, 0), (1, 1)] {
+        let (mut voters, leader) = led(3, Voters::without_linger());
+        let away = follower(&voters, leader);
+        voters.crash(away);
+        fill(&mut voters, leader, 3);
+        let name = files(&voters, leader, ".log").pop().expect("a segment");
+        let flip = |content: &mut Vec<u8>| *content.last_mut().expect("a batch") ^= flipped;
+        voters.voters[&leader].disk.written.damage(DIRECTORY, &name, flip);
+        voters.start(away);
+        voters.run(millis(1000));
+        assert_eq!((voters.told.len(), voters.loaded), (told, 0), "{:?}", voters.told);
+    }
+}
+
+#[test]
 fn a_broker_gets_a_snapshot_in_place_of_a_damaged_log() {
     // What a broker is told that asks twice for the whole log, after a bit of this byte has turned over.
     let told = |rotten: Option<usize>| {
@@ -345,6 +361,25 @@ fn a_broker_gets_a_snapshot_in_place_of_a_damaged_log() {
         let expected = [(ErrorCode::KafkaStorageError, None), (ErrorCode::None, Some(Offset(4)))];
         assert_eq!(told(Some(byte)), expected, "byte {byte}");
     }
+}
+
+#[test]
+fn a_snapshot_that_is_asked_for_and_damaged_is_written_anew() {
+    // What somebody is told who asks twice, and how many snapshots are written meanwhile. Nothing new is committed.
+    let told = |flipped: u8| {
+        let (mut voters, leader) = led(1, config());
+        fill(&mut voters, leader, 2);
+        let name = files(&voters, leader, ".checkpoint").pop().expect("a snapshot");
+        voters.voters[&leader].disk.written.damage(DIRECTORY, &name, |content| content[70] ^= flipped);
+        let before = voters.written;
+        let pieces = [(); 2].map(|()| {
+            let piece = ask(&mut voters, leader, |_| ()).expect("an answer");
+            (piece.error, piece.bytes.len())
+        });
+        (pieces, voters.written - before)
+    };
+    assert_eq!(told(0), ([(ErrorCode::None, 50); 2], 0));
+    assert_eq!(told(1), ([(ErrorCode::SnapshotNotFound, 0), (ErrorCode::None, 50)], 1));
 }
 
 #[test]

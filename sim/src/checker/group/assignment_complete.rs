@@ -6,7 +6,7 @@
 //! without an owner is wrong when the assignment stands longer than a rebalance may take, or still stands at the end.
 //!
 //! Why not stricter: cooperative assignors leave a partition to nobody for one round, until its old owner has given it
-//! up (KIP-429).
+//! up (KIP-429). If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +14,8 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::{Checker, Finding, FinishedRun, Violation};
-use super::{Group, groups};
+use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Group, Stored, groups};
 use crate::evidence::view::{Assigned, GroupView};
 use crate::scenario::Guarantee;
 
@@ -46,6 +46,11 @@ impl Checker for AssignmentComplete {
             shared_instances(&group, view, &mut found);
         }
         found.finding(self.guarantee(), checked, "assignments")
+    }
+
+    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+        let Case::Stored(stored) = &violation.case else { return None };
+        run.left_to_nobody(stored, violation.partition.as_ref()?)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -92,8 +97,9 @@ fn incomplete(group: &Group<'_>, assigned: &Assigned, until: Option<Instant>, fo
             Some(until) => format!("for {} ms", until.since(assigned.at).as_millis()),
             None => "to the end".to_owned(),
         };
-        found.add(|| {
-            wrong(group, assigned, Some(partition), &format!("left {partition} to nobody, {how_long}"))
+        found.add(|| Violation {
+            case: Case::Stored(Stored { group: group.id.to_owned(), since: assigned.at }),
+            ..wrong(group, assigned, Some(partition), &format!("left {partition} to nobody, {how_long}"))
         });
     }
 }
@@ -162,6 +168,22 @@ mod tests {
         sample.teller = NodeId(2);
         sample.assigned(5, 2, &[("a", &[0]), ("b", &[1])]);
         assert_eq!(sample.finish(AssignmentComplete).violated(), 0);
+    }
+
+    #[test]
+    fn a_coordinator_that_does_not_know_of_its_successor_assigns_to_its_own_members() {
+        let violated = |broker: i32, share: &[i32]| {
+            let mut sample = of_two();
+            sample.taken_up_by(3, 2, &["a", "b"]);
+            sample.teller = NodeId(1);
+            sample.joined(4, "c", None);
+            sample.teller = NodeId(broker);
+            sample.assigned(5, 2, &[("a", &[0]), ("c", share)]);
+            sample.finish(AssignmentComplete).violated()
+        };
+        assert_eq!(violated(1, &[1]), 0);
+        assert_eq!(violated(1, &[0, 1]), 1, "it gives a partition twice");
+        assert_eq!(violated(2, &[1]), 1, "the successor does not know that member");
     }
 
     #[test]

@@ -132,7 +132,8 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
 }
 
 /// Acknowledged records that lay before the start of the log at the end: retention took them, unless they had been lost
-/// before. In a compacted partition a record that is not there has made way for a later one.
+/// before. In a compacted partition a record that is not there has made way for a later one. A record that may have been a deposed
+/// leader's is left out: what retention took at its offset may be the successor's.
 pub(in crate::checker) fn deleted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
@@ -144,7 +145,10 @@ pub(in crate::checker) fn deleted(
     let start = there.map_or(state.log_start, |first| first.0.min(state.log_start));
     let before = history.load_sends().filter_map(|(_, send)| match send.acknowledged()? {
         (at, Some(offset))
-            if at == partition && offset < start && run.deletion_of(partition, offset, send).is_some() =>
+            if at == partition
+                && offset < start
+                && run.deletion_of(partition, offset, send).is_some()
+                && !run.is_in_doubt(partition, offset, send) =>
         {
             Some((offset, Some(send.record)))
         }
@@ -268,8 +272,12 @@ fn violation(one: &Unprocessed) -> Violation {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::event::Event;
+    use tribunal_engine::message::Acks;
+
     use super::super::sample::GroupSample;
     use super::*;
+    use crate::checker::sample::Sample;
 
     #[test]
     fn a_group_that_processed_everything_is_held() {
@@ -304,6 +312,25 @@ mod tests {
         sample.processes(life, 0, 2..4);
         let finding = sample.finish(AtLeastOnceProcessing);
         assert_eq!((finding.violated(), finding.violations[0].offset), (1, Some(Offset(1))));
+    }
+
+    #[test]
+    fn what_a_deposed_leader_acknowledged_late_is_not_what_retention_took() {
+        let mut sample = Sample::new();
+        for (leader, epoch) in [(1, 0), (2, 1)] {
+            let producer = sample.producer(Acks::Leader);
+            sample.elect(leader, epoch, &[leader]);
+            sample.append(leader, 0, 0, epoch, true);
+            sample.acknowledge(leader, 0, epoch, Acks::Leader, &[leader]);
+            sample.acked(producer, 0);
+        }
+        // One batch that is acknowledged twice leaves no doubt.
+        sample.acknowledge(2, 0, 1, Acks::Leader, &[2]);
+        let heard = Some(sample.tick());
+        sample.history.sends.iter_mut().flatten().for_each(|send| send.completed = heard);
+        sample.event(2, Event::LogStart { partition: sample.partition.clone(), log_start: Offset(1) });
+        let second = RecordId { producer: 1, sequence: 0 };
+        assert_eq!(deleted(&sample.finished(), &sample.partition), [(Offset(0), Some(second))]);
     }
 
     #[test]

@@ -4,7 +4,8 @@
 //! of one partition overlap while the coordinator counts both owners as members.
 //!
 //! Why not stricter: a member that has not noticed yet that its session has ended goes on processing, and the
-//! coordinator cannot stop it. That overlap is allowed by every protocol and shows as records processed twice.
+//! coordinator cannot stop it. That overlap is allowed by every protocol and shows as records processed twice. A static
+//! member that is late does the same while it is still counted: a rule allows it.
 
 use super::super::found::Found;
 use super::super::rule::group;
@@ -48,6 +49,7 @@ impl Checker for SingleOwnerPerGeneration {
         // A coordinator that has lost the assignment makes another, and an owner that hangs does not hear of it.
         let Case::Stored(stored) = &violation.case else { return None };
         group::lost_what_it_stored(run, stored, violation.at)
+            .or_else(|| run.owner_was_absent(&stored.group, violation))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -86,6 +86,25 @@ impl<'a> FinishedRun<'a> {
             .or_else(|| self.last_in_sync_came_back(&log))
     }
 
+    /// Excuses that something is gone that a broker stored at `at`: an unclean election had taken the log from it
+    /// without its knowing. Alone in sync, it needed nobody who could have told it.
+    pub(super) fn deposed_uncleanly(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<Excuse> {
+        let before = self.view.internal_moves.iter().rev().filter(|one| one.at <= at);
+        let elections = before.filter_map(|one| match &one.what {
+            What::Event(Event::LeaderElected { partition, leader, reason, .. }) if partition == log => {
+                Some((*leader, *reason))
+            }
+            _ => None,
+        });
+        let mut since_its_own = elections.take_while(|(leader, _)| *leader != Some(broker));
+        since_its_own.any(|(_, reason)| reason == ElectionReason::Unclean).then(unclean)
+    }
+
     fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
         let config = &self.plan.cluster.config;
         let count = |value: i64| usize::try_from(value).unwrap_or(usize::MAX);

@@ -29,8 +29,8 @@ struct LostCopies {
     files: Option<FileLossKind>,
     /// Their brokers stopped one after the other.
     in_turn: bool,
-    /// The fault by which one of them lost files after a clean stop, and was elected all the same.
-    trusted: Option<FileLossKind>,
+    /// The excuse if one of them lost files after a clean stop, and was elected all the same.
+    trusted: Option<Excuse>,
 }
 
 impl FinishedRun<'_> {
@@ -109,13 +109,8 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// The fault that took files of a replica after a clean stop, if it was elected before `until` without having been in sync again.
-    fn trusted_without_files(
-        &self,
-        wanted: &TopicPartition,
-        cut: &Cut,
-        until: Instant,
-    ) -> Option<FileLossKind> {
+    /// Excuses that a replica lost files after a clean stop, if it was elected before `until` without having been in sync again.
+    fn trusted_without_files(&self, wanted: &TopicPartition, cut: &Cut, until: Instant) -> Option<Excuse> {
         let has_crashed = self.stopped_before(wanted, cut) != cut.at;
         if has_crashed || self.plan.protocol.last_resort == LastResort::LongestLog {
             return None;
@@ -126,7 +121,13 @@ impl FinishedRun<'_> {
             |it| !matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted),
         );
         let stopped = down.filter(|it| matches!(it.what, What::Stopped)).last()?.at;
-        let fault = self.lost_files_between(wanted, cut.broker, stopped..=cut.at)?;
+        let excuse = match self.lost_files_between(wanted, cut.broker, stopped..=cut.at) {
+            // A new disk has no mark of a clean stop.
+            Some(FileLossKind::Disk) => return None,
+            Some(fault) => trusted(fault),
+            None if self.set_aside_for_rot(wanted, cut.broker, cut.at) >= Some(stopped) => broken_disk(ROT),
+            None => return None,
+        };
         let elected =
             happenings().filter(|it| cut.at <= it.at && it.at < until).find_map(|it| match &it.what {
                 What::Event(Event::IsrChanged { partition, isr, .. })
@@ -141,12 +142,11 @@ impl FinishedRun<'_> {
                 }
                 _ => None,
             })?;
-        // A new disk has no mark of a clean stop.
-        (elected && fault != FileLossKind::Disk).then_some(fault)
+        elected.then_some(excuse)
     }
 
     /// Whose copies of the batch at `offset` went with the power, rotted or were in files that are gone (of `epoch`, if it is
-    /// known): those that were missing `at` that time, or else when most were. A broker that has copied the record anew has lost nothing.
+    /// known): those that were missing `at` that time, or else at the worst one. A broker that has copied the record anew has lost nothing.
     fn lost_copies(
         &self,
         partition: &TopicPartition,
@@ -204,9 +204,14 @@ impl FinishedRun<'_> {
                 .filter(move |(_, since, until)| *since <= now && now < *until)
                 .map(|(cut, ..)| *cut)
         };
-        let most = at.or_else(|| {
-            missing.iter().map(|(_, since, _)| *since).max_by_key(|since| at_once(*since).count())
-        });
+        // With flush.messages=1 the power takes only copies that do not count yet: however many, they must not hide a disk's fault.
+        let is_flushed = self.flush_messages(partition) == Some(1);
+        let by_its_disk = |cut: &Cut| {
+            self.disk_fault(partition, cut.broker, cut.at).is_some()
+                || self.lost_files(partition, cut.broker, cut.at).is_some()
+        };
+        let weight = |now: &Instant| (is_flushed && at_once(*now).any(by_its_disk), at_once(*now).count());
+        let most = at.or_else(|| missing.iter().map(|(_, since, _)| *since).max_by_key(weight));
         let mut lost: Option<LostCopies> = None;
         for cut in most.into_iter().flat_map(at_once) {
             let all = lost.get_or_insert_default();
@@ -255,7 +260,7 @@ impl FinishedRun<'_> {
         let min = state.min_insync_replicas.min(replicas);
         if lost.brokers.len() < min {
             let excuse = self.last_known_leader_lost(partition, offset, epoch);
-            return excuse.or_else(|| self.last_in_sync_lost()).or_else(|| lost.trusted.map(trusted));
+            return excuse.or_else(|| self.last_in_sync_lost()).or(lost.trusted);
         }
         if let Some(fault) = lost.disk_fault {
             return Some(broken_disk(fault));

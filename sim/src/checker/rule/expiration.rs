@@ -1,7 +1,6 @@
 //! Idempotence lasts as long as a partition knows the producer. It forgets one whose last batch is older than
 //! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51).
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -14,7 +13,7 @@ use tribunal_engine::variant::TransactionProtocol;
 use super::super::FinishedRun;
 use super::Excuse;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::holds;
+use crate::evidence::view::Append;
 
 impl FinishedRun<'_> {
     /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
@@ -31,11 +30,9 @@ impl FinishedRun<'_> {
             return None;
         }
         let (appends, sent) = (&self.partition(partition)?.appends, self.history.send(record)?.invoked);
-        let written = |offset: Offset| {
-            let here = appends.iter().filter(|append| holds(&append.batch, offset, None));
-            here.min_by_key(|append| Reverse(append.batch.epoch))
-        };
         let places = self.places_of_its_session(record, partition, within);
+        let first = first_writes(appends, &places);
+        let written = |offset: Offset| first.get(&offset).copied();
         let is_silence = |((offset, last), next): ((&Offset, &RecordId), &Offset)| {
             let next = written(*next).filter(|next| sent <= next.at && *offset < next.batch.base)?;
             let stamped = match self.transaction_of(*last) {
@@ -88,10 +85,27 @@ impl FinishedRun<'_> {
     }
 }
 
+/// The first append of the latest epoch at each of these places. They may be all of a log, so it is walked through only once.
+fn first_writes<'a>(
+    appends: &'a [Append],
+    places: &BTreeMap<Offset, RecordId>,
+) -> BTreeMap<Offset, &'a Append> {
+    let mut first: BTreeMap<Offset, &Append> = BTreeMap::new();
+    for append in appends {
+        for (offset, _) in places.range(append.batch.base..=append.batch.last) {
+            let known = first.entry(*offset).or_insert(append);
+            if known.batch.epoch < append.batch.epoch {
+                *known = append;
+            }
+        }
+    }
+    first
+}
+
 #[cfg(test)]
 mod tests {
     use tribunal_engine::event::Event;
-    use tribunal_engine::id::ProducerId;
+    use tribunal_engine::id::{NodeId, ProducerId};
     use tribunal_engine::message::Acks;
 
     use super::*;
@@ -133,6 +147,19 @@ mod tests {
         }
         sample.log_is(&read);
         sample
+    }
+
+    #[test]
+    fn a_place_was_written_when_its_latest_epoch_first_came_there() {
+        let mut sample = sent();
+        for (broker, epoch) in [(1, 0), (2, 1), (3, 1), (1, 0)] {
+            sample.append(broker, 0, 2, epoch, broker < 3);
+        }
+        let record = RecordId { producer: 0, sequence: 0 };
+        let places = BTreeMap::from([(Offset(1), record), (Offset(7), record)]);
+        let first = first_writes(&sample.view.partitions[&sample.partition].appends, &places);
+        let found: Vec<_> = first.iter().map(|(offset, append)| (*offset, append.broker)).collect();
+        assert_eq!(found, [(Offset(1), NodeId(2))]);
     }
 
     #[test]

@@ -141,7 +141,10 @@ pub(in crate::checker) fn lost_what_it_stored(
     until: Option<Instant>,
 ) -> Option<Excuse> {
     let log = run.log_of_group(&stored.group);
-    run.coordinator_lost(&log, run.copied_by(&log, stored.since), until.unwrap_or(run.end))
+    run.coordinator_lost(&log, run.copied_by(&log, stored.since), until.unwrap_or(run.end)).or_else(|| {
+        let teller = run.view.groups.get(&stored.group)?.teller(stored.since)?;
+        run.deposed_uncleanly(&log, teller, stored.since)
+    })
 }
 
 /// The logs without which a group cannot commit.
@@ -151,7 +154,7 @@ pub(super) fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<T
     logs
 }
 
-fn transactions_of<'a>(
+pub(super) fn transactions_of<'a>(
     run: &'a FinishedRun<'_>,
     table: &'a ConsumerPlan,
 ) -> impl Iterator<Item = &'a Transaction> {
@@ -397,6 +400,15 @@ mod tests {
     fn an_unclean_election_of_the_groups_partition_may_take_a_commit() {
         let verdict = lost(2, |sample| sample.gambles_on_coordinator(59, 2, ElectionReason::Unclean));
         assert_eq!(allowed_by(&verdict), "unclean.leader.election.enable=true");
+    }
+
+    #[test]
+    fn a_commit_may_go_that_a_coordinator_took_after_an_unclean_election_had_deposed_it() {
+        let verdict =
+            |next: i32, why: ElectionReason| lost(2, |sample| sample.gambles_on_coordinator(15, next, why));
+        assert_eq!(allowed_by(&verdict(2, ElectionReason::Unclean)), "unclean.leader.election.enable=true");
+        assert_eq!(verdict(1, ElectionReason::Unclean), Verdict::Broken, "the new leader took it");
+        assert_eq!(verdict(2, ElectionReason::LeaderLost), Verdict::Broken, "the next one was in sync");
     }
 
     /// What is said of the first violation of a guarantee in this run.

@@ -1,17 +1,21 @@
 //! The marker that ends a transaction is a record like others, and may be lost like them. The coordinator does not write it again:
-//! the transaction stays open, or ends as the next one of its producer does. Readers learn of aborts from an index, which may rot.
+//! the transaction stays open, or ends as the next one of its producer does. Readers learn of aborts from an index, which may rot
+//! or be lost.
 
 use std::collections::BTreeSet;
 
 use tribunal_engine::event::{BatchId, Event};
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
+use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
-use super::Excuse;
+use super::{Excuse, blame_disk};
 use crate::evidence::history::{RecordId, Transaction};
 use crate::evidence::view::{Append, What};
+use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
+use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
     /// Whether the nearest marker behind a record at `offset` was an abort at `until`, whatever became of it later.
@@ -56,15 +60,50 @@ impl FinishedRun<'_> {
         offset: Offset,
         given: Option<Instant>,
     ) -> Option<Excuse> {
-        let (since, excuse) = self.rotten_index(partition)?;
+        let (rotten, lost) = (self.rotten_index(partition), self.lost_index(one, partition));
+        // An entry that is missing hides no record.
+        let hides = rotten.as_ref().map(|(_, excuse)| excuse.clone());
+        let (since, shows) = rotten.into_iter().chain(lost).min()?;
         let shown = self.history.committed_read.as_ref().and_then(|read| read.shows(partition, offset));
-        let is_misread = if self.was_commit_at(one, partition, offset, self.end)? {
+        if self.was_commit_at(one, partition, offset, self.end)? {
             let mut log = self.history.final_reads.get(partition)?.iter();
-            shown == Some(false) && log.any(|(at, _)| *at == offset)
+            let is_hidden = shown == Some(false) && log.any(|(at, _)| *at == offset);
+            hides.filter(|_| is_hidden)
         } else {
-            given.map_or(shown == Some(true), |at| since <= at)
+            given.map_or(shown == Some(true), |at| since <= at).then_some(shows)
+        }
+    }
+
+    /// Since when a replica may lack a transaction in its index of aborted ones, and the excuse: a flush of the index lied, and the
+    /// power failed. Recovery builds the index anew from the recovery point on, so the broker must have noted one: it does that at
+    /// intervals, and when it stops.
+    fn lost_index(&self, one: &Transaction, wanted: &TopicPartition) -> Option<(Instant, Excuse)> {
+        let first_note = Instant::START.after(self.plan.cluster.config.log_flush_offset_checkpoint_interval);
+        let read_back = |broker: NodeId, since: Instant| {
+            let own = || self.view.happenings.iter().filter(|it| it.node == Some(broker) && since <= it.at);
+            let stopped = own().find(|it| it.what == What::Stopped);
+            let noted = stopped.map_or(first_note, |it| it.at.min(first_note));
+            let dark = own().find(|it| it.what == What::PowerLost && noted <= it.at)?;
+            let back = own().find(|it| {
+                dark.at <= it.at && matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted)
+            })?;
+            Some(back.at)
         };
-        is_misread.then_some(excuse)
+        let replicas = &self.partition(wanted)?.replicas;
+        let lost = self.faults.iter().filter_map(|fault| {
+            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
+            let has_lied = matches!(disk.kind, DiskFaultKind::FsyncLies { .. })
+                && disk.partition.as_ref().is_none_or(|only| only == wanted)
+                && matches!(disk.files, FileKind::All | FileKind::Index)
+                && fault.struck.is_some_and(|struck| struck > 0)
+                && fault.ended.is_none_or(|ended| one.began <= ended);
+            let since = fault.began.filter(|_| has_lied)?.max(one.began);
+            let hit = replicas.keys().filter(|broker| fault.targets.contains(&format!("broker {broker}")));
+            Some((hit.filter_map(|broker| read_back(*broker, since)).min()?, disk.kind))
+        });
+        let (since, fault) = lost.min_by_key(|(since, _)| *since)?;
+        let sentence = "The disk called the index of aborted transactions (.txnindex) durable, and the power took it. Kafka does not build it anew below the recovery point: readers of committed records get what was aborted.";
+        Some((since, blame_disk(fault, sentence)))
     }
 
     /// Excuses that a record at `offset` counts otherwise than its producer was told, because the marker behind it is gone.
@@ -160,10 +199,26 @@ impl FinishedRun<'_> {
             let until = self.marked(one, partition, offset).or_else(|| self.aborted_by(one))?;
             self.coordinator_lost(
                 &self.log_of_transactions(&one.id),
-                one.began,
+                self.forerunner(one, partition).unwrap_or(one).began,
                 until.max(one.ended.unwrap_or(until)),
             )
         })
+    }
+
+    /// An earlier transaction that wrote to the partition in the same epoch, though each should have its own: a coordinator that has
+    /// forgotten it gives its epoch out again. The leader takes the two for one, so it does not tell the coordinator of the second.
+    fn forerunner(&self, one: &Transaction, partition: &TopicPartition) -> Option<&Transaction> {
+        if self.plan.protocol.transactions != TransactionProtocol::EpochEach {
+            return None;
+        }
+        let wrote_here = |older: &Transaction| {
+            older.records.clone().any(|sequence| {
+                let send = self.history.send(RecordId { producer: older.producer, sequence });
+                send.is_some_and(|send| send.placed == Some(partition.partition))
+            })
+        };
+        let mut earlier = self.history.transactions.iter().take_while(|older| older.began < one.began);
+        earlier.find(|older| older.owner == one.owner && wrote_here(older))
     }
 
     /// When a coordinator that knows of a transaction has ended it at the latest. Faults may keep it from that.
@@ -187,7 +242,9 @@ impl FinishedRun<'_> {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::id::ProducerId;
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::ElectionReason;
+    use tribunal_engine::id::{NodeId, ProducerId};
 
     use super::*;
     use crate::checker::sample::plan;
@@ -246,6 +303,66 @@ mod tests {
         };
         assert_eq!(setting(40).as_deref(), Some(ROT));
         assert_eq!(setting(0), None);
+    }
+
+    #[test]
+    fn a_flush_that_lied_takes_an_abort_only_with_the_power_and_below_a_recovery_point() {
+        let setting = |files: &str, committed: bool, ends: &[What]| {
+            let mut run = TransactionSample::new();
+            run.transaction(
+                1,
+                if committed { TransactionEnd::Committed } else { TransactionEnd::Aborted(None) },
+            );
+            run.sample.log_is(&[(0, 0, 0)]);
+            run.committed_are(if committed { &[] } else { &[0] });
+            let sample = &mut run.sample;
+            let (partition, producer, at) = (sample.partition.clone(), ProducerId(7), Offset(1));
+            sample.event(1, Event::TransactionEnded { partition, producer, epoch: 1, committed, at });
+            let keys =
+                format!("action = \"fsync-lies\", target = \"disk(all-brokers)\", files = \"{files}\"");
+            sample.fault(&keys, &[1], Some(1));
+            for what in ends {
+                sample.process(1, what.clone());
+            }
+            let partition = sample.partition.clone();
+            sample.event(1, Event::Recovered { partition, end: Offset::ZERO });
+            let finding = sample.finish(TransactionsAtomic);
+            sample.allows(&TransactionsAtomic, &finding.violations[0]).map(|excuse| excuse.setting)
+        };
+        let both = [What::Stopped, What::PowerLost];
+        assert_eq!(setting("index", false, &both).as_deref(), Some("fsync-lies (illegal hardware)"));
+        assert_eq!(setting("log", false, &both), None, "the index was flushed");
+        assert_eq!(setting("index", true, &both), None, "a missing entry hides nothing");
+        assert_eq!(setting("index", false, &[What::Stopped]), None, "the page cache has it");
+        assert_eq!(setting("index", false, &[What::PowerLost]), None, "recovery reads the whole log");
+    }
+
+    #[test]
+    fn a_transaction_in_the_epoch_of_a_forgotten_one_may_have_no_end() {
+        let setting = |protocol: TransactionProtocol, dark: &[i32], epoch: i16| {
+            let mut run = TransactionSample::new();
+            run.sample.plan.protocol.transactions = protocol;
+            run.sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
+            let elected = Event::LeaderElected {
+                partition: TopicPartition::new("__transaction_state", 0),
+                leader: Some(NodeId(1)),
+                epoch: LeaderEpoch(0),
+                isr: [1, 2, 3].map(NodeId).to_vec(),
+                reason: ElectionReason::Created,
+            };
+            run.sample.event(100, elected);
+            run.transaction(1, TransactionEnd::Aborted(None));
+            dark.iter().for_each(|broker| run.sample.power_cycle(*broker, 1));
+            run.transaction(1, TransactionEnd::Aborted(None));
+            run.sample.history.transactions[1].owner.1 = epoch;
+            let (finished, second) = (run.sample.finished(), &run.sample.history.transactions[1]);
+            finished.end_lost(second, &run.sample.partition, Offset(1)).map(|excuse| excuse.setting)
+        };
+        let (each, all) = (TransactionProtocol::EpochEach, [1, 2, 3]);
+        assert_eq!(setting(each, &all, 0).as_deref(), Some("log.flush.interval.messages (default)"));
+        assert_eq!(setting(each, &all, 1), None, "it has an epoch of its own");
+        assert_eq!(setting(each, &[1], 0), None, "the coordinator has lost nothing");
+        assert_eq!(setting(TransactionProtocol::EpochOfProducer, &all, 0), None, "all have one epoch");
     }
 
     /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset

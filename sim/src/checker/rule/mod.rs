@@ -15,6 +15,7 @@ use tribunal_engine::time::Instant;
 use crate::evidence::history::RecordId;
 use crate::scenario::disk_fault::DiskFaultKind;
 
+mod absence;
 pub(super) mod compaction;
 mod coordinator;
 mod copies;
@@ -27,6 +28,7 @@ mod readership;
 pub(super) mod record;
 mod retention;
 mod rot;
+mod second_round;
 mod trail;
 pub(super) mod transaction;
 mod unclean;
@@ -75,6 +77,9 @@ type FirstSeen = BTreeMap<RecordId, (Offset, Instant)>;
 /// The offsets of a log that readers miss or mistake, for each batch that is not at its place.
 type Shifted = Vec<RangeInclusive<Offset>>;
 
+/// A record that a client got: at which offset, and when. The final read has no time.
+type Got = (Offset, Option<RecordId>, Option<Instant>);
+
 /// What rules have worked out of a run. There may be a violation for each of its records: what takes a walk through all of
 /// them is done once.
 #[derive(Clone, Debug, Default)]
@@ -89,6 +94,8 @@ pub struct Known<'a> {
     results: OnceCell<BTreeMap<(&'a TopicPartition, Offset), Vec<RecordId>>>,
     /// Where offsets of batches have rotted, for each replica.
     shifted: OnceCell<Vec<(TopicPartition, Shifted)>>,
+    /// All that clients got of each partition, by offset.
+    got: OnceCell<BTreeMap<&'a TopicPartition, Vec<Got>>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
 }

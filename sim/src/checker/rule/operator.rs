@@ -64,6 +64,7 @@ impl FinishedRun<'_> {
             ends.get(broker).is_some_and(|(at, end)| {
                 let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
                 self.lost_files(wanted, *broker, *at).is_some()
+                    || self.set_aside_for_rot(wanted, *broker, *at).is_some()
                     || *end == Offset::ZERO && dark.contains(broker)
             })
         };
@@ -100,6 +101,31 @@ mod tests {
         (1..).zip(ends).for_each(|(broker, end)| sample.power_cycle(broker, end));
         sample.event(100, Event::LeaderAwaited { partition: partition(), of: of.to_vec() });
         sample.judged(Guarantee::Recovers)
+    }
+
+    #[test]
+    fn a_log_that_is_set_aside_is_lost_only_if_its_topic_id_has_rotted() {
+        let judged = |broker: i32, file: &str| {
+            let mut sample = Sample::new();
+            sample.plan.protocol.last_resort = LastResort::LongestLog;
+            sample.plan.run.settle = sample.plan.recovery_time();
+            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            let partition = || TopicPartition::new("orders", 0);
+            sample.elect(1, 0, &[1]);
+            let (epoch, reason) = (LeaderEpoch(1), ElectionReason::LeaderLost);
+            sample.event(
+                100,
+                Event::LeaderElected { partition: partition(), leader: None, epoch, isr: Vec::new(), reason },
+            );
+            sample.rots(broker, file);
+            sample.comes_back_without_its_log(1);
+            sample.event(100, Event::LeaderAwaited { partition: partition(), of: Vec::new() });
+            sample.judged(Guarantee::Recovers)
+        };
+        assert_eq!(judged(1, "orders-0/partition.metadata"), "protocol=longest-log-leads");
+        assert_eq!(judged(2, "orders-0/partition.metadata"), "Broken", "on another disk");
+        assert_eq!(judged(1, "orders-1/partition.metadata"), "Broken", "of another log");
+        assert_eq!(judged(1, "orders-0/0.index"), "Broken", "another file");
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! A quorum survives the loss of fewer than half of its disks. It does not survive one that forgets: Raft relies on voters that
 //! still have what they have acknowledged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Violation};
@@ -21,14 +22,49 @@ const MANY_ELECTIONS: usize = 10;
 
 impl FinishedRun<'_> {
     /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them; or the only
-    /// one has, and leads without the metadata; or none leads for long enough to let a broker in.
+    /// one has, and leads without the metadata; or none leads for long enough to let a broker in; or the others cannot copy
+    /// the leader's log.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
         self.quorum_lost_by(self.end)
     }
 
     /// The same, by the faults that had begun at a time.
     pub(in crate::checker) fn quorum_lost_by(&self, at: Instant) -> Option<Excuse> {
-        self.disks_lost_by(at).or_else(|| self.broker_locked_out(at))
+        self.disks_lost_by(at)
+            .or_else(|| self.broker_locked_out(at))
+            .or_else(|| self.voters_wait_at_damage(at))
+    }
+
+    /// So many voters have come to a batch that rotted at the leader that it has no majority, and it has decided
+    /// nothing since.
+    fn voters_wait_at_damage(&self, at: Instant) -> Option<Excuse> {
+        let log = TopicPartition::cluster_metadata();
+        let (mut leader, mut waiting, mut since) = (None, BTreeSet::new(), at);
+        for happening in self.view.happenings.iter().take_while(|it| it.at <= at) {
+            let What::Event(event) = &happening.what else { continue };
+            match event {
+                Event::QuorumRoleChanged { role: QuorumRole::Leader, .. } => {
+                    leader = happening.node;
+                    waiting.clear();
+                }
+                Event::BatchDamaged { partition, .. } if *partition == log => {
+                    waiting.extend(happening.node);
+                    since = happening.at;
+                }
+                _ => {}
+            }
+        }
+        // What lay before the damage may still be committed with the next fetch.
+        let since = since.after(self.plan.cluster.config.quorum.fetch_timeout);
+        let mut later = self.view.happenings.iter().filter(|it| (since..=at).contains(&it.at));
+        let decides = later.any(|it| matches!(&it.what, What::Event(event) if event.tells_of_metadata()));
+        let is_stuck = !decides && waiting.len() * 2 >= self.view.voters.len();
+        (is_stuck && self.rotted(&log, leader?, at)).then(|| {
+            blame_disk(
+                ROT,
+                "Bits rotted in the metadata log of the active controller. The others cannot copy it and, as in Kafka, ask for it again and again without electing another: nothing more is decided.",
+            )
+        })
     }
 
     /// A broker that started again could not register while one controller followed the other, and the cluster has not had its
@@ -97,10 +133,11 @@ impl FinishedRun<'_> {
 
     /// The fault of its disk that may have spoiled a voter's files by the end of this time: bits rotted and it started within the
     /// time, or flushes lied or failed and it lost its power. Disks of controllers that are no brokers have no faults.
-    fn spoiled(&self, voter: NodeId, time: &RangeInclusive<Instant>) -> Option<DiskFaultKind> {
+    /// Rot counts only in files that have `kind` in their name.
+    fn spoiled(&self, voter: NodeId, kind: &str, time: &RangeInclusive<Instant>) -> Option<DiskFaultKind> {
         let log = TopicPartition::cluster_metadata();
         let rot =
-            self.rot_in(&log, "").filter(|rot| rot.node == voter).map(|rot| (rot.at, ROT, What::Started));
+            self.rot_in(&log, kind).filter(|rot| rot.node == voter).map(|rot| (rot.at, ROT, What::Started));
         let flushes = self.bad_flushes(&log, voter).map(|(began, fault)| (began, fault, What::PowerLost));
         rot.chain(flushes).find_map(|(began, fault, shown_by)| {
             let shown = brokers_struck(self, began.max(*time.start()), *time.end(), |what| *what == shown_by);
@@ -108,9 +145,12 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// Excuses that the quorum contradicts itself at a time: before the last election a voter came back with spoiled files. One that
+    /// Excuses that the quorum contradicts itself: before the last election a voter came back with spoiled files. One that
     /// has noticed its loss must not help the wrong candidate, and excuses nothing.
-    pub(crate) fn voter_forgot_by(&self, at: Instant) -> Option<Excuse> {
+    pub(crate) fn voter_forgot(&self, contradiction: &Violation) -> Option<Excuse> {
+        let at = contradiction.at?;
+        // Without an offset it is a second leader of an epoch. Epochs and votes have a file of their own, which no cut log changes.
+        let kind = if contradiction.offset.is_some() { "" } else { QUORUM_STATE };
         let mut earlier = self.view.happenings.iter().rev().filter(|it| it.at <= at);
         let elected = earlier
             .find(|it| {
@@ -121,7 +161,7 @@ impl FinishedRun<'_> {
             matches!(what, What::Event(Event::MetadataLost { .. }))
         });
         let mut unaware = self.view.voters.keys().filter(|voter| !noticed.contains(*voter));
-        let fault = unaware.find_map(|voter| self.spoiled(*voter, &(Instant::START..=elected)))?;
+        let fault = unaware.find_map(|voter| self.spoiled(*voter, kind, &(Instant::START..=elected)))?;
         Some(blame_disk(
             fault,
             "A controller came back without metadata that it had acknowledged, and voted as if it had never had it. Kafka does not notice that: the controllers forgot what they had decided.",
@@ -140,7 +180,7 @@ impl FinishedRun<'_> {
                 .filter(|it| it.node == Some(*voter) && it.at > ran && it.what == What::DiskFailed);
             // A disk that fails ends a process once: it is started again when the disk is sound.
             let again = halts.count() > 1;
-            Some((*voter, self.spoiled(*voter, &(ran..=self.end)).filter(|_| again)?))
+            Some((*voter, self.spoiled(*voter, "", &(ran..=self.end)).filter(|_| again)?))
         };
         let down: Vec<(NodeId, DiskFaultKind)> = self.view.voters.keys().filter_map(fails_to_start).collect();
         let state = pending.partition.as_ref().and_then(|partition| self.view.partitions.get(partition));
@@ -222,13 +262,37 @@ mod tests {
     }
 
     #[test]
+    fn the_quorum_may_stand_still_while_most_voters_wait_at_rot_in_the_log_of_the_leader() {
+        let is_allowed = |leader: i32, waiting: &[i32], then: Option<Event>| {
+            let mut sample = struck("disk-corrupt", &[]);
+            sample.plan.cluster.config.quorum.fetch_timeout = Duration::ZERO;
+            sample.event(leader, role(QuorumRole::Leader));
+            for voter in waiting {
+                let partition = TopicPartition::cluster_metadata();
+                sample.event(*voter, Event::BatchDamaged { partition, at: Offset(5), file: None });
+            }
+            if let Some(event) = then {
+                sample.event(leader, event);
+            }
+            sample.finished().quorum_lost().is_some()
+        };
+        assert!(is_allowed(1, &[2, 3], None));
+        assert!(!is_allowed(1, &[2, 2], None), "the third makes a majority");
+        assert!(!is_allowed(2, &[1, 3], None), "the disk of the leader is sound");
+        assert!(!is_allowed(1, &[2, 3], Some(role(QuorumRole::Leader))), "there was an election");
+        let decided = Event::BrokerRegistered { broker: NodeId(2), broker_epoch: BrokerEpoch(9) };
+        assert!(!is_allowed(1, &[2, 3], Some(decided)), "they have got past it");
+    }
+
+    #[test]
     fn metadata_may_be_lost_only_by_an_election_after_a_voter_came_back_with_spoiled_files() {
         let allowed = |action: &str, then: &[What]| {
             let mut sample = struck(action, then);
             sample.event(3, role(QuorumRole::Leader));
             sample.process(1, What::PowerLost);
             sample.process(1, What::Started);
-            let violation = Violation { at: Some(sample.tick()), ..Violation::saying(String::new()) };
+            let (at, offset) = (Some(sample.tick()), Some(Offset(5)));
+            let violation = Violation { at, offset, ..Violation::saying(String::new()) };
             sample.allows(&MetadataQuorumSafe::default(), &violation).map(|excuse| excuse.setting)
         };
         let (crash, dark) = ([What::Crashed, What::Started], [What::PowerLost, What::Started]);
@@ -239,6 +303,20 @@ mod tests {
         assert_eq!(allowed("disk-full", &dark), None);
         let noticed = What::Event(Event::MetadataLost { from: Offset(5), to: Offset(0) });
         assert_eq!(allowed("disk-corrupt", &[What::Started, noticed]), None);
+    }
+
+    #[test]
+    fn only_rot_in_the_votes_explains_a_second_leader_of_an_epoch() {
+        let is_allowed = |file: &str| {
+            let mut sample = Sample::new();
+            (1..=3).for_each(|voter| sample.event(voter, role(QuorumRole::Unattached)));
+            sample.rots(1, &format!("__cluster_metadata-0/{file}"));
+            sample.process(1, What::Started);
+            sample.event(1, role(QuorumRole::Leader));
+            let violation = Violation { at: Some(sample.tick()), ..Violation::saying(String::new()) };
+            sample.allows(&MetadataQuorumSafe::default(), &violation).is_some()
+        };
+        assert_eq!([QUORUM_STATE, "0.log"].map(is_allowed), [true, false]);
     }
 
     #[test]

@@ -107,7 +107,9 @@ impl FinishedRun<'_> {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::message::Acks;
+    use tribunal_engine::time::Instant;
 
     use super::*;
     use crate::checker::Checker as _;
@@ -194,6 +196,30 @@ mod tests {
         let send = send.clone();
         let excuse = run.finished(&sample.plan).retention(&sample.partition, Offset(0), &send);
         assert_eq!(excuse.map(|excuse| excuse.setting).as_deref(), Some("retention.ms=10"));
+    }
+
+    #[test]
+    fn a_deletion_takes_a_record_that_was_cut_if_a_later_leader_has_acknowledged_it() {
+        // Broker 1 cuts the record to follow broker 3, which leads epoch 2. Broker 2 keeps it, and deletes it in the end.
+        let is_taken = |acknowledged: Option<(i32, i32)>| {
+            let mut sample = Sample::new();
+            let partition = sample.partition.clone();
+            sample.append(1, 0, 0, 0, true);
+            sample.append(2, 0, 0, 0, false);
+            sample.truncate(1, 0);
+            sample.append(3, 0, 0, 2, true);
+            if let Some((broker, epoch)) = acknowledged {
+                sample.acknowledge(broker, 0, epoch, Acks::All, &[broker]);
+            }
+            sample.event(2, Event::LogStart { partition: partition.clone(), log_start: Offset(1) });
+            sample.view.partitions[&partition]
+                .deletion_of(Offset(0), Some(LeaderEpoch(0)), Instant::START)
+                .is_some()
+        };
+        assert!(is_taken(Some((2, 3))));
+        assert!(!is_taken(None), "it was given up");
+        assert!(!is_taken(Some((2, 1))), "that leader was deposed");
+        assert!(!is_taken(Some((3, 3))), "that leader has another record there");
     }
 
     #[test]

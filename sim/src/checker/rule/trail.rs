@@ -75,6 +75,20 @@ impl<'a> FinishedRun<'a> {
         self.append_of(partition, offset, given).map_or(given.epoch, |append| append.batch.epoch)
     }
 
+    /// Whether leaders acknowledged different batches at the offset of a record while its producer waited: it is not known
+    /// in which of them the record was.
+    pub(in crate::checker) fn is_in_doubt(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        send: &Send,
+    ) -> bool {
+        let given = self.acknowledgements(partition, offset, send);
+        let mut epochs = given.map(|given| self.epoch_of_batch(partition, offset, given));
+        let last = epochs.next();
+        epochs.any(|other| Some(other) != last)
+    }
+
     /// When the leader that acknowledged took what it acknowledged into its log.
     pub(super) fn append_of(
         &self,

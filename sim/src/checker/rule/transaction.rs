@@ -13,7 +13,7 @@ use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::Send;
+use crate::evidence::history::{Send, TransactionEnd};
 use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
@@ -54,7 +54,7 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     })
 }
 
-/// Whether the log is right, and the final read, or a reader who was `given` the record at that time, went by a rotten index.
+/// Whether the log is right, and the final read, or a reader who was `given` the record at that time, went by a damaged index.
 pub(in crate::checker) fn misread(
     run: &FinishedRun<'_>,
     torn: &Torn,
@@ -65,7 +65,32 @@ pub(in crate::checker) fn misread(
     places.find_map(|(partition, offset)| run.misread(one, partition, *offset, given))
 }
 
-/// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it.
+/// Whether the coordinator may have lost the epochs of those who had taken the `transactional.id` over, by the time that it
+/// committed a transaction of an older one.
+pub(in crate::checker) fn successor_forgotten(run: &FinishedRun<'_>, transaction: usize) -> Option<Excuse> {
+    let old = run.history.transactions.get(transaction)?;
+    let asked = old.asked?;
+    // The same epoch counts, too: a producer gets its next one with the end of that transaction.
+    let mut others = run.history.transactions.iter().filter(|one| {
+        one.id == old.id
+            && one.producer != old.producer
+            && one.owner.0 == old.owner.0
+            && one.owner.1 >= old.owner.1
+            && one.began < asked
+    });
+    // A producer begins without asking anybody. Only a commit shows that the coordinator still knew its epoch.
+    let last_known = others.clone().rfind(|one| {
+        one.owner.1 > old.owner.1 && one.end == TransactionEnd::Committed && !one.records.is_empty()
+    });
+    let stored = last_known.or_else(|| others.next())?.began;
+    let log = run.log_of_transactions(&old.id);
+    let lost = run.coordinator_lost(&log, run.copied_by(&log, stored), old.ended.unwrap_or(run.end))?;
+    let so = "The coordinator went back to an older epoch of the transactional.id: it fences nobody by those that it has lost.";
+    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+}
+
+/// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it,
+/// or knows it and cannot store its end.
 pub(in crate::checker) fn stays_open(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
@@ -77,7 +102,22 @@ pub(in crate::checker) fn stays_open(
     let written = appends.iter().find(|append| holds(&append.batch, offset, Some(epoch)))?.at;
     let open = run.history.transactions.iter();
     let mut open = open.filter(|one| one.began <= written && one.ended.is_none_or(|ended| written <= ended));
-    open.find_map(|one| run.end_lost(one, partition, offset))
+    let is_known =
+        |id: &str| run.history.committed_read.as_ref().is_some_and(|read| read.unfinished.contains_key(id));
+    open.find_map(|one| {
+        let not_stored = || run.blocked_by_rot(&run.log_of_transactions(&one.id));
+        run.end_lost(one, partition, offset).or_else(|| is_known(&one.id).then(not_stored)?)
+    })
+}
+
+/// Whether the transaction of an id may stay in a state: rot keeps its coordinator from storing the next one. Or its end
+/// is decided, and the log of its group does not take the marker.
+pub(in crate::checker) fn stays_unfinished(run: &FinishedRun<'_>, id: &str, state: &str) -> Option<Excuse> {
+    run.blocked_by_rot(&run.log_of_transactions(id)).or_else(|| {
+        let mut tables = run.plan.consumers.iter().filter(|_| state != "Ongoing");
+        let table = tables.find(|table| super::group::transactions_of(run, table).any(|one| one.id == id))?;
+        run.blocked_by_rot(&run.log_of_group(&table.group.as_ref()?.id))
+    })
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

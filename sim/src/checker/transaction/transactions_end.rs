@@ -34,19 +34,18 @@ impl Checker for TransactionsEnd {
             });
         }
         for (id, state) in read.into_iter().flat_map(|read| &read.unfinished) {
-            found.add(|| {
-                let text = format!(
-                    "the transaction of {id} stays in the state {state}, and nobody ends it: its producer cannot begin another"
-                );
-                Violation::saying(text)
-            });
+            found.add(|| Violation::saying(stays_in(id, state)));
         }
         let checked = read.map_or(0, |_| run.history.transactions.len() as u64);
         found.finding(self.guarantee(), checked, "transactions")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let (partition, offset) = (violation.partition.as_ref()?, violation.offset?);
+        let Some((partition, offset)) = violation.partition.as_ref().zip(violation.offset) else {
+            let mut unfinished = run.history.committed_read.as_ref()?.unfinished.iter();
+            let (id, state) = unfinished.find(|(id, state)| violation.text == stays_in(id, state))?;
+            return transaction::stays_unfinished(run, id, state);
+        };
         // With the records its end may have been lost.
         transaction::left_open_unverified(run.plan)
             .or_else(|| run.given_up(partition, offset))
@@ -62,8 +61,20 @@ impl Checker for TransactionsEnd {
     }
 }
 
+fn stays_in(id: &str, state: &str) -> String {
+    format!(
+        "the transaction of {id} stays in the state {state}, and nobody ends it: its producer cannot begin another"
+    )
+}
+
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::id::{NodeId, TopicPartition};
+    use tribunal_engine::log::directory_of;
+    use tribunal_engine::offset::Offset;
+
     use super::super::sample::TransactionSample;
     use super::*;
     use crate::evidence::history::TransactionEnd;
@@ -87,6 +98,37 @@ mod tests {
         assert_eq!(sample.finish(TransactionsEnd).violated(), 0);
         sample.is_stable_to(1);
         assert_eq!(sample.finish(TransactionsEnd).violated(), 1);
+    }
+
+    #[test]
+    fn a_transaction_may_stay_unfinished_while_rot_keeps_followers_from_a_log_that_it_needs() {
+        // The group writes transactions. A bit rots in this log at its leader, and broker 3 comes to it.
+        let is_allowed = |state: &str, topic: &str, index: i32, isr: &[i32]| {
+            let mut run = TransactionSample::new();
+            run.transaction(1, TransactionEnd::Unknown);
+            run.committed_are(&[]);
+            let sample = &mut run.sample;
+            let read = sample.history.committed_read.as_mut().expect("it was read");
+            read.unfinished.insert("shop".to_owned(), state.to_owned());
+            sample.history.producers[0].table = Some("audit".to_owned());
+            let config = &mut sample.plan.cluster.config;
+            config.transaction.state_log_num_partitions = 1;
+            config.group.offsets_topic_num_partitions = 1;
+            config.topic_defaults.min_insync_replicas = 2;
+            let partition = TopicPartition::new(topic, index);
+            sample.rots(1, &format!("{}/0.log", directory_of(&partition)));
+            sample.event(3, Event::BatchDamaged { partition: partition.clone(), at: Offset(3), file: None });
+            let isr = isr.iter().copied().map(NodeId).collect();
+            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(2), ElectionReason::LeaderLost);
+            sample.event(100, Event::LeaderElected { partition, leader, epoch, isr, reason });
+            let finding = sample.finish(TransactionsEnd);
+            sample.allows(&TransactionsEnd, &finding.violations[0]).is_some()
+        };
+        assert!(is_allowed("Ongoing", "__transaction_state", 0, &[1]));
+        assert!(!is_allowed("Ongoing", "__transaction_state", 0, &[1, 2]), "enough are in sync");
+        assert!(!is_allowed("Ongoing", "__transaction_state", 1, &[1]), "it is kept in another log");
+        assert!(is_allowed("PrepareCommit", "__consumer_offsets", 0, &[1]));
+        assert!(!is_allowed("Ongoing", "__consumer_offsets", 0, &[1]), "an abort can be decided");
     }
 
     #[test]

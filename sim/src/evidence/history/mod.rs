@@ -308,6 +308,20 @@ impl History {
         None
     }
 
+    /// The final read was given a record. A rotted offset can send it out of range, and so back to the start of the log: what it
+    /// gets again then stands there only once.
+    pub(crate) fn read_at_the_end(
+        &mut self,
+        partition: TopicPartition,
+        offset: Offset,
+        record: Option<RecordId>,
+    ) {
+        let found = self.final_reads.entry(partition).or_default();
+        if found.binary_search(&(offset, record)).is_err() {
+            found.push((offset, record));
+        }
+    }
+
     /// Which session of its producer sent a record, from 0.
     #[must_use]
     pub fn session(&self, record: RecordId) -> usize {

@@ -51,6 +51,8 @@ pub struct GroupView {
     forgotten: Vec<(String, Range<Instant>)>,
     /// The last epoch that a coordinator has told of; `None` for a classic group, whose members join before anything is stored.
     stored_epoch: Option<i32>,
+    /// Who told of commits and assignments, by time: a deposed coordinator that is alone in sync goes on storing them.
+    tellers: Vec<(Instant, Option<NodeId>)>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
     pub commits: Vec<AcceptedCommit>,
     /// Offsets that were dropped because they were too old.
@@ -81,7 +83,7 @@ pub struct Assigned {
     pub epoch: i32,
     /// Who gets what, by member id.
     pub assignments: Vec<(String, Vec<TopicPartition>)>,
-    /// Who was a member then.
+    /// Who was a member then. Who joins a deposed coordinator is not followed: there, all whom it names.
     pub members: Vec<String>,
 }
 
@@ -237,6 +239,12 @@ impl GroupView {
         self.forgotten.iter().find(|(id, out)| id == member && since < out.end).map(|(_, out)| out.start)
     }
 
+    /// The broker that told of a commit or an assignment at this very time.
+    pub(crate) fn teller(&self, at: Instant) -> Option<NodeId> {
+        let first = self.tellers.partition_point(|(told, _)| *told < at);
+        self.tellers.get(first).filter(|(told, _)| *told == at)?.1
+    }
+
     /// A broker has read the partition of `__consumer_offsets` that the group belongs to. If anything is stored of the
     /// group, it has said so just before, with [`Event::GroupLoaded`].
     pub(super) fn moved(&mut self, at: Instant, coordinator: Option<NodeId>) {
@@ -291,7 +299,8 @@ impl GroupView {
 
     /// Takes what a coordinator says of this group.
     pub(super) fn take(&mut self, at: Instant, node: Option<NodeId>, event: &Event) {
-        if self.coordinator.is_some() && node != self.coordinator && lives_in_memory(event) {
+        let is_deposed = self.coordinator.is_some() && node != self.coordinator;
+        if is_deposed && lives_in_memory(event) {
             if let Event::GroupMemberLeft { member, why, .. } = event {
                 self.perhaps_left.insert(member.clone(), *why);
             }
@@ -324,11 +333,17 @@ impl GroupView {
                 self.note_size(at);
             }
             Event::GroupAssigned { epoch, assignments, .. } => {
+                let members = if is_deposed {
+                    assignments.iter().map(|(member, _)| member.clone()).collect()
+                } else {
+                    self.members.keys().cloned().collect()
+                };
+                self.tellers.push((at, node));
                 self.assignments.push(Assigned {
                     at,
                     epoch: *epoch,
                     assignments: assignments.clone(),
-                    members: self.members.keys().cloned().collect(),
+                    members,
                 });
             }
             Event::GroupStable { .. } => {
@@ -337,6 +352,7 @@ impl GroupView {
                 }
             }
             Event::OffsetCommitted { partition, offset, member, epoch, current_epoch, fenced, .. } => {
+                self.tellers.push((at, node));
                 self.committed.insert(partition.clone(), *offset);
                 self.commits.push(AcceptedCommit {
                     at,

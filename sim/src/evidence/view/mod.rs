@@ -17,6 +17,7 @@ use std::ops::{Range, RangeInclusive};
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::log::{OWNER_FILE, directory_of};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::storage::FileName;
@@ -282,7 +283,21 @@ impl PartitionView {
             let mut later = later.take_while(|append| append.at <= until);
             later.any(|append| append.broker == cut.broker && covers(&append.batch))
         };
-        truncations.any(|cut| cut.to <= offset && cut.lost.iter().any(covers) && !is_back(cut))
+        let is_overruled = |cut: &Cut| self.acknowledged_again(offset, epoch).is_some_and(|at| cut.at < at);
+        truncations
+            .any(|cut| cut.to <= offset && cut.lost.iter().any(covers) && !is_back(cut) && !is_overruled(cut))
+    }
+
+    /// When a record was last acknowledged by a leader that had it, and that is later than all who wrote at its offset. One unclean
+    /// election brings back what another gave up, and the leader knows the retry.
+    fn acknowledged_again(&self, offset: Offset, epoch: LeaderEpoch) -> Option<Instant> {
+        let written = self.appends.iter().filter(|append| holds(&append.batch, offset, None));
+        let newest = written.map(|append| append.batch.epoch).max()?;
+        let had_it = |given: &Acknowledgement| {
+            self.held(given.broker, offset, given.at).is_some_and(|append| append.batch.epoch == epoch)
+        };
+        let mut all = self.acknowledgements_between(offset, Instant::START, None);
+        all.find(|given| given.epoch > newest && had_it(given)).map(|given| given.at)
     }
 
     /// The first deletion since a time that took the record at `offset`, which is of `epoch` if that is known.
@@ -299,8 +314,11 @@ impl PartitionView {
             had => had == epoch,
         };
         let found = later.find(|one| one.log_start > offset && (epoch.is_none() || took(one)))?;
-        let was_given_up =
-            |epoch| self.was_truncated(offset, epoch, found.at) || self.was_replaced(offset, epoch, found.at);
+        let was_given_up = |epoch| {
+            self.was_truncated(offset, epoch, found.at)
+                || self.was_replaced(offset, epoch, found.at)
+                    && self.acknowledged_again(offset, epoch).is_none()
+        };
         (!epoch.is_some_and(was_given_up)).then_some(found)
     }
 
@@ -467,6 +485,13 @@ pub struct Rot {
     pub file: FileName,
 }
 
+impl Rot {
+    /// Whether it struck the file that says to which topic a broker's log belongs.
+    pub(crate) fn is_in_topic_id(&self, log: &TopicPartition, broker: NodeId) -> bool {
+        self.node == broker && &*self.file.name == OWNER_FILE && self.file.directory == directory_of(log)
+    }
+}
+
 /// The cluster as seen from outside.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterView {
@@ -572,6 +597,7 @@ impl ClusterView {
                         | Event::BatchDamaged { .. }
                         | Event::Recovered { .. }
                         | Event::RecoveryCut { .. }
+                        | Event::ReplicaSetAside { .. }
                         | Event::LogShrank { .. }
                 ) {
                     self.internal_moves.push(happening.clone());
@@ -720,6 +746,8 @@ impl ClusterView {
                 replica.log_start = *log_start;
                 replica.high_watermark = replica.high_watermark.max(*log_start);
             }
+            // The broker takes its log for another topic's. The replica stays, and `Recovered` says what it has lost.
+            Event::ReplicaSetAside { .. } if self.rot.iter().any(|rot| rot.is_in_topic_id(name, node)) => {}
             Event::ReplicaRemoved { .. } | Event::ReplicaSetAside { .. } => {
                 drop(partition.replicas.remove(&node));
             }

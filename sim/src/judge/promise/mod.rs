@@ -24,12 +24,14 @@
 //! | | a leader still has it, above the high watermark of a cluster that has not recovered | not judged |
 //! | | any acks, deleted when it was older than `retention.ms`, or with `retention.bytes` set | not lost if every group and consumer of the partition had read it; else allowed: that setting |
 //! | order reversed | idempotence, one session of the producer | broken, but after an unclean election or a loss with the power as above |
+//! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
 //! | | idempotence, two sessions | allowed: `enable.idempotence=true` |
 //! | | acks=0 | allowed |
 //! | | several requests in flight and retries | allowed: `enable.idempotence=false`, `max.in.flight.requests.per.connection` |
 //! | | one request in flight or no retries, and one of the two was never acknowledged, or does not stand where it was acknowledged | allowed: `enable.idempotence=false` |
 //! | | otherwise | broken |
 //! | record stored twice | idempotence | broken, but after an unclean election or a loss with the power as above |
+//! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
 //! | | retries | allowed: `enable.idempotence=false` |
 //! | | no retries | broken |
 //! | offset held another record than acknowledged | wherever the loss of that record is allowed | allowed |
@@ -45,6 +47,7 @@
 //! | | nobody was given it, and by then compaction had removed it from some replica | allowed: `cleanup.policy=compact` |
 //! | | an unclean election, or a loss with the power as above, took the record's place in the log | allowed |
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
+//! | two owners of a partition | the older is static, and work or a fault kept it from a rebalance (KIP-848: from polling) for `max.poll.interval.ms` | allowed: `group.instance.id` and `max.poll.interval.ms` |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
 //! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs | allowed: `disk-corrupt` |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
@@ -54,22 +57,28 @@
 //! | | the same with copies that were cut because bits had rotted; or a coordinator could not read its rotten copy | allowed: `disk-corrupt` |
 //! | | no eligible leader replicas, and the last one in sync lost its power or its files | allowed: `eligible.leader.replicas.version=0` |
 //! | | otherwise | broken |
+//! | a producer commits after another took its `transactional.id` | the log of the coordinator lost the newer epochs like a commit | allowed: what allows that loss |
+//! | | otherwise | broken |
 //! | committed offset goes back | the log it counts in lost records, as above | allowed |
 //! | | otherwise | broken |
 //! | transaction counts otherwise than its producer was told, or stays open | its marker was lost like a record; the log of its coordinator lost it like a commit | allowed: what allows that loss |
 //! | | it is read otherwise than its marker says, and a replica has read its indexes back after bits rotted | allowed: `disk-corrupt` |
-//! | two owners of a partition, a zombie's commit taken, an assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
+//! | | it was aborted and is read, a flush of an index lied, and the power failed when a recovery point could have been noted | allowed: `fsync-lies` |
+//! | partition left to nobody, and a group that stands still there | cooperative, and the static member that had to give it up came back under a new id in that generation | allowed: `group.instance.id` and `partition.assignment.strategy` |
+//! | any other two owners of a partition, a zombie's commit taken, any other assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
 //! | two leaders in one epoch | anything | broken |
-//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | before the election a voter started after bits had rotted on its disk, or lost its power after flushes had lied or failed | allowed: that fault of the disk, which also allows lost records and what is violated from then on |
+//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | before the election a voter started after bits had rotted in its metadata (for two leaders: in `quorum-state`), or lost its power after flushes had lied or failed | allowed: that fault of the disk, which also allows lost records and what is violated from then on |
 //! | | otherwise | broken: controllers sync before they count |
 //! | replicas differ below the high watermark | while the cluster runs, after an unclean election or a loss with the power as above | allowed: followers cut what differs when they fetch |
 //! | | bits rotted in one of the logs | allowed: `disk-corrupt` |
 //! | | on the disks at the end, or otherwise | broken |
 //! | high watermark back | unclean election, or a loss with the power as above | allowed |
 //! | | otherwise | broken |
-//! | not recovered | bits rotted in a log: nothing repairs them | allowed: `disk-corrupt` |
+//! | not recovered | bits rotted in the records of that partition, or of a coordinator if no leader or replica is missed: nothing repairs them | allowed: `disk-corrupt` |
 //! | | a node is missed that cannot start, because rot, or flushes that lied or failed, have spoiled the files of its controller | allowed: that fault of the disk |
 //! | | most controllers lost their disks | allowed: `controllers` |
+//! | | a broker cannot register again, because controllers depose every idle leader | allowed: `controller.quorum.fetch.timeout.ms` |
+//! | | writes have heaped up and still get through | undecided: raise `settle` |
 //! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
 //! | | otherwise | broken: all other faults are healed by then |
@@ -147,8 +156,8 @@ fn judgement<'a>(plan: &Plan, run: &RunOutcome, finding: &'a Finding) -> Judgeme
     let finished = run.finished(plan);
     // Controllers that have forgotten what they decided elect replicas that are not in sync, and give epochs out again.
     let contradicted =
-        run.finding(Guarantee::MetadataQuorumSafe).and_then(|quorum| quorum.violations.first()?.at);
-    let forgotten = contradicted.and_then(|since| Some((since, finished.voter_forgot_by(since)?)));
+        run.finding(Guarantee::MetadataQuorumSafe).and_then(|quorum| quorum.violations.first());
+    let forgotten = contradicted.and_then(|first| Some((first.at?, finished.voter_forgot(first)?)));
     // These are dated by the acknowledgement, and the record may have gone at any later time.
     let is_undated =
         matches!(finding.guarantee, Guarantee::NoAckedRecordLost | Guarantee::OffsetMeansOneRecord);

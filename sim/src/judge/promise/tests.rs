@@ -13,7 +13,6 @@ use crate::checker::sample::{Sample, plan};
 use crate::checker::{Recovery, Violation};
 use crate::evidence::history::SendOutcome;
 use crate::evidence::view::What;
-use crate::run::FaultRecord;
 
 const MANY_IN_FLIGHT: (&str, &str) = ("= 5, \"retries\" = 10", "= 5, \"retries\" = 10");
 const ONE_IN_FLIGHT: (&str, &str) = ("= 5, \"retries\" = 10", "= 1, \"retries\" = 10");
@@ -257,6 +256,25 @@ fn a_loss_of_what_every_replica_had_flushed_is_broken() {
 }
 
 #[test]
+fn unsynced_copies_that_went_with_the_power_do_not_hide_a_lost_disk() {
+    let judged = |is_replaced: bool| {
+        let mut sample = Sample::new();
+        sample.plan.topics.iter_mut().for_each(|topic| topic.config.log.flush_messages = 1);
+        sample.view.partitions.values_mut().for_each(|state| state.min_insync_replicas = 1);
+        acked_on(&mut sample, Acks::All, &[1], &[1, 2, 3]);
+        [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+        [2, 3].into_iter().for_each(|broker| sample.append(broker, 0, 0, 0, false));
+        if is_replaced {
+            sample.fault("action = \"replace-disk\", target = \"broker 1\"", &[1], None);
+        }
+        sample.power_cycle(1, 0);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged(true), "min.insync.replicas=1");
+    assert_eq!(judged(false), "Broken", "it was flushed, and the disk is sound");
+}
+
+#[test]
 fn a_loss_of_the_only_copy_that_min_insync_replicas_1_asked_for_names_that_setting() {
     let mut sample = Sample::new();
     let partition = sample.partition.clone();
@@ -393,7 +411,7 @@ fn a_fault_of_disks_that_changed_nothing_tests_nothing() {
     sample.log_is(&[(0, 0, 0)]);
     assert_eq!(
         verdict(&sample, Guarantee::NoAckedRecordLost),
-        Verdict::NotTested { reason: "fault disk (fsync-error) changed no operation of a disk".to_owned() }
+        Verdict::NotTested { reason: "fault one (fsync-error) changed no operation of a disk".to_owned() }
     );
 }
 
@@ -847,6 +865,22 @@ fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_unclean
     assert_eq!(judged(0, true, What::Crashed), Verdict::Broken, "nothing explains the gap");
     assert_eq!(judged(2, false, What::Crashed), Verdict::Broken, "it had not come so far");
     assert_eq!(judged(2, true, What::Paused), Verdict::Broken, "it was eligible");
+}
+
+#[test]
+fn a_copy_goes_with_a_log_that_is_set_aside_for_a_rotten_topic_id() {
+    let judged = |file: &str, reason: ElectionReason| {
+        let mut sample = Sample::new();
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.rots(1, file);
+        sample.comes_back_without_its_log(1);
+        sample.elect_because(reason, 1, 1, &[1]);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    let (id, eligible) = ("orders-0/partition.metadata", ElectionReason::EligibleReplicaReturned);
+    assert_eq!(judged(id, eligible), "disk-corrupt (rare hardware)");
+    assert_eq!(judged("orders-0/0.index", eligible), "Broken", "nothing explains that it is set aside");
+    assert_eq!(judged(id, ElectionReason::LastKnownLeader), "Broken", "the other copy was to be trusted");
 }
 
 #[test]

@@ -321,8 +321,8 @@ impl Cluster {
                     // In combined mode the broker goes first: it has something to say to the controller.
                     Ok(()) if is_controller => controller_stops.request(Duration::ZERO),
                     Ok(()) => end(),
-                    // Its only log directory cannot be read.
-                    Err(BootError::Disk(_)) => halt(),
+                    // Its only log directory cannot be read, or the controllers have forgotten metadata that it has applied.
+                    Err(BootError::Disk(_) | BootError::Metadata(_)) => halt(),
                     Err(error) => panic!("broker {node} could not start: {error}"),
                 }
             });

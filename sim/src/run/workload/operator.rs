@@ -249,7 +249,7 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
             for record in consumer.poll(POLL).await {
                 let mut history = load.history.borrow_mut();
                 let id = history.recognise(&record);
-                history.final_reads.entry(record.partition).or_default().push((record.offset, id));
+                history.read_at_the_end(record.partition, record.offset, id);
             }
         }
     })

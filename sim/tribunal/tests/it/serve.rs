@@ -693,6 +693,42 @@ fn a_log_that_was_set_aside_comes_back_when_the_cluster_knows_it_again() {
 }
 
 #[test]
+fn a_cluster_that_goes_on_with_older_metadata_keeps_the_records_of_later_epochs() {
+    let folder = folder("older-metadata");
+    let data = folder.join("data");
+    let arguments = ["--port", "0", "--brokers", "1", "--data", data.to_str().expect("UTF-8")];
+    let write = |word: &str| {
+        let served = Served::start(&arguments);
+        client(async |platform| {
+            if word == "one" {
+                create_one(&platform, &served.bootstrap, "orders").await;
+            }
+            produce(&platform, &served.bootstrap, "orders", &values(word)).await;
+        });
+        served.stop();
+    };
+    let (metadata, old) = (data.join("__cluster_metadata-0"), folder.join("old"));
+    write("one");
+    fs::create_dir(&old).expect("a folder");
+    for entry in fs::read_dir(&metadata).expect("a folder").flatten() {
+        fs::copy(entry.path(), old.join(entry.file_name())).expect("copied");
+    }
+    // Each start is a leader epoch.
+    write("two");
+    write("three");
+    fs::remove_dir_all(&metadata).expect("removed");
+    fs::rename(&old, &metadata).expect("moved back");
+    for note in ["committed-metadata", "__cluster_metadata-0/committed-metadata", ".kafka_cleanshutdown"] {
+        fs::remove_file(data.join(note)).expect("removed");
+    }
+    write("four");
+    let served = Served::start(&arguments);
+    let all = ["one", "two", "three", "four"].map(values).concat();
+    let read = client(async |platform| consume(&platform, &served.bootstrap, "orders", all.len()).await);
+    assert_eq!(read, all);
+}
+
+#[test]
 fn a_cluster_whose_metadata_is_gone_does_not_begin_anew_over_its_topics() {
     let data = folder("no-metadata").join("data");
     let arguments = ["--port", "0", "--brokers", "1", "--data", data.to_str().expect("UTF-8")];

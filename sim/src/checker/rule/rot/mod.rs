@@ -19,9 +19,25 @@ impl FinishedRun<'_> {
         of_kind.filter(move |rot| rot.file.directory == directory_of(log))
     }
 
-    /// Whether bits rotted in the records of a replica before `at`.
+    /// Whether bits rotted in the records of a replica before `at`, or rot has cost it all of them.
     pub(super) fn rotted(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> bool {
         self.rot_in(partition, ".log").any(|rot| rot.node == broker && rot.at <= at)
+            || self.set_aside_for_rot(partition, broker, at).is_some()
+    }
+
+    /// When a broker last set a log aside, no later than `at`, after rot in `partition.metadata`. The file has no checksum: with
+    /// another id in it, Kafka too takes the log for that of a deleted topic, and begins an empty one.
+    pub(super) fn set_aside_for_rot(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<Instant> {
+        let since = self.view.rot.iter().find(|rot| rot.is_in_topic_id(log, broker))?.at;
+        let all = if log.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
+        let mut then = all.iter().filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
+        let last = then.rfind(|it| matches!(&it.what, What::Event(Event::ReplicaSetAside { partition, .. }) if partition == log));
+        last.map(|it| it.at)
     }
 
     /// Since when a replica may go by a rotten index of aborted transactions, and the excuse. It reads the file only when it starts.
@@ -40,11 +56,15 @@ impl FinishedRun<'_> {
         all.any(|rot| violation.at.is_none_or(|at| rot.at <= at)).then(|| broken_disk(ROT))
     }
 
-    /// Excuses that a partition, or anything else (`None`), does not come back by itself: bits rotted in records that others have to
-    /// read. Groups and transactions of any partition depend on the logs of their coordinators.
-    pub(in crate::checker) fn rot_in_the_way(&self, of: Option<&TopicPartition>) -> Option<Excuse> {
-        let own = self.view.partitions.keys().filter(|name| of.is_none_or(|of| of == *name));
-        let mut needed = own.chain(self.view.internal_leaders.keys());
+    /// Excuses that a partition, or anything else, does not come back by itself: bits rotted in records that others have to
+    /// read. Groups and transactions of any partition depend on the logs of their coordinators. Its leader and its ISR do not.
+    pub(in crate::checker) fn rot_in_the_way(&self, pending: &Violation) -> Option<Excuse> {
+        let of = pending.partition.as_ref();
+        let is_of_replicas =
+            [": no leader", " is not in the ISR"].iter().any(|end| pending.text.ends_with(end));
+        let is_own = |name: &TopicPartition| of.is_none_or(|of| of == name);
+        let all = self.view.partitions.keys().chain(self.view.internal_leaders.keys());
+        let mut needed = all.filter(|log| is_own(log) || log.topic.is_internal() && !is_of_replicas);
         needed.any(|log| self.rot_in(log, ".log").next().is_some()).then(|| broken_disk(ROT))
     }
 }
@@ -61,6 +81,8 @@ mod tests {
             let mut sample = Sample::new();
             let other = sample.view.partitions[&sample.partition].clone();
             sample.view.partitions.insert(super::TopicPartition::new("orders", 1), other);
+            let offsets = super::TopicPartition::new("__consumer_offsets", 0);
+            sample.view.internal_leaders.insert(offsets, Some(super::NodeId(1)));
             sample.plan.run.settle = sample.plan.recovery_time();
             sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
             sample.rots(1, file);
@@ -68,6 +90,7 @@ mod tests {
         };
         assert_eq!(judged("orders-0/0.log"), "disk-corrupt (rare hardware)");
         assert_eq!(judged("orders-1/0.log"), "Broken");
+        assert_eq!(judged("__consumer_offsets-0/0.log"), "Broken");
         assert_eq!(judged("orders-0/0.timeindex"), "Broken");
     }
 }

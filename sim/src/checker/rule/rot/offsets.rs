@@ -1,6 +1,7 @@
 //! Rot in the offset of a batch. No checksum covers it, so brokers and clients take the batch for sound, at the wrong place.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use tribunal_engine::event::Event;
@@ -9,7 +10,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 use tribunal_engine::time::Instant;
 
-use super::super::{Excuse, ROT, Shifted, blame_disk};
+use super::super::{Excuse, Got, ROT, Shifted, blame_disk};
 use crate::checker::{FinishedRun, Violation};
 use crate::evidence::history::RecordId;
 use crate::evidence::view::{Append, What, holds};
@@ -61,31 +62,17 @@ impl FinishedRun<'_> {
     }
 
     /// Excuses what follows from a record that a client got at an offset where no leader has put it, after bits
-    /// rotted in a log. `is_meant` says by offset and time which reads count; the final read has no time.
+    /// rotted in a log. `is_meant` says by offset and time which reads `within` count; the final read has no time.
     pub(in crate::checker) fn moved_by_rot(
         &self,
         violation: &Violation,
+        within: RangeInclusive<Offset>,
         is_meant: impl Fn(Offset, Option<Instant>) -> bool,
     ) -> Option<Excuse> {
         let wanted = violation.partition.as_ref()?;
         let rot = |at| self.rot(&Violation { at, ..violation.clone() });
         rot(None)?;
-        let reads = self.history.readers.iter().flat_map(|reader| {
-            let here = reader
-                .reads
-                .iter()
-                .filter(move |it| reader.partitions.get(it.partition as usize) == Some(wanted));
-            here.map(|it| (it.offset, it.record, Some(it.at)))
-        });
-        let deliveries = self.history.members.iter().flat_map(|life| {
-            let here = life
-                .deliveries
-                .iter()
-                .filter(move |it| life.partitions.get(it.partition as usize) == Some(wanted));
-            here.map(|it| (it.offset, it.record, Some(it.at)))
-        });
-        let last = self.history.final_reads.get(wanted).into_iter().flatten().map(|it| (it.0, it.1, None));
-        let mut all = reads.chain(deliveries).chain(last);
+        let mut all = self.got(wanted, within).iter().copied();
         let is_moved = all.any(|(offset, record, at)| {
             is_meant(offset, at) && self.is_moved(wanted, offset, record, at) && rot(at).is_some()
         });
@@ -94,6 +81,37 @@ impl FinishedRun<'_> {
                 "Bits rotted in the offset of a batch, which no checksum covers: Kafka hands its records out at the wrong offset, and consumers go on from there.",
             )
         })
+    }
+
+    /// What readers, members and the final read got at these offsets. There may be a violation for each record, so it is sorted once.
+    fn got(&self, wanted: &TopicPartition, within: RangeInclusive<Offset>) -> &[Got] {
+        let history = self.history;
+        let all = self.known.got.get_or_init(|| {
+            let mut all: BTreeMap<&TopicPartition, Vec<Got>> = BTreeMap::new();
+            for reader in &history.readers {
+                for it in &reader.reads {
+                    let Some(name) = reader.partitions.get(it.partition as usize) else { continue };
+                    all.entry(name).or_default().push((it.offset, it.record, Some(it.at)));
+                }
+            }
+            for life in &history.members {
+                for it in &life.deliveries {
+                    let Some(name) = life.partitions.get(it.partition as usize) else { continue };
+                    all.entry(name).or_default().push((it.offset, it.record, Some(it.at)));
+                }
+            }
+            for (name, log) in &history.final_reads {
+                all.entry(name).or_default().extend(log.iter().map(|it| (it.0, it.1, None)));
+            }
+            for got in all.values_mut() {
+                got.sort_unstable_by_key(|it| it.0);
+            }
+            all
+        });
+        let here = all.get(wanted).map_or(&[][..], Vec::as_slice);
+        let (first, last) = within.into_inner();
+        let (from, to) = (here.partition_point(|it| it.0 < first), here.partition_point(|it| it.0 <= last));
+        here.get(from..to).unwrap_or_default()
     }
 
     /// Whether a record that was got at an offset belongs one flipped bit away, or no leader had written there.
@@ -115,5 +133,30 @@ impl FinishedRun<'_> {
         };
         own.is_some_and(|own| own.0.abs_diff(offset.0).is_power_of_two())
             || self.partition(partition).is_some_and(|state| !state.appends.iter().any(by_leader))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::message::Acks;
+
+    use super::*;
+    use crate::checker::sample::Sample;
+
+    #[test]
+    fn what_clients_got_is_found_by_its_offset() {
+        let mut sample = Sample::new();
+        let producer = sample.producer(Acks::All);
+        (0..3).for_each(|offset| {
+            sample.acked(producer, offset);
+        });
+        sample.log_is(&[(0, 0, 0), (1, 0, 1), (2, 0, 2)]);
+        sample.reader("audit", &[(0, 0, 0), (65, 0, 1), (2, 0, 2)]);
+        let run = sample.finished();
+        let offsets = |first: i64, last: i64| -> Vec<i64> {
+            run.got(&sample.partition, Offset(first)..=Offset(last)).iter().map(|it| it.0.0).collect()
+        };
+        assert_eq!((offsets(1, 1), offsets(3, 3)), (vec![1], vec![]));
+        assert_eq!(offsets(2, i64::MAX), [2, 2, 65]);
     }
 }

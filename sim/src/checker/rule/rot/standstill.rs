@@ -50,13 +50,15 @@ impl FinishedRun<'_> {
         (cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))).then(|| broken_disk(ROT))
     }
 
+    /// Excuses that a log takes no write with `acks=all` at the end of the run.
+    pub(in crate::checker) fn blocked_by_rot(&self, log: &TopicPartition) -> Option<Excuse> {
+        self.followers_wait_at_damage(log, self.end).then(|| broken_disk(ROT))
+    }
+
     /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
     fn waits_at_damage(&self, group: &Group<'_>, name: &TopicPartition, at: Instant) -> Option<bool> {
         let alone = Group { partitions: vec![name.clone()], lives: group.lives.clone(), ..*group };
         let lag = i64::try_from(Lag::of(&alone, self.view).at(at)).ok().filter(|lag| *lag > 0)?;
-        if self.needs_high_watermark_to_move(group.table, name) && self.followers_wait_at_damage(name, at) {
-            return Some(true);
-        }
         let (state, config) = (self.partition(name)?, &group.table.config);
         let (_, end) = state.readable.iter().rfind(|(since, _)| *since <= at)?;
         let topic = self.plan.topics.iter().find(|topic| topic.name == name.topic)?;
@@ -65,6 +67,12 @@ impl FinishedRun<'_> {
             read_committed: config.read_committed,
             index_interval: usize::try_from(topic.config.log.index_interval_bytes).ok()?,
         };
+        // After a restart a leader may know a lower high watermark than there was.
+        let has_all = state.legitimate_leader().is_some_and(|(_, it)| it.high_watermark <= place.position);
+        let is_held_back = has_all || self.needs_high_watermark_to_move(group.table, name);
+        if is_held_back && self.followers_wait_at_damage(name, at) {
+            return Some(true);
+        }
         let next = |broker: NodeId| {
             let log = self.replica_logs.get(&(name.clone(), broker))?;
             Some(place.next_in(log, state.replicas.get(&broker)?.end()))
@@ -118,7 +126,13 @@ impl FinishedRun<'_> {
             }
             None => usize::try_from(config.transaction.state_log_min_isr).unwrap_or(0),
         };
-        is_told && in_sync < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
+        // Nobody tells of a rotten offset: a follower refuses the batch, or takes it and is told to cut it off again.
+        let replicas = self.partition(log).into_iter().flat_map(|state| &state.replicas);
+        let mut ends = replicas.filter(|(broker, _)| Some(**broker) != led_by).map(|(_, it)| it.end());
+        let is_stuck = is_told
+            || ends
+                .any(|end| self.misplaced(log, end).or_else(|| self.misplaced(log, end.plus(-1))).is_some());
+        is_stuck && in_sync < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
     }
 }
 
@@ -222,6 +236,40 @@ mod tests {
         other.readable = vec![(Instant::START, Offset(10))];
         sample.sample.view.partitions.insert(TopicPartition::new("orders", 1), other);
         assert_eq!(sample.sample.judged(Guarantee::GroupsProgress), "Broken");
+    }
+
+    #[test]
+    fn a_group_may_wait_at_a_high_watermark_that_has_gone_back_while_followers_wait_at_damage() {
+        // Broker 2 needs the leader's batch at offset 10, which says on the disk that it lies at `stored`.
+        let verdict = |high_watermark: i64, is_told: bool, stored: i64| {
+            let batch = |base: i64| {
+                let mut builder = BatchBuilder::new(Compression::None);
+                builder.push(Timestamp(0), None, None, &[]);
+                let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
+                batch.with_position(Offset(base), LeaderEpoch(0))
+            };
+            let mut sample = stands_still(1, &[]);
+            let run = &mut sample.sample;
+            run.plan.consumers[0].config.auto_offset_reset = OffsetReset::Earliest;
+            let partition = run.partition.clone();
+            run.append(2, 0, 9, 0, false);
+            run.event(
+                1,
+                Event::Appended { partition: partition.clone(), batch: batch(10).id(), as_leader: true },
+            );
+            let log = [disk(&[]), batch(stored).to_bytes()].concat();
+            run.replica_logs.insert((partition.clone(), NodeId(1)), log.into());
+            run.elect(1, 1, &[1]);
+            run.high_watermark(1, high_watermark);
+            if is_told {
+                run.event(2, Event::BatchDamaged { partition, at: Offset(10), file: None });
+            }
+            run.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(5, true, 10), ROT);
+        assert_eq!(verdict(5, false, 266), ROT, "the offset has rotted");
+        assert_eq!(verdict(5, false, 10), "Broken", "no follower has come to damage");
+        assert_eq!(verdict(6, true, 10), "Broken", "a record can be read");
     }
 
     #[test]

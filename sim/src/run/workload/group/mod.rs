@@ -240,6 +240,16 @@ fn behind(records: &[ConsumedRecord]) -> Offsets {
     records.iter().map(position).collect()
 }
 
+/// How far a commit of the consumer's `positions` goes over the records. The position follows the last batch of a
+/// fetch, as in Kafka, so it may lie before a record whose offset has rotted.
+fn committed_behind(records: &[ConsumedRecord], positions: &Offsets) -> Offsets {
+    let lower = |(partition, mut next): (TopicPartition, Position)| {
+        next.offset = next.offset.min(positions.get(&partition)?.offset);
+        Some((partition, next))
+    };
+    behind(records).into_iter().filter_map(lower).collect()
+}
+
 /// Commits what is not committed; what could not be is left for the callback that gives the partitions up.
 async fn commit(consumer: &Consumer<SimPlatform>, diary: &Diary, uncommitted: &RefCell<Offsets>) {
     let offsets = uncommitted.borrow().clone();

@@ -20,7 +20,7 @@ use tribunal_engine::time::Instant;
 
 use super::diary::Diary;
 use super::listener::Listener;
-use super::{GOODBYE, Load, Member, POLL, Worker, behind};
+use super::{GOODBYE, Load, Member, POLL, Worker, committed_behind};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::workload::DeathGuard;
 use crate::run::workload::producer::told;
@@ -188,6 +188,11 @@ pub(super) async fn exactly_once(
     let worker = Worker::new(member, &diary, platform.clone(), stream.fork("work"));
     let id = output.config.transactional_id.clone().unwrap_or_default();
     while !member.members.must_leave(&member.host) {
+        let polled = session.poll(POLL).await;
+        if diary.take_events(session.consumer().take_events()).is_err() {
+            return Ended::Left;
+        }
+        let positions = session.consumer().positions();
         let done = RefCell::new(None);
         let work = async |transaction: &Transaction<'_, SimPlatform>, records: Vec<ConsumedRecord>| {
             let number = output.load.began(output.index, &id, transaction);
@@ -199,14 +204,10 @@ pub(super) async fn exactly_once(
                 answers.expect((), told(record, transaction.send_placed(wanted, placed)));
             }
             output.load.asks_for_commit(number);
-            let commits = diary.commits(&behind(&records));
+            let commits = diary.commits(&committed_behind(&records, &positions));
             done.replace(Some(Done { transaction: number, commits, answers }));
             true
         };
-        let polled = session.poll(POLL).await;
-        if diary.take_events(session.consumer().take_events()).is_err() {
-            return Ended::Left;
-        }
         let round = match polled {
             Ok(records) => session.process(records, work).await,
             Err(error) => Err(error),

@@ -15,6 +15,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Instant, Timestamp};
 
+use super::committed_behind;
 use super::diary::Diary;
 use super::listener::Listener;
 use crate::evidence::history::{CommitOutcome, MemberLife, Ownership, RecordId, Send, SendOutcome};
@@ -190,6 +191,16 @@ fn a_commit_ends_as_the_coordinator_said() {
     ];
     assert_eq!(commits.iter().map(|commit| commit.outcome.clone()).collect::<Vec<_>>(), expected);
     assert_eq!((commits[3].offset, commits[3].sent, commits[3].answered), (Offset(6), at(10), None));
+}
+
+#[test]
+fn a_transaction_commits_no_further_than_the_consumer_has_come() {
+    let noted = |offset: i64, position: i64| {
+        committed_behind(&[record(0, offset)], &offsets(&[(0, position), (1, 3)]))
+    };
+    assert_eq!(noted(15, 16), offsets(&[(0, 16)]));
+    assert_eq!(noted(15, 17), offsets(&[(0, 16)]), "a marker follows");
+    assert_eq!(noted(32_783, 17), offsets(&[(0, 17)]), "the offset of the record has rotted");
 }
 
 #[test]
