@@ -206,6 +206,7 @@ impl Broker {
             self.apply_partition(now, partition, Gone::Removed, effects);
         }
         self.set_strays_aside(effects);
+        self.pass_forgotten_producer_ids(effects);
     }
 
     /// Puts the settings that were changed while the cluster runs over `server.properties`: first the cluster's, then

@@ -22,6 +22,9 @@ use crate::time::{Instant, Now};
 /// Most requests that wait for a block; more are told to come back.
 const WAITING_MAX: usize = 1000;
 
+/// An id in a log that lies further beyond those given out was made up by a client. To go past it would take too many blocks.
+const FORGOTTEN_MAX: i64 = 10_000_000;
+
 /// Ids this broker may still hand out.
 #[derive(Debug)]
 struct Block {
@@ -51,6 +54,8 @@ pub(super) struct ProducerIds {
     current: Option<Block>,
     following: Option<Block>,
     asking: bool,
+    /// The highest id that its logs know, if the controller does not know that it gave it out.
+    forgotten: Option<ProducerId>,
     waiting: VecDeque<RequestContext>,
     next_expiration: Option<Instant>,
 }
@@ -120,6 +125,22 @@ impl Broker {
         }
     }
 
+    /// An operator may let a served cluster go on with older metadata, which gives ids out again. A log that knows one would take the
+    /// first batches of its new owner for retries, and drop them. So the broker uses up blocks until all lie beyond what its logs know.
+    pub(super) fn pass_forgotten_producer_ids(&mut self, effects: &mut Effects) {
+        if !self.settings.variant.quorum_memory.notes_committed() {
+            return;
+        }
+        let next = self.image.next_producer_id().0;
+        let known = self.replicas.values().flat_map(|replica| replica.log().producers().active());
+        let ahead =
+            known.map(|(id, _)| id).filter(|id| (0..FORGOTTEN_MAX).contains(&id.0.saturating_sub(next)));
+        self.producer_ids.forgotten = ahead.max();
+        if self.producer_ids.forgotten.is_some() {
+            self.ask_for_producer_ids(effects);
+        }
+    }
+
     pub(super) fn ask_for_producer_ids(&mut self, effects: &mut Effects) {
         if self.producer_ids.asking || !self.producer_ids.is_low() {
             return;
@@ -140,7 +161,9 @@ impl Broker {
             producer_id_len: length @ 1..,
         })) = outcome
         {
-            self.producer_ids.following = Some(Block::new(*producer_id_start, *length));
+            if self.producer_ids.forgotten.is_none_or(|known| known < *producer_id_start) {
+                self.producer_ids.following = Some(Block::new(*producer_id_start, *length));
+            }
             self.hand_out(effects);
             self.ask_for_producer_ids(effects);
         } else {

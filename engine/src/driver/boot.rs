@@ -61,8 +61,10 @@ pub async fn start_broker<P: Platform>(
     let last_shutdown = if left.is_some() { Shutdown::Clean } else { Shutdown::Unclean };
     let points = RecoveryPoints::read(platform.disk()).await?;
     let partitions = find_logs(&platform, settings.incarnation, &*observer).await?;
-    let mut logs = recover_logs(&platform, &partitions, defaults, last_shutdown, &points, &*observer).await?;
-    let mut previous_epoch = left.as_ref().map_or(BrokerEpoch::NONE, |left| left.broker_epoch);
+    let (mut logs, cut) =
+        recover_logs(&platform, &partitions, defaults, last_shutdown, &points, &*observer).await?;
+    let believed = left.as_ref().filter(|left| !has_cut_whole_log(left, &logs, &cut));
+    let mut previous_epoch = believed.map_or(BrokerEpoch::NONE, |left| left.broker_epoch);
     let mut high_watermarks = HighWatermarks::read(platform.disk()).await?;
     let mut shrunk = BTreeMap::new();
     let (mut whole, mut lost) = (WholeLogs::default(), LostLogs::default());
@@ -85,7 +87,7 @@ pub async fn start_broker<P: Platform>(
             let there: Vec<TopicPartition> = there.map(|log| log.partition().clone()).collect();
             let all = RecoveryPoints::default();
             logs.extend(
-                recover_logs(&platform, &there, defaults, Shutdown::Unclean, &all, &*observer).await?,
+                recover_logs(&platform, &there, defaults, Shutdown::Unclean, &all, &*observer).await?.0,
             );
             tell_lost(left, &logs, platform.clock().now(), &*observer);
         }
@@ -172,6 +174,7 @@ async fn find_logs<P: Platform>(
     Ok(partitions)
 }
 
+/// The logs, and how many bytes were cut from those that were damaged.
 async fn recover_logs<P: Platform>(
     platform: &P,
     partitions: &[TopicPartition],
@@ -179,13 +182,14 @@ async fn recover_logs<P: Platform>(
     shutdown: Shutdown,
     points: &RecoveryPoints,
     observer: &dyn Observer<Broker>,
-) -> Result<Vec<PartitionLog>, DiskError> {
-    let mut logs = Vec::new();
+) -> Result<(Vec<PartitionLog>, BTreeMap<TopicPartition, u64>), DiskError> {
+    let (mut logs, mut cuts) = (Vec::new(), BTreeMap::new());
     for partition in partitions {
         let (disk, partition) = (platform.disk(), partition.clone());
         let recovered = PartitionLog::recover_noted(disk, partition.clone(), defaults.log, shutdown, points);
         let (log, cut) = recovered.await?;
         if let Some(cut) = cut {
+            cuts.insert(partition.clone(), cut.bytes);
             let event = Event::RecoveryCut { partition, at: cut.at, bytes: cut.bytes, reason: cut.reason };
             observer.note(platform.clock().now(), &event);
         }
@@ -196,7 +200,7 @@ async fn recover_logs<P: Platform>(
         }
         logs.push(log);
     }
-    Ok(logs)
+    Ok((logs, cuts))
 }
 
 /// Gives logs that were set aside their names back, unless something else has them now: the controllers may have their
@@ -233,6 +237,20 @@ async fn rename<D: Disk>(disk: &D, from: &str, to: &str) -> Result<(), DiskError
     let file = FileName::new(&from.into(), "");
     disk.execute(DiskOp::Rename { file, to: to.into() }).await?;
     Ok(())
+}
+
+/// Whether recovery has cut a log of which no byte was missing. Kafka scans no log after a clean stop and would have kept
+/// the records behind the damage: who has dropped them must not stay eligible to lead.
+fn has_cut_whole_log(
+    left: &CleanShutdown,
+    logs: &[PartitionLog],
+    cut: &BTreeMap<TopicPartition, u64>,
+) -> bool {
+    logs.iter().any(|log| {
+        let found = cut.get(log.partition()).map(|bytes| log.kept_bytes().saturating_add(*bytes));
+        let closed = left.logs.get(log.partition());
+        closed.is_some_and(|closed| log.end_offset() < closed.end && found.is_some() && found == closed.bytes)
+    })
 }
 
 /// The logs that are not as they were closed.
@@ -301,6 +319,22 @@ mod tests {
         let heard = Heard::default();
         tell_lost(&left, &[log], Now { mono: Instant::START, wall: Timestamp(0) }, &heard);
         heard.0.take()
+    }
+
+    #[test]
+    fn a_stop_is_not_clean_if_recovery_itself_has_cut_records() {
+        let has_cut = |end: i64, cut: Option<u64>| {
+            let partition = TopicPartition::new("orders", 0);
+            let log = PartitionLog::new(partition.clone(), LogSettings::default());
+            let cut: BTreeMap<_, _> = cut.map(|bytes| (partition.clone(), bytes)).into_iter().collect();
+            let closed = ClosedLog { end: Offset(end), whole: None, topic: None, bytes: Some(100) };
+            let left = CleanShutdown { broker_epoch: BrokerEpoch(1), logs: [(partition, closed)].into() };
+            has_cut_whole_log(&left, &[log], &cut)
+        };
+        assert!(has_cut(5, Some(100)));
+        assert!(!has_cut(5, Some(50)), "somebody has shortened the file, which Kafka does not notice");
+        assert!(!has_cut(5, None), "or deleted it");
+        assert!(!has_cut(0, Some(100)), "no record went");
     }
 
     #[test]

@@ -15,7 +15,8 @@
 //! never synced, or was cut before a power loss and is back. Either way the log ends before it. Entries at the end of the log or beyond are dropped, as
 //! Kafka does at boot. But the checkpoint has no checksum either: if it is missing or unreadable, or refuted by batches
 //! that agree with each other, the batches alone decide. It is written anew wherever it differs from them, but for an
-//! epoch that begins at the end.
+//! epoch that begins at the end. The price: if a disk lies about the sync of a cut, old batches can come back before new ones
+//! unnoticed, as in Kafka. That looks the same as a checkpoint that has rotted.
 
 use super::checkpoint::Checkpoint;
 use super::epoch_cache::EpochCache;

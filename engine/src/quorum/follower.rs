@@ -73,7 +73,7 @@ impl Quorum {
     /// How long the leader may hold a fetch. Kafka's idle leader appends a record every 500 ms (`metadata.max.idle.interval.ms`),
     /// so its followers hear from it within any timeout that is not shorter. Here there is no such record, and they ask for an
     /// earlier answer instead. With a shorter timeout they depose every idle leader, as in Kafka.
-    fn fetch_wait(&self) -> Duration {
+    pub(super) fn fetch_wait(&self) -> Duration {
         let timeout = self.settings.config.fetch_timeout;
         if timeout < MAX_WAIT { MAX_WAIT } else { MAX_WAIT.min(timeout / 2) }
     }

@@ -92,6 +92,8 @@ impl Replica {
         log.share_flushes(settings.variant.flushes);
         // Until somebody knows better: what was noted before this boot, the leader, the first fetches of the followers.
         let high_watermark = log.start_offset();
+        // If all records were deleted it does not move again, and the producers of their transactions must expire all the same.
+        log.settle_producers(high_watermark);
         Replica {
             settings,
             topic_id,

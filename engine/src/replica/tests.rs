@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::config::{BrokerConfig, Properties};
+use crate::id::ProducerId;
 use crate::log::LogSettings;
 use crate::machine::Effect;
 use crate::message::{DivergingEpoch, FetchedPartition};
-use crate::record::{BatchBuilder, Compression, RecordBatch};
+use crate::record::{BatchBuilder, Compression, EndMarker, RecordBatch};
 use crate::storage::mem::MemoryDisk;
 use crate::time::Instant;
 
@@ -159,4 +160,23 @@ fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
     let mut bench = Bench::cutting_at(5);
     bench.perform_all();
     assert_eq!(bench.replica.log().latest_epoch(), Some(LeaderEpoch(0)), "a follower begins no epoch");
+}
+
+#[test]
+fn a_producer_expires_after_a_boot_though_all_records_were_deleted() {
+    let mut log = PartitionLog::new(TopicPartition::new("orders", 0), LogSettings::default());
+    let mut io = LogIo::default();
+    let end = EndMarker { commit: true, coordinator_epoch: 0 }.batch(ProducerId(1), 1, Timestamp(7));
+    log.append_as_leader(end, LeaderEpoch(0), &mut io);
+    let Bench { replica: other, .. } = Bench::cutting_at(4);
+    let disk = MemoryDisk::new();
+    for (op, completion) in io.drain().collect::<Vec<_>>() {
+        let done = disk.perform(op).expect("a disk in memory does not fail");
+        log.complete(completion, &done, &mut io);
+    }
+    log.advance_start(Offset(1), &mut io);
+    assert!(!log.producers().is_empty());
+    let mut replica = Replica::new(other.settings, other.topic_id, other.config, log);
+    replica.expire_producers(Timestamp(1007), Duration::from_millis(1000));
+    assert!(replica.log().producers().is_empty());
 }

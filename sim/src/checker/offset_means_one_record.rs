@@ -255,6 +255,7 @@ impl Checker for OffsetMeansOneRecord {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         record::disagreement(run, violation)
             .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, |_, _| true))
+            .or_else(|| run.leapt_to(violation.partition.as_ref()?, violation.offset?))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -94,22 +94,16 @@ fn a_leader_without_a_majority_resigns_after_one_and_a_half_fetch_timeouts() {
 }
 
 #[test]
-fn followers_wait_for_an_idle_leader_unless_the_fetch_timeout_is_below_half_a_second() {
-    let stays = |millis: u64| {
-        let fetch_timeout = Duration::from_millis(millis);
-        let config = QuorumConfig { fetch_timeout, ..Voters::default_config() };
-        let mut voters = Voters::with_config(3, ProtocolVariant::default(), config);
-        voters.run(seconds(10));
-        let roles = |voters: &Voters| voters.ids().into_iter().map(|id| voters.role(id)).collect::<Vec<_>>();
-        let first = roles(&voters);
-        (0..2000).all(|_| {
-            voters.wait(Duration::from_millis(1));
-            let is_same = roles(&voters) == first;
-            voters.run(Duration::from_millis(1));
-            is_same
-        })
+fn followers_ask_for_an_answer_within_a_fetch_timeout_of_half_a_second_or_more() {
+    let wait = |millis: u64| {
+        let config =
+            QuorumConfig { fetch_timeout: Duration::from_millis(millis), ..Voters::default_config() };
+        Voters::with_config(3, ProtocolVariant::default(), config)
+            .quorum(NodeId(FIRST))
+            .fetch_wait()
+            .as_millis()
     };
-    assert_eq!([400, 500, 2000].map(stays), [false, true, true]);
+    assert_eq!([400, 500, 900, 2000].map(wait), [500, 250, 450, 500]);
 }
 
 #[test]

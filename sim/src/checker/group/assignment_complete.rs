@@ -6,16 +6,18 @@
 //! without an owner is wrong when the assignment stands longer than a rebalance may take, or still stands at the end.
 //!
 //! Why not stricter: cooperative assignors leave a partition to nobody for one round, until its old owner has given it
-//! up (KIP-429). If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
+//! up (KIP-429). It does so when it polls, so a run can end between the rounds; if it dies, its session has to end first.
+//! If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use super::{Group, Stored, groups};
+use super::{Group, SLACK, Stored, groups};
 use crate::evidence::view::{Assigned, GroupView};
 use crate::scenario::Guarantee;
 
@@ -40,7 +42,7 @@ impl Checker for AssignmentComplete {
                 let until = stands_until(view, index);
                 let last = until.is_none() && !view.members.is_empty();
                 if last || until.is_some_and(|until| until.since(assigned.at) > patience) {
-                    incomplete(&group, assigned, until, &mut found);
+                    incomplete(run, &group, assigned, until, &mut found);
                 }
             }
             shared_instances(&group, view, &mut found);
@@ -89,10 +91,50 @@ fn illegal(group: &Group<'_>, assigned: &Assigned, found: &mut Found) {
     }
 }
 
-fn incomplete(group: &Group<'_>, assigned: &Assigned, until: Option<Instant>, found: &mut Found) {
+/// By when the second round must have begun, if a cooperative assignment holds the partition back for a member that had it.
+fn second_round_due(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    assigned: &Assigned,
+    partition: &TopicPartition,
+) -> Option<Instant> {
+    let member = group.table.config.membership.as_ref().filter(|member| {
+        member.group_protocol == GroupProtocol::Classic
+            && member.partition_assignment_strategy.iter().all(|one| *one == Assignor::CooperativeSticky)
+    })?;
+    let latest = assigned.at.after(group.patience(run.plan));
+    let dues = group.lives.iter().filter_map(|life| {
+        let owner = life.ownerships.iter().find(|owner| {
+            life.partition(owner.partition) == Some(partition)
+                && owner.from <= assigned.at
+                && owner.until.is_none_or(|until| assigned.at <= until)
+                && assigned.assignments.iter().any(|(named, _)| *named == owner.member)
+        })?;
+        let given_up = owner.until.unwrap_or(latest);
+        // The poll that gives the partition up may return records before the member has joined again.
+        let batch = life.deliveries.iter().filter(|one| (given_up..given_up.after(SLACK)).contains(&one.at));
+        let free = batch.map(|one| one.processed.unwrap_or(latest)).max().unwrap_or(given_up);
+        let due = free.after(SLACK).min(latest);
+        let died = life.ended.filter(|ended| *ended <= due);
+        Some(died.map_or(due, |died| died.max(assigned.at).after(member.session_timeout + SLACK)))
+    });
+    dues.max()
+}
+
+fn incomplete(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    assigned: &Assigned,
+    until: Option<Instant>,
+    found: &mut Found,
+) {
     let given: BTreeSet<&TopicPartition> =
         assigned.assignments.iter().flat_map(|(_, partitions)| partitions).collect();
     for partition in group.partitions.iter().filter(|partition| !given.contains(partition)) {
+        let due = second_round_due(run, group, assigned, partition);
+        if due.is_some_and(|due| until.unwrap_or(run.end) <= due) {
+            continue;
+        }
         let how_long = match until {
             Some(until) => format!("for {} ms", until.since(assigned.at).as_millis()),
             None => "to the end".to_owned(),
@@ -226,6 +268,48 @@ mod tests {
         sample.assigned(10, 1, &[("a", &[0]), ("b", &[])]);
         sample.assigned(15, 2, &[("a", &[0]), ("b", &[1])]);
         assert_eq!(sample.finish(AssignmentComplete).violated(), 0);
+    }
+
+    /// `a` has owned `orders/0` until then; at `when` it goes to nobody. The run ends at 60 s.
+    fn held_back(assignor: &str, when: u64, until: Option<u64>) -> GroupSample {
+        let config = format!(
+            "\"partition.assignment.strategy\" = \"org.apache.kafka.clients.consumer.{assignor}\", \
+             \"session.timeout.ms\" = 45000"
+        );
+        let mut sample = GroupSample::with(&[("\"session.timeout.ms\" = 10000", config.as_str())]);
+        let life = sample.life("billing-0", "a");
+        sample.joined(1, "a", None);
+        sample.joined(2, "b", None);
+        sample.owns(life, 0, 1, (5, until));
+        sample.assigned(when, 2, &[("a", &[1]), ("b", &[])]);
+        sample
+    }
+
+    #[test]
+    fn a_run_may_end_between_two_cooperative_rounds() {
+        let violated = |sample: &GroupSample| sample.finish(AssignmentComplete).violated();
+        let cooperative = |when, until| held_back("CooperativeStickyAssignor", when, until);
+        assert_eq!(violated(&cooperative(58_000, None)), 0);
+        assert_eq!(violated(&cooperative(58_000, Some(59_000))), 0);
+        assert_eq!(violated(&cooperative(58_000, Some(57_000))), 1, "nobody had to give it up");
+        assert_eq!(violated(&cooperative(30_000, None)), 1, "the owner has had its time");
+        assert_eq!(violated(&held_back("RangeAssignor", 58_000, None)), 1, "it needs one round");
+
+        let mut sample = cooperative(53_000, Some(54_000));
+        assert_eq!(violated(&sample), 1, "it gave the partition up and did not join again");
+        sample.works(0, 1, (54_000, 56_000));
+        assert_eq!(violated(&sample), 0, "it had a batch to finish");
+    }
+
+    #[test]
+    fn an_owner_that_dies_between_two_cooperative_rounds_is_waited_for_until_its_session_ends() {
+        let violated = |next: u64| {
+            let mut sample = held_back("CooperativeStickyAssignor", 10, None);
+            sample.dies(0, 20);
+            sample.assigned(next, 3, &[("b", &[0, 1])]);
+            sample.finish(AssignmentComplete).violated()
+        };
+        assert_eq!((violated(45_020), violated(55_000)), (0, 1));
     }
 
     #[test]

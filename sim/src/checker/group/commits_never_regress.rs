@@ -5,7 +5,8 @@
 //!
 //! Why not stricter: an offset that has expired is gone, and what comes after it starts anew; a tool that commits for
 //! an empty group may set any offset. A log that lost records, or commits, may excuse a step back, and so may a commit
-//! that arrives when its member has long given it up.
+//! that arrives when its member has long given it up, or a deleted position that is reset at
+//! a leader which has deleted less.
 
 use std::collections::BTreeMap;
 
@@ -54,6 +55,7 @@ impl Checker for CommitsNeverRegress {
         in_the_log
             .or_else(|| group::lost_what_it_stored(run, stored, violation.at))
             .or_else(|| group::came_late(run, stored, violation))
+            .or_else(|| group::began_again(run, stored, violation))
             .or_else(|| run.misplaced(violation.partition.as_ref()?, violation.offset?))
     }
 

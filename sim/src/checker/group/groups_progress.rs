@@ -700,6 +700,24 @@ mod tests {
     }
 
     #[test]
+    fn a_member_that_was_replaced_does_not_set_the_group_back() {
+        let violated = |index: u32, other_gets_it: u64| {
+            let mut sample = GroupSample::new();
+            without_timeouts(&mut sample);
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.high_watermark(10, 0, 9);
+            sample.owns(one, 0, 1, (10, None));
+            sample.owns(other, index, 2, (other_gets_it, None));
+            sample.committed(20, 0, 9, ("a", 1, 1));
+            sample.is_moved(one, 0, 40, (9, 5));
+            sample.finish(GroupsProgress).violated()
+        };
+        assert_eq!(violated(0, 30), 0);
+        assert_eq!(violated(0, 5), 1, "it is the last to have got the partition");
+        assert_eq!(violated(1, 30), 1, "the other got another partition");
+    }
+
+    #[test]
     fn a_commit_that_takes_the_rest_of_the_time_makes_a_poll_too_slow() {
         let standstill = |answered: u64| {
             let mut sample = sample();

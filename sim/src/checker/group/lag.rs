@@ -17,7 +17,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::Group;
-use crate::evidence::history::{PositionReset, Reader};
+use crate::evidence::history::{MemberLife, Reader};
 use crate::evidence::view::{Append, ClusterView, What};
 use crate::scenario::plan::Commit;
 
@@ -216,13 +216,27 @@ fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
     all
 }
 
-/// The positions that `auto.offset.reset`, or a log that was cut, gave to members.
+/// The positions that `auto.offset.reset`, or a log that was cut, gave to members. One whose partition has gone to another
+/// member may not know it yet and read on: where it stands is not where the group stands.
 fn resets<'a>(group: &Group<'a>) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> {
-    let lives = group.lives.clone();
-    lives.into_iter().flat_map(|life| {
-        let reset = |one: &PositionReset| Some((one.at, life.partition(one.partition)?, one.to));
-        life.resets.iter().filter_map(reset)
-    })
+    let mut positions = Vec::new();
+    for &life in &group.lives {
+        for one in &life.resets {
+            let Some(partition) = life.partition(one.partition) else { continue };
+            let own = last_got(life, partition, one.at);
+            let got_it_later = |other: &&MemberLife| last_got(other, partition, one.at) > own;
+            if own.is_none() || !group.lives.iter().any(got_it_later) {
+                positions.push((one.at, partition, one.to));
+            }
+        }
+    }
+    positions.into_iter()
+}
+
+/// When a member was last given a partition, up to a time.
+fn last_got(life: &MemberLife, partition: &TopicPartition, until: Instant) -> Option<Instant> {
+    let here = life.ownerships.iter().filter(|one| life.partition(one.partition) == Some(partition));
+    here.map(|one| one.from).filter(|from| *from <= until).max()
 }
 
 /// How far a group has ever processed, each time it got further.

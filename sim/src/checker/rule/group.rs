@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
+use tribunal_engine::event::Event;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
@@ -16,7 +17,7 @@ use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
-use crate::evidence::view::AcceptedCommit;
+use crate::evidence::view::{AcceptedCommit, What};
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
 
 /// Whether a group may have passed a record without processing it.
@@ -229,6 +230,46 @@ pub(in crate::checker) fn came_late(
         Excuse::new(
             format!("request.timeout.ms={}", config.request_timeout.as_millis()),
             "The member had gone on over another connection when the coordinator came to this request: Kafka keeps the order of requests within one connection only.",
+        )
+    })
+}
+
+/// Whether a lower commit follows from `earliest`: one leader had deleted the position, and the next one, which had deleted
+/// less, was asked where the log starts. In Kafka the start of a log reaches followers with their fetches, and nobody waits for it.
+pub(in crate::checker) fn began_again(
+    run: &FinishedRun<'_>,
+    higher: &Stored,
+    lower: &Violation,
+) -> Option<Excuse> {
+    let table = table_of(run, &higher.group)
+        .filter(|table| table.config.auto_offset_reset == OffsetReset::Earliest)?;
+    let (partition, offset, at) = (lower.partition.as_ref()?, lower.offset?, lower.at?);
+    let (commits, deletions) =
+        (&run.view.groups.get(&higher.group)?.commits, &run.partition(partition)?.deletions);
+    let elected_between = |since: Instant, until: Instant| {
+        let mut within = run.view.happenings.iter().filter(|it| since <= it.at && it.at <= until);
+        within.any(|it| {
+            matches!(&it.what, What::Event(Event::LeaderElected { partition: led, leader: Some(_), .. }) if led == partition)
+        })
+    };
+    let explains = |reset: &PositionReset| {
+        let Some(from) = reset.from.filter(|from| reset.to <= offset && offset < *from) else { return false };
+        // One reset is one step back. Auto-commit may commit the new position before the application sees it.
+        let mut since = commits.iter().filter(|one| one.partition == *partition && reset.at < one.at);
+        let is_next = !since.any(|one| one.at <= higher.since && one.offset != from);
+        let deleted = deletions.iter().find(|one| one.log_start > from);
+        is_next
+            && (reset.at <= at || reset.to == offset)
+            && deleted.is_some_and(|one| elected_between(one.at, reset.at.min(at)))
+    };
+    let mut lives = run.history.members.iter().filter(|life| life.group == higher.group);
+    let was_reset = lives.any(|life| {
+        life.resets.iter().any(|reset| life.partition(reset.partition) == Some(partition) && explains(reset))
+    });
+    was_reset.then(|| {
+        Excuse::new(
+            table.offset_reset(),
+            "One leader had deleted the position of the group, and the next one had not yet: the group went on at the start of its log, which lay before the position.",
         )
     })
 }
@@ -462,6 +503,32 @@ mod tests {
         assert_eq!(allowed_by(&overtaken(None)), "request.timeout.ms=30000");
         assert_eq!(allowed_by(&overtaken(Some(150))), "request.timeout.ms=30000", "a retry was answered");
         assert_eq!(overtaken(Some(20)), Verdict::Broken, "it was answered in time");
+    }
+
+    #[test]
+    fn earliest_may_lie_before_a_position_that_another_leader_had_deleted() {
+        // The log starts at `start` from 20 ms on, the position moves at 40 ms, and the last commit is a step back.
+        let back = |start: i64, elected: u64, moved: (i64, i64), commits: &[(u64, i64)]| {
+            let mut sample = GroupSample::new();
+            let life = sample.life("billing-0", "a");
+            let partition = TopicPartition::new("orders", 0);
+            sample.committed(10, 0, 4, ("a", 1, 1));
+            let deletion = Event::LogStart { partition: partition.clone(), log_start: Offset(start) };
+            sample.happens(20, 1, What::Event(deletion));
+            let (leader, isr, reason) = (Some(NodeId(2)), vec![NodeId(2)], ElectionReason::LeaderLost);
+            let election = Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason };
+            sample.happens(elected, 100, What::Event(election));
+            sample.is_moved(life, 0, 40, moved);
+            for (at, offset) in commits {
+                sample.committed(*at, 0, *offset, ("a", 1, 1));
+            }
+            judged(&sample, Guarantee::CommitsNeverRegress)
+        };
+        assert_eq!(allowed_by(&back(9, 30, (4, 0), &[(50, 1)])), "auto.offset.reset=earliest");
+        assert_eq!(back(4, 30, (4, 0), &[(50, 1)]), Verdict::Broken, "the position was still there");
+        assert_eq!(back(9, 45, (4, 0), &[(50, 1)]), Verdict::Broken, "the same leader answered");
+        assert_eq!(back(9, 30, (4, 2), &[(50, 1)]), Verdict::Broken, "it went back further than the reset");
+        assert_eq!(back(9, 30, (4, 0), &[(50, 6), (60, 1)]), Verdict::Broken, "it had gone on since");
     }
 
     #[test]

@@ -709,11 +709,11 @@ fn a_cluster_that_goes_on_with_older_metadata_keeps_the_records_of_later_epochs(
     };
     let (metadata, old) = (data.join("__cluster_metadata-0"), folder.join("old"));
     write("one");
-    fs::create_dir(&old).expect("a folder");
+    fs::create_dir_all(&old).expect("a folder");
     for entry in fs::read_dir(&metadata).expect("a folder").flatten() {
         fs::copy(entry.path(), old.join(entry.file_name())).expect("copied");
     }
-    // Each start is a leader epoch.
+    // Each start takes a leader epoch and a block of producer ids.
     write("two");
     write("three");
     fs::remove_dir_all(&metadata).expect("removed");

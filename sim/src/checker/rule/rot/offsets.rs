@@ -12,7 +12,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::{Excuse, Got, ROT, Shifted, blame_disk};
 use crate::checker::{FinishedRun, Violation};
-use crate::evidence::history::RecordId;
+use crate::evidence::history::{Read, RecordId};
 use crate::evidence::view::{Append, What, holds};
 
 impl FinishedRun<'_> {
@@ -76,11 +76,37 @@ impl FinishedRun<'_> {
         let is_moved = all.any(|(offset, record, at)| {
             is_meant(offset, at) && self.is_moved(wanted, offset, record, at) && rot(at).is_some()
         });
-        is_moved.then(|| {
-            blame_disk(ROT,
-                "Bits rotted in the offset of a batch, which no checksum covers: Kafka hands its records out at the wrong offset, and consumers go on from there.",
-            )
-        })
+        is_moved.then(handed_out_elsewhere)
+    }
+
+    /// The same for a record whose true offset no acknowledgement tells (acks=0): a reader leapt over a batch of a leader with a
+    /// rotten log to a place one flipped bit away, and the record that it got there had been sent before that batch was written.
+    pub(in crate::checker) fn leapt_to(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+        let state = self.partition(wanted)?;
+        let is_moved = |before: &Read, read: &Read| {
+            let send = read.record.and_then(|record| self.history.send(record));
+            let send = send.filter(|send| send.acknowledged().is_none_or(|(_, own)| own.is_none()));
+            let Some(send) = send else { return false };
+            let mut passed = state
+                .appends
+                .iter()
+                .filter(|it| before.offset < it.batch.base && it.batch.base < read.offset);
+            passed.any(|it| {
+                (it.batch.base.0 ^ read.offset.0).unsigned_abs().is_power_of_two()
+                    && offset <= read.offset.plus(it.batch.last.since(it.batch.base))
+                    && (send.invoked..=read.at).contains(&it.at)
+                    && self.followed(wanted, it.broker, it.at).is_none()
+                    && self.rotted(wanted, it.broker, read.at)
+            })
+        };
+        let has_leapt = self.history.readers.iter().any(|reader| {
+            let is_here = |it: &&Read| reader.partitions.get(it.partition as usize) == Some(wanted);
+            let reads: Vec<&Read> = reader.reads.iter().filter(is_here).collect();
+            reads.iter().zip(reads.iter().skip(1)).any(|(before, read)| {
+                before.offset.next() < read.offset && read.offset <= offset && is_moved(before, read)
+            })
+        });
+        has_leapt.then(handed_out_elsewhere)
     }
 
     /// What readers, members and the final read got at these offsets. There may be a violation for each record, so it is sorted once.
@@ -136,12 +162,39 @@ impl FinishedRun<'_> {
     }
 }
 
+fn handed_out_elsewhere() -> Excuse {
+    blame_disk(
+        ROT,
+        "Bits rotted in the offset of a batch, which no checksum covers: Kafka hands its records out at the wrong offset, and consumers go on from there.",
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use tribunal_engine::message::Acks;
 
     use super::*;
     use crate::checker::sample::Sample;
+
+    #[test]
+    fn a_record_without_an_offset_has_moved_only_if_a_reader_leapt_one_bit_on_a_rotten_leader() {
+        let is_excused = |rotten: i32, to: i64, sequence: u64| {
+            let mut sample = Sample::new();
+            let producer = sample.producer(Acks::None);
+            sample.elect(1, 0, &[1, 2]);
+            for offset in 0..7 {
+                sample.acked_without_offset(producer);
+                sample.append(1, offset, offset, 0, true);
+            }
+            sample.rots(rotten, "orders-0/0.log");
+            sample.reader("audit", &[(3, 0, 3), (to, 0, sequence)]);
+            sample.finished().leapt_to(&sample.partition, Offset(to)).is_some()
+        };
+        assert!(is_excused(1, 6, 4));
+        assert!(!is_excused(2, 6, 4), "the leader's disk is sound");
+        assert!(!is_excused(1, 6, 6), "it was sent after the batches that were passed");
+        assert!(!is_excused(1, 8, 4), "no single bit leads there");
+    }
 
     #[test]
     fn what_clients_got_is_found_by_its_offset() {
