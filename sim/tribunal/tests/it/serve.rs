@@ -707,9 +707,10 @@ fn a_cluster_that_goes_on_with_older_metadata_keeps_the_records_of_later_epochs(
         });
         served.stop();
     };
-    let (metadata, old) = (data.join("__cluster_metadata-0"), folder.join("old"));
+    let broker = data.join("broker-1");
+    let (metadata, old) = (broker.join("__cluster_metadata-0"), folder.join("old"));
     write("one");
-    fs::create_dir_all(&old).expect("a folder");
+    fs::create_dir(&old).expect("a folder");
     for entry in fs::read_dir(&metadata).expect("a folder").flatten() {
         fs::copy(entry.path(), old.join(entry.file_name())).expect("copied");
     }
@@ -719,7 +720,7 @@ fn a_cluster_that_goes_on_with_older_metadata_keeps_the_records_of_later_epochs(
     fs::remove_dir_all(&metadata).expect("removed");
     fs::rename(&old, &metadata).expect("moved back");
     for note in ["committed-metadata", "__cluster_metadata-0/committed-metadata", ".kafka_cleanshutdown"] {
-        fs::remove_file(data.join(note)).expect("removed");
+        fs::remove_file(broker.join(note)).expect("removed");
     }
     write("four");
     let served = Served::start(&arguments);
