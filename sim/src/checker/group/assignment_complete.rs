@@ -11,7 +11,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
@@ -98,10 +97,7 @@ fn second_round_due(
     assigned: &Assigned,
     partition: &TopicPartition,
 ) -> Option<Instant> {
-    let member = group.table.config.membership.as_ref().filter(|member| {
-        member.group_protocol == GroupProtocol::Classic
-            && member.partition_assignment_strategy.iter().all(|one| *one == Assignor::CooperativeSticky)
-    })?;
+    let member = group.table.config.membership.as_ref().filter(|_| group.is_cooperative())?;
     let latest = assigned.at.after(group.patience(run.plan));
     let dues = group.lives.iter().filter_map(|life| {
         let owner = life.ownerships.iter().find(|owner| {

@@ -631,18 +631,10 @@ mod tests {
         assert_eq!(sample.finish(GroupsProgress).violated(), 0);
     }
 
-    /// Settings with which a minute is long enough to tell.
-    fn without_timeouts(sample: &mut GroupSample) {
-        let plan = &mut sample.sample.plan;
-        plan.cluster.config.broker_session_timeout = Duration::ZERO;
-        plan.consumers[0].config.request_timeout = Duration::ZERO;
-        plan.producers[0].config.request_timeout = Duration::ZERO;
-    }
-
     #[test]
     fn a_group_that_went_back_with_its_log_gets_further_from_there() {
         let mut sample = GroupSample::new();
-        without_timeouts(&mut sample);
+        sample.drop_timeouts();
         sample.life("billing-0", "a");
         sample.high_watermark(1, 0, 1_000);
         sample.committed(2, 0, 1_000, ("a", 1, 1));
@@ -663,7 +655,7 @@ mod tests {
         // What leaders wrote behind the committed offset: where, in which epoch, and whether it is a marker.
         let violated = |written: &[(i64, i32, bool)]| {
             let mut sample = GroupSample::new();
-            without_timeouts(&mut sample);
+            sample.drop_timeouts();
             sample.life("billing-0", "a");
             let log = &mut sample.sample;
             for &(offset, epoch, is_marker) in written {
@@ -693,7 +685,7 @@ mod tests {
     fn a_member_that_begins_at_the_end_has_nothing_to_catch_up_with() {
         let mut sample = sample();
         let life = sample.life("billing-0", "a");
-        without_timeouts(&mut sample);
+        sample.drop_timeouts();
         sample.finds_no_commit(life, 0, 2_000, 1_000);
         sample.finds_no_commit(life, 0, 31_000, 30_000);
         assert_eq!(sample.finish(GroupsProgress).violated(), 0);
@@ -703,7 +695,7 @@ mod tests {
     fn a_member_that_was_replaced_does_not_set_the_group_back() {
         let violated = |index: u32, other_gets_it: u64| {
             let mut sample = GroupSample::new();
-            without_timeouts(&mut sample);
+            sample.drop_timeouts();
             let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
             sample.high_watermark(10, 0, 9);
             sample.owns(one, 0, 1, (10, None));
@@ -766,7 +758,7 @@ mod tests {
         let mut sample = sample();
         sample.life("billing-0", "a");
         assert_eq!(sample.finish(GroupsProgress).violated(), 0, "a minute is not enough to tell");
-        without_timeouts(&mut sample);
+        sample.drop_timeouts();
         let finding = sample.finish(GroupsProgress);
         assert_eq!(finding.violated(), 1);
         assert_eq!(sample.sample.allows(&GroupsProgress, &finding.violations[0]), None);

@@ -166,6 +166,11 @@ impl Lag {
         Lag { steps }
     }
 
+    /// The lag of a group in one of its partitions.
+    pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition, view: &ClusterView) -> Lag {
+        Lag::of(&Group { partitions: vec![partition.clone()], lives: group.lives.clone(), ..*group }, view)
+    }
+
     /// Records that waited at a time.
     pub(crate) fn at(&self, at: Instant) -> u64 {
         let count = self.steps.partition_point(|step| step.at <= at);

@@ -20,7 +20,7 @@ pub mod zombie_commit_fenced;
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -58,6 +58,14 @@ pub(crate) struct Group<'a> {
 }
 
 impl Group<'_> {
+    /// Whether it rebalances in two rounds (KIP-429): a classic group does if all its assignors are cooperative.
+    pub(crate) fn is_cooperative(&self) -> bool {
+        self.table.config.membership.as_ref().is_some_and(|member| {
+            member.group_protocol == GroupProtocol::Classic
+                && member.partition_assignment_strategy.iter().all(|one| *one == Assignor::CooperativeSticky)
+        })
+    }
+
     /// How long one step of a rebalance may take. Members are waited for until the rebalance timeout
     /// (`max.poll.interval.ms`); with KIP-848 a dead one is until its session ends. Requests on their way, and a
     /// coordinator that is dead and not replaced yet, come on top.

@@ -4,7 +4,7 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason, RebalanceReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::sample::{Sample, plan};
 use crate::checker::{Checker, Finding};
@@ -39,6 +39,14 @@ fn record(index: u32, offset: i64) -> Option<RecordId> {
 impl GroupSample {
     pub(crate) fn new() -> GroupSample {
         GroupSample::with(&[])
+    }
+
+    /// Takes the timeouts out of the plan, so that a minute is long enough to tell that a group stands still.
+    pub(crate) fn drop_timeouts(&mut self) {
+        let plan = &mut self.sample.plan;
+        plan.cluster.config.broker_session_timeout = Duration::ZERO;
+        plan.consumers[0].config.request_timeout = Duration::ZERO;
+        plan.producers[0].config.request_timeout = Duration::ZERO;
     }
 
     /// The same with parts of the scenario replaced.

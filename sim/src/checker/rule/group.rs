@@ -336,7 +336,7 @@ mod tests {
     use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
-    use tribunal_engine::time::{Duration, Instant};
+    use tribunal_engine::time::Instant;
 
     use crate::checker::group::sample::GroupSample;
     use crate::evidence::view::{Rot, What};
@@ -463,10 +463,8 @@ mod tests {
         let verdict = |stop: What, is_led: bool| {
             let mut sample = GroupSample::new();
             sample.life("billing-0", "a");
+            sample.drop_timeouts();
             let run = &mut sample.sample;
-            run.plan.cluster.config.broker_session_timeout = Duration::ZERO;
-            run.plan.consumers[0].config.request_timeout = Duration::ZERO;
-            run.plan.producers[0].config.request_timeout = Duration::ZERO;
             for voter in 1..=3 {
                 let (role, epoch) = (QuorumRole::Unattached, LeaderEpoch(1));
                 run.event(voter, Event::QuorumRoleChanged { role, epoch, leader: None });

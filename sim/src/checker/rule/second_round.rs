@@ -3,7 +3,6 @@
 //! Only the member that has given a partition up asks for that round. A static member that comes back under a new id has
 //! nothing to give up, and Kafka hands it the stored assignment without a rebalance.
 
-use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
@@ -34,11 +33,8 @@ impl FinishedRun<'_> {
         let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
         // The step that ends a standstill is no part of it.
         let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
-        let has_lag = |name: &&TopicPartition| {
-            let alone = Group { partitions: vec![(*name).clone()], lives: group.lives.clone(), ..group };
-            Lag::of(&alone, self.view).at(at) > 0
-        };
-        let waiting = group.partitions.iter().filter(has_lag);
+        let waiting =
+            group.partitions.iter().filter(|name| Lag::in_partition(&group, name, self.view).at(at) > 0);
         let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(&group, name, at)).collect();
         excuses?.pop()
     }
@@ -46,10 +42,7 @@ impl FinishedRun<'_> {
 
 /// Whether the last assignment by then holds the partition back for an owner that was replaced in that generation.
 fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Excuse> {
-    let member = group.table.config.membership.as_ref()?;
-    let instance = member.group_instance_id.as_ref()?;
-    let is_cooperative = member.group_protocol == GroupProtocol::Classic
-        && member.partition_assignment_strategy.iter().all(|one| *one == Assignor::CooperativeSticky);
+    let instance = group.table.config.membership.as_ref()?.group_instance_id.as_ref()?;
 
     let by_then =
         || group.view.into_iter().flat_map(|view| &view.assignments).filter(move |one| one.at <= at);
@@ -68,7 +61,7 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
                 && !names(last, &owner.member)
         })
     });
-    (is_cooperative && was_replaced).then(|| {
+    (group.is_cooperative() && was_replaced).then(|| {
         Excuse::new(
             format!("group.instance.id={instance}, partition.assignment.strategy=CooperativeStickyAssignor"),
             "A static member came back under a new id between the two rounds of a cooperative rebalance. Kafka gives it the stored assignment without a rebalance, so nobody gets what it had to give up until the group changes again.",
@@ -78,7 +71,6 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::time::Duration;
 
     use crate::checker::group::sample::GroupSample;
     use crate::scenario::Guarantee;
@@ -122,10 +114,8 @@ mod tests {
     fn a_group_may_stand_still_only_where_nobody_got_the_partition() {
         let verdict = |kept: i32| {
             let mut sample = restart(COOPERATIVE, None, kept, "a", 2);
+            sample.drop_timeouts();
             let run = &mut sample.sample;
-            run.plan.cluster.config.broker_session_timeout = Duration::ZERO;
-            run.plan.consumers[0].config.request_timeout = Duration::ZERO;
-            run.plan.producers[0].config.request_timeout = Duration::ZERO;
             run.elect(1, 0, &[1, 2]);
             run.append(1, 0, 9, 0, true);
             run.high_watermark(1, 10);

@@ -57,8 +57,8 @@ impl FinishedRun<'_> {
 
     /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
     fn waits_at_damage(&self, group: &Group<'_>, name: &TopicPartition, at: Instant) -> Option<bool> {
-        let alone = Group { partitions: vec![name.clone()], lives: group.lives.clone(), ..*group };
-        let lag = i64::try_from(Lag::of(&alone, self.view).at(at)).ok().filter(|lag| *lag > 0)?;
+        let lag =
+            i64::try_from(Lag::in_partition(group, name, self.view).at(at)).ok().filter(|lag| *lag > 0)?;
         let (state, config) = (self.partition(name)?, &group.table.config);
         let (_, end) = state.readable.iter().rfind(|(since, _)| *since <= at)?;
         let topic = self.plan.topics.iter().find(|topic| topic.name == name.topic)?;
@@ -174,7 +174,7 @@ mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::event::ElectionReason;
     use tribunal_engine::record::{BatchBuilder, Compression};
-    use tribunal_engine::time::{Duration, Timestamp};
+    use tribunal_engine::time::Timestamp;
 
     use super::*;
     use crate::checker::group::sample::GroupSample;
@@ -201,10 +201,8 @@ mod tests {
     fn stands_still(broker: i32, rot: &[(i64, usize)]) -> GroupSample {
         let mut sample = GroupSample::new();
         sample.life("billing-0", "a");
+        sample.drop_timeouts();
         let run = &mut sample.sample;
-        run.plan.cluster.config.broker_session_timeout = Duration::ZERO;
-        run.plan.consumers[0].config.request_timeout = Duration::ZERO;
-        run.plan.producers[0].config.request_timeout = Duration::ZERO;
         run.elect(1, 0, &[1, 2]);
         run.append(1, 0, 9, 0, true);
         run.high_watermark(1, 10);
