@@ -20,7 +20,7 @@ use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::log::ReadTrim;
 use crate::machine::{Effect, Effects, Wakeup};
 use crate::offset::Offset;
-use crate::record::{BatchError, RecordBatch, batches};
+use crate::record::{BatchError, RecordBatch, batch_heads, batches};
 use crate::replica::Leader;
 use crate::storage::{DiskDone, DiskOutcome};
 use crate::time::{Instant, Now};
@@ -288,11 +288,17 @@ impl Broker {
             return self.fail_replica(now, &partition, effects);
         };
         let mut skipped = Vec::new();
+        let stray = end.and_then(|end| ends_behind(&bytes, end));
         match slot.trim.apply(bytes).and_then(|bytes| replay(&mut hosted.shard, bytes, &mut skipped)) {
             // A damaged base offset must not send it back: it would come to the same batch for ever.
             Ok(Some(next)) => loading.next = next.max(loading.next.next()),
-            // Nothing is left between here and the end (KAFKA-9065).
-            Ok(None) => loading.next = end.unwrap_or(loading.next),
+            // Nothing is left between here and the end (KAFKA-9065), or the read has stopped at a damaged batch.
+            Ok(None) => {
+                skipped.extend(
+                    stray.map(|next| (loading.next, format!("a batch ends at {next}, behind the log"))),
+                );
+                loading.next = end.unwrap_or(loading.next);
+            }
             // It cannot be read: what came before counts, as with Kafka's loader of transactions. That of groups checks no
             // checksum: it takes a damaged record as it is, and serves no group of the partition if it cannot decode one.
             Err(error) => {
@@ -430,4 +436,28 @@ fn replay<S: Shard>(
         shard.replay_batch(&batch, skipped)?;
     }
     Ok(next)
+}
+
+/// Where a batch claims to end, if that is behind the end of its log: its offsets are damaged. No read returns it.
+fn ends_behind(bytes: &[u8], end: Offset) -> Option<Offset> {
+    batch_heads(bytes).flatten().map(|(_, head)| head.next).find(|next| *next > end)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::{BatchBuilder, Compression};
+    use crate::time::Timestamp;
+
+    #[test]
+    fn a_batch_that_ends_behind_its_log_is_noticed() {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(0), None, Some(b"value"), &[]);
+        let mut bytes = builder.build().to_vec();
+        assert_eq!(ends_behind(&bytes, Offset(1)), None);
+        assert_eq!(ends_behind(&[], Offset(1)), None, "compaction has left nothing");
+        // A bit of the distance to its last offset.
+        bytes[25] ^= 1;
+        assert_eq!(ends_behind(&bytes, Offset(1)), Some(Offset(257)));
+    }
 }

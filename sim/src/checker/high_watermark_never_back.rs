@@ -25,7 +25,7 @@ use tribunal_engine::time::Instant;
 
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, What, partition_of};
+use crate::evidence::view::{ClusterView, Happening, PartitionView, Rot, What, partition_of};
 use crate::scenario::Guarantee;
 
 /// What is remembered of a partition.
@@ -73,7 +73,7 @@ impl Checker for HighWatermarkNeverBack {
         if !self.watches.contains_key(partition) {
             self.watches.insert(partition.clone(), Watch::NEW);
         }
-        self.look(happening, event, partition, state);
+        self.look(happening, event, partition, state, &view.rot);
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
@@ -102,6 +102,7 @@ impl HighWatermarkNeverBack {
         event: &Event,
         partition: &TopicPartition,
         state: &PartitionView,
+        rot: &[Rot],
     ) {
         let Some((leader, replica)) = state.legitimate_leader() else { return };
         let Some(epoch) = replica.leads else { return };
@@ -119,7 +120,12 @@ impl HighWatermarkNeverBack {
                 |last: &BatchId| state.deletions.iter().any(|one| one.took(last.last) == Some(last.epoch));
             watch.last = watch.last.filter(|last| !is_deleted(last));
             let batch_at = |offset| replica.batch_at(offset).copied();
-            let are_one = |one: &BatchId, other: &BatchId| state.are_one(one, other);
+            // No checksum covers the epoch of a batch: a follower copies a rotten one, and has the same records all the same.
+            let are_one = |one: &BatchId, other: &BatchId| {
+                let has_rotted = rot.iter().any(|rot| rot.is_in_records(partition));
+                let epoch = if has_rotted && one.crc == other.crc { other.epoch } else { one.epoch };
+                state.are_one(&BatchId { epoch, ..*one }, other)
+            };
             if let Some((offset, text)) = gone(watch, partition, (leader, epoch, start), batch_at, are_one) {
                 self.found.add(|| violation(happening.at, partition, leader, offset, text));
                 watch.mark = watch.mark.min(start);
@@ -283,6 +289,23 @@ mod tests {
         sample.append(3, 1, 1, 7, true);
         sample.elect(3, 8, &[3, 2]);
         assert_eq!(sample.finding().violated(), 1);
+    }
+
+    #[test]
+    fn a_committed_batch_whose_epoch_has_rotted_is_still_there() {
+        let violated = |file: &str, flipped: u32| {
+            let mut sample = committed_two();
+            sample.rots(1, file);
+            let partition = sample.partition.clone();
+            let committed = sample.view.partitions[&partition].appends.last().expect("it was written").batch;
+            let batch = BatchId { epoch: LeaderEpoch(2), crc: committed.crc ^ flipped, ..committed };
+            sample.event(3, Event::Appended { partition, batch, as_leader: false });
+            sample.elect(3, 8, &[3, 2]);
+            sample.finding().violated()
+        };
+        assert_eq!(violated("orders-0/0.log", 0), 0);
+        assert_eq!(violated("orders-0/0.log", 1), 1, "it holds other records");
+        assert_eq!((violated("orders-0/0.index", 0), violated("orders-1/0.log", 0)), (1, 1));
     }
 
     #[test]

@@ -134,13 +134,25 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
         return None;
     }
     let sends = || run.history.load_sends().map(|(_, send)| send);
-    let served: BTreeSet<_> = sends()
-        .filter(|send| matches!(send.outcome, SendOutcome::Acknowledged { .. }))
-        .filter(|send| send.completed.is_some_and(is_recent))
+    let answered =
+        || sends().filter(|send| send.acknowledged().is_some() && send.completed.is_some_and(is_recent));
+    let mut served: BTreeSet<_> = answered()
         .flat_map(|send| [(send.record.producer, send.placed), (send.record.producer, None)])
         .collect();
+    // A broker takes the requests of a connection one by one. Behind the backlog of one partition, the retries for its others
+    // may time out again and again.
+    let backlogs: BTreeSet<_> = answered()
+        .filter(|send| !is_recent(send.invoked))
+        .filter_map(|send| Some((send.record.producer, send.acknowledged()?.0)))
+        .collect();
+    let leader = |name: &TopicPartition| Some(run.partition(name)?.legitimate_leader()?.0);
+    for (producer, busy) in backlogs {
+        let beside =
+            run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
+        served.extend(beside.map(|it| (producer, Some(it.partition))));
+    }
     let mut state = Writes::KeepUp;
-    for send in sends().filter(|send| was_open(send, over)) {
+    for send in waiting_within_quota(run, over) {
         // An old send must be in a queue that moves. A new one may be its client's first for the partition.
         let is_old = !is_recent(send.invoked);
         if !served.contains(&(send.record.producer, send.placed.filter(|_| is_old))) {
@@ -173,13 +185,17 @@ fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
 
 /// Whether all sends without an outcome are of clients that send more than their quota.
 fn over_quota(run: &FinishedRun<'_>) -> bool {
+    waiting_within_quota(run, settled(run).unwrap_or(run.end)).is_empty()
+}
+
+/// The sends that had no outcome at a time, but for those of clients that send more than their quota.
+fn waiting_within_quota<'a>(run: &'a FinishedRun<'_>, at: Instant) -> Vec<&'a Send> {
     let is_over = |table: &str| {
         let own = run.plan.producers.iter().find(|producer| producer.name == table);
         own.is_some_and(|producer| producer.exceeded_quota().is_some())
     };
-    let over = settled(run).unwrap_or(run.end);
-    let mut waiting = run.history.load_sends().filter(|(_, send)| was_open(send, over));
-    waiting.all(|(info, _)| info.table.as_deref().is_some_and(is_over))
+    let waiting = run.history.load_sends().filter(|(_, send)| was_open(send, at));
+    waiting.filter(|(info, _)| !info.table.as_deref().is_some_and(is_over)).map(|(_, send)| send).collect()
 }
 
 #[cfg(test)]
@@ -220,6 +236,11 @@ mod tests {
     /// Violations, and whether it is undecided. The time to settle is over at second 50. A client's last write to
     /// partition 0 was committed at `served`, and its send to `partition` has waited since `sent`.
     fn with_an_open_send(recovery: Recovery, served: u64, sent: u64, partition: i32) -> (u64, bool) {
+        let finding = open_send(recovery, served, sent, partition).finish(Recovers);
+        (finding.violated(), finding.undecided.is_some())
+    }
+
+    fn open_send(recovery: Recovery, served: u64, sent: u64, partition: i32) -> Sample {
         let second = |second: u64| Instant::START.after(Duration::from_secs(second));
         let mut sample = Sample::new();
         sample.plan.run.settle = sample.plan.recovery_time();
@@ -234,8 +255,41 @@ mod tests {
         let state = sample.view.partitions.get_mut(&sample.partition).expect("the sample's partition");
         state.readable.push((second(served), Offset(1)));
         sample.view.take(&Happening { at: second(50), node: None, what: What::Phase(Phase::FinalRead) });
-        let finding = sample.finish(Recovers);
-        (finding.violated(), finding.undecided.is_some())
+        sample
+    }
+
+    #[test]
+    fn a_send_may_wait_behind_a_backlog_for_the_same_broker() {
+        let violated = |leader: i32, is_backlog: bool| {
+            let mut sample = open_send(Recovery::Unanswered("1 sends have no outcome".to_owned()), 48, 5, 1);
+            let served = &mut sample.history.sends[0][0];
+            if !is_backlog {
+                served.invoked = served.completed.expect("it was answered");
+            }
+            let (other, state) =
+                (TopicPartition::new("orders", 1), sample.view.partitions[&sample.partition].clone());
+            sample.view.partitions.insert(other.clone(), state);
+            sample.elect(1, 0, &[1, 2]);
+            sample.partition = other;
+            sample.elect(leader, 0, &[1, 2]);
+            sample.finish(Recovers).violated()
+        };
+        assert_eq!(violated(1, true), 0);
+        assert_eq!(violated(2, true), 1, "it has a connection of its own");
+        assert_eq!(violated(1, false), 1, "new sends get through at once");
+    }
+
+    #[test]
+    fn a_client_over_its_quota_does_not_make_a_moment_of_lag_a_standstill() {
+        let violated = |quota: u64, served: u64| {
+            let lag = vec!["orders/0: broker 2 ends at 1, leader 1 at 2".to_owned()];
+            let mut sample = open_send(Recovery::Pending(lag), served, 5, 1);
+            sample.plan.producers[0].quota = Some(quota);
+            sample.finish(Recovers).violated()
+        };
+        assert_eq!(violated(1_000, 48), 0);
+        assert_eq!(violated(1_000_000, 48), 1, "it keeps within its quota");
+        assert_eq!(violated(1_000, 20), 1, "the partition stands still");
     }
 
     #[test]

@@ -38,7 +38,7 @@ pub struct LostCommit {
     pub acknowledged: Instant,
     /// What was found; `None` for no commit at all.
     pub found: Option<Offset>,
-    /// When; `None` for the question at the end.
+    /// By when; `None` for the question at the end.
     pub at: Option<Instant>,
     /// Who found it.
     pub by: String,
@@ -87,7 +87,7 @@ fn lost_commits(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec
                 committed,
                 acknowledged: at,
                 found: look.found,
-                at: look.at,
+                at: look.shown,
                 by: look.by.to_owned(),
             });
         }
@@ -100,6 +100,8 @@ struct Look<'a> {
     partition: &'a TopicPartition,
     /// Acknowledgements before this count; `None` for all.
     at: Option<Instant>,
+    /// When it showed what was found. The answer may come long after a partition was given, and a member asks again after an abort.
+    shown: Option<Instant>,
     found: Option<Offset>,
     by: &'a str,
 }
@@ -110,8 +112,9 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
     for life in &group.lives {
         for (index, ownership) in life.ownerships.iter().enumerate() {
             let Some(partition) = life.partition(ownership.partition) else { continue };
-            let Some(found) = start_of(life, index, ownership) else { continue };
-            looks.push(Look { partition, at: Some(ownership.from), found, by: &life.name });
+            let Some((shown, found)) = start_of(life, index, ownership) else { continue };
+            let (at, shown) = (Some(ownership.from), Some(shown));
+            looks.push(Look { partition, at, shown, found, by: &life.name });
         }
     }
     if let Some(committed) = history.committed_at_end.get(group.id) {
@@ -121,7 +124,7 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
         partitions.dedup();
         let look = |partition: &'a TopicPartition| {
             let found = committed.get(partition).copied();
-            Look { partition, at: None, found, by: "the operator at the end" }
+            Look { partition, at: None, shown: None, found, by: "the operator at the end" }
         };
         looks.extend(partitions.into_iter().map(look));
     }
@@ -130,18 +133,18 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
 
 /// What an owner began with: no commit at all if `auto.offset.reset` had to say where, else the commit that its first
 /// record shows. `None` if it shows neither. A position that the log no longer has was found all the same: the owner
-/// was moved from there to where the log goes on.
-fn start_of(life: &MemberLife, index: usize, ownership: &Ownership) -> Option<Option<Offset>> {
+/// was moved from there to where the log goes on. With it comes the time at which it showed.
+fn start_of(life: &MemberLife, index: usize, ownership: &Ownership) -> Option<(Instant, Option<Offset>)> {
     let until = ownership.until.or(life.ended);
     let within = |at: Instant| ownership.from <= at && until.is_none_or(|until| at <= until);
     let here = |reset: &&PositionReset| reset.partition == ownership.partition && within(reset.at);
-    if life.resets.iter().filter(here).any(|reset| reset.from.is_none()) {
-        return Some(None);
+    if let Some(reset) = life.resets.iter().filter(here).find(|reset| reset.from.is_none()) {
+        return Some((reset.at, None));
     }
     let first = life.deliveries.iter().find(|delivery| delivery.ownership as usize == index);
     let mut moves = life.resets.iter().filter(here);
     let moved = moves.find(|reset| first.is_none_or(|first| reset.at <= first.at));
-    moved.map(|reset| reset.from).or_else(|| first.map(|first| Some(first.offset)))
+    moved.map(|reset| (reset.at, reset.from)).or_else(|| first.map(|first| (first.at, Some(first.offset))))
 }
 
 /// The acknowledged commits of a group: for each partition the furthest so far, by the time it was acknowledged.

@@ -147,7 +147,9 @@ fn shared_instances(group: &Group<'_>, view: &GroupView, found: &mut Found) {
         let Some(instance) = &arrival.instance else { continue };
         let earlier = view.arrivals.iter().take(index);
         let still_there = |member: &str, since: Instant| {
+            // One that came back later, with a log that had lost its departure, was out all the same.
             view.left(member, since).is_none_or(|departure| departure.at > arrival.at)
+                && view.left_and_forgotten(member, arrival.at).is_none_or(|left| left > arrival.at)
         };
         let mut others = earlier.filter(|other| other.member != arrival.member);
         let other = others
@@ -324,6 +326,27 @@ mod tests {
         sample.joined(1, "a", Some("till"));
         sample.joined(2, "b", Some("till"));
         assert_eq!(sample.finish(AssignmentComplete).violated(), 1);
+    }
+
+    #[test]
+    fn a_static_member_that_comes_back_with_an_older_log_was_out_meanwhile() {
+        let violated = |left: u64, joins_later: bool| {
+            let mut sample = GroupSample::new();
+            sample.joined(1, "a", Some("till"));
+            sample.joined(2, "b", Some("till"));
+            sample.expelled(left, "a");
+            sample.expelled(4, "b");
+            sample.joined(4, "c", Some("till"));
+            sample.assigned(4, 1, &[("c", &[0, 1])]);
+            sample.taken_up_by(5, 2, &["a"]);
+            if joins_later {
+                sample.joined(6, "d", Some("till"));
+            }
+            sample.finish(AssignmentComplete).violated()
+        };
+        assert_eq!(violated(2, false), 0);
+        assert_eq!(violated(3, false), 1, "it left after its successor had come");
+        assert_eq!(violated(2, true), 1, "it was back when the last one came");
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! Why not stricter: an offset that has expired is gone, and what comes after it starts anew; a tool that commits for
 //! an empty group may set any offset. A log that lost records, or commits, may excuse a step back, and so may a commit
 //! that arrives when its member has long given it up, or a deleted position that is reset at
-//! a leader which has deleted less.
+//! a leader which has deleted less, or one that rot has sent ahead.
 
 use std::collections::BTreeMap;
 
@@ -57,6 +57,7 @@ impl Checker for CommitsNeverRegress {
             .or_else(|| group::came_late(run, stored, violation))
             .or_else(|| group::began_again(run, stored, violation))
             .or_else(|| run.misplaced(violation.partition.as_ref()?, violation.offset?))
+            .or_else(|| run.committed_behind_a_moved_record(stored, violation))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -83,15 +83,30 @@ impl Refusal<'_, '_> {
             })?;
             "A static member gives up if the coordinator has another id under its name (FENCED_INSTANCE_ID): a request to join came late, or the id that it got in a rebalance was never stored."
         } else {
-            let mut others = self
-                .view
-                .arrivals
-                .iter()
-                .filter(|one| one.at <= self.at && is_another(&one.member, &one.instance));
-            others.find(|one| !self.view.had_left(&one.member, self.life.began))?;
+            // Not the arrivals of the group: they lack whom a coordinator has forgotten since the refusal.
+            let mut before = self.run.view.happenings.iter().filter(|it| it.at <= self.at);
+            before.find(|it| {
+                matches!(&it.what, What::Event(Event::GroupMemberJoined { member, instance, .. })
+                    if is_another(member, instance) && self.was_still_there(member, it.at))
+            })?;
             "A static member of KIP-848 gives up if it starts again before the session of its predecessor has ended (UNRELEASED_INSTANCE_ID)."
         };
         Some(Excuse::new(format!("group.instance.id={name}"), sentence))
+    }
+
+    /// Whether one who had joined was neither counted out nor forgotten when the refused member started.
+    fn was_still_there(&self, member: &str, joined: Instant) -> bool {
+        let (id, began) = (&self.life.group, self.life.began);
+        let log = self.run.log_of_group(id);
+        let since = self.run.view.happenings.iter().rev().filter(|it| joined < it.at && it.at <= began);
+        let mut loads = since.filter_map(|it| match &it.what {
+            What::Event(Event::GroupLoaded { group, members, .. }) if group == id => {
+                Some(members.iter().any(|(loaded, _)| loaded == member))
+            }
+            What::Event(Event::GroupsLoaded { partition, groups: 0 }) if *partition == log => Some(false),
+            _ => None,
+        });
+        loads.next().unwrap_or(true) && !self.view.had_left(member, began)
     }
 
     fn group_was_full(&self, protocol: GroupProtocol) -> Option<Excuse> {
@@ -170,6 +185,22 @@ mod tests {
         assert_eq!(refused(ErrorCode::UnreleasedInstanceId, 500), "Broken");
         assert_eq!(refused(ErrorCode::GroupMaxSizeReached, 2_000), "group.max.size=1");
         assert_eq!(refused(ErrorCode::GroupMaxSizeReached, 500), "Broken");
+    }
+
+    #[test]
+    fn a_name_was_taken_although_a_later_coordinator_does_not_know_by_whom() {
+        let refused = |when: u64, loaded: &[&str]| {
+            verdict(ErrorCode::UnreleasedInstanceId, |sample| {
+                sample.joined(100, "b", Some("desk-0"));
+                match loaded {
+                    [] => sample.becomes_coordinator(when, 2),
+                    _ => sample.taken_up_by(when, 2, loaded),
+                }
+            })
+        };
+        assert_eq!(refused(5_000, &[]), "group.instance.id=desk");
+        assert_eq!(refused(500, &["b"]), "group.instance.id=desk");
+        assert_eq!([refused(500, &[]), refused(500, &["c"])], ["Broken"; 2], "it was forgotten before");
     }
 
     #[test]

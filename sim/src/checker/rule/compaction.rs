@@ -9,14 +9,16 @@ use super::Excuse;
 use crate::evidence::history::{History, Send, TransactionEnd};
 
 /// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
-/// gone; or the end of a transaction is, so that this record or that one counts as aborted; or that one counts though it should not.
+/// gone, or hidden by a rotten offset; or the end of a transaction is gone, so that this record or that one counts as aborted; or
+/// that one counts though it should not.
 pub(super) fn compacted_away(
     run: &FinishedRun<'_>,
     send: &Send,
     partition: &TopicPartition,
     offset: Offset,
 ) -> Option<Excuse> {
-    run.partition(partition).filter(|state| offset < state.compacted_before)?;
+    let end = run.partition(partition).map(|state| state.compacted_before).filter(|end| offset < *end)?;
+    let hidden = |one: &Send| run.misplaced(partition, one.acknowledged()?.1.filter(|at| *at < end)?);
     let aborted = |one: &Send| {
         let at = one.acknowledged()?.1?;
         run.marker_of_record_lost(one.record, partition, at)
@@ -26,6 +28,7 @@ pub(super) fn compacted_away(
     let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
     lost.or_else(|| later.chain([send]).find_map(aborted))
         .or_else(|| replaced_by_a_forgotten_one(run, send, partition, offset))
+        .or_else(|| later_of_its_key(run.history, send, partition, offset).find_map(hidden))
 }
 
 /// Whether a record made way for one whose transaction was never ended, and which the next commit of its producer took along.

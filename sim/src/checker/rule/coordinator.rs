@@ -86,6 +86,24 @@ impl<'a> FinishedRun<'a> {
             .or_else(|| self.last_in_sync_came_back(&log))
     }
 
+    /// Excuses what a coordinator did not know after it had stumbled over rot since `from`, if the next one took
+    /// over so shortly before `until` that clients were still recovering. That one may have a sound copy.
+    pub(super) fn misread_until_lately(
+        &self,
+        log: &TopicPartition,
+        from: Instant,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let then = self.view.happenings.iter().rev().filter(|one| from <= one.at && one.at <= until);
+        let mut loads = then.filter(
+            |one| matches!(&one.what, What::Event(Event::GroupsLoaded { partition, .. }) if partition == log),
+        );
+        let (last, before) = (loads.next()?.at, loads.next()?.at);
+        // Loading ends at the damage, so both are told at once.
+        self.read_rot(&self.log(log, before, before))
+            .filter(|_| until.since(last) <= self.plan.recovery_time())
+    }
+
     /// Excuses that something is gone that a broker stored at `at`: an unclean election had taken the log from it
     /// without its knowing. Alone in sync, it needed nobody who could have told it.
     pub(super) fn deposed_uncleanly(

@@ -190,17 +190,19 @@ pub(in crate::checker) fn waits_for_an_operator(
 
 /// Whether a coordinator may have lost by `until` how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
 /// nobody is told where the group has come to, neither a member nor the operator at the end.
+/// What only rot has hidden from one coordinator, the next one may know.
 pub(in crate::checker) fn waits_for_a_lost_end(
     run: &FinishedRun<'_>,
     table: &ConsumerPlan,
     until: Instant,
 ) -> Option<Excuse> {
     let group = table.group.as_ref().filter(|group| group.commit == CommitWhen::InTransaction)?;
-    if run.history.committed_at_end.contains_key(&group.id) {
-        return None;
-    }
     let since = transactions_of(run, table).next()?.began;
-    let lost = logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, until))?;
+    let lost = if run.history.committed_at_end.contains_key(&group.id) {
+        run.misread_until_lately(&run.log_of_group(&group.id), since, until)?
+    } else {
+        logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, until))?
+    };
     let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
@@ -444,6 +446,22 @@ mod tests {
     }
 
     #[test]
+    fn a_commit_may_go_after_a_member_got_the_partition_and_before_it_asked() {
+        let verdict = |elected: u64| {
+            let mut sample = GroupSample::new();
+            let life = sample.life("billing-0", "a");
+            sample.commits(life, 0, 5, (19, Some(20)));
+            sample.committed(20, 0, 5, ("a", 1, 1));
+            sample.owns(life, 0, 2, (30, None));
+            sample.gambles_on_coordinator(elected, 2, ElectionReason::Unclean);
+            sample.finds_no_commit(life, 0, 50, 0);
+            judged(&sample, Guarantee::AcknowledgedCommitSurvives)
+        };
+        assert_eq!(allowed_by(&verdict(40)), "unclean.leader.election.enable=true");
+        assert_eq!(verdict(60), Verdict::Broken, "it was gone before the election");
+    }
+
+    #[test]
     fn a_commit_may_go_that_a_coordinator_took_after_an_unclean_election_had_deposed_it() {
         let verdict =
             |next: i32, why: ElectionReason| lost(2, |sample| sample.gambles_on_coordinator(15, next, why));
@@ -667,6 +685,30 @@ mod tests {
         assert_eq!(verdict(1, 30, "__consumer_offsets"), Verdict::Broken, "its own disk is sound");
         assert_eq!(verdict(2, 15, "__consumer_offsets"), Verdict::Broken, "the commit came later");
         assert_eq!(verdict(2, 30, "__transaction_state"), Verdict::Broken, "that is another log");
+    }
+
+    #[test]
+    fn rot_explains_what_a_coordinator_did_not_know_until_the_next_one_has_had_its_time() {
+        let excuse = |rotten: i32, stumbles: bool, next: Option<u64>| {
+            let mut sample = GroupSample::new();
+            sample.drop_timeouts();
+            let log = rots(&mut sample, &[rotten]);
+            if stumbles {
+                let (partition, offset, reason) = (log.clone(), Offset(0), "checksum".to_owned());
+                sample.happens(30, 2, What::Event(Event::GroupRecordSkipped { partition, offset, reason }));
+            }
+            sample.becomes_coordinator(30, 2);
+            if let Some(next) = next {
+                sample.becomes_coordinator(next, 1);
+            }
+            let run = sample.sample.finished();
+            run.misread_until_lately(&log, Instant::START, run.end).map(|excuse| excuse.setting)
+        };
+        assert_eq!(excuse(2, true, Some(59_000)).as_deref(), Some(ROT));
+        assert_eq!(excuse(2, true, Some(40)), None, "the next one has had its time");
+        assert_eq!(excuse(2, true, None), None, "the same one has answered in the end");
+        assert_eq!(excuse(2, false, Some(59_000)), None, "it read all of its log");
+        assert_eq!(excuse(1, true, Some(59_000)), None, "its own disk is sound");
     }
 
     #[test]

@@ -218,6 +218,19 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             .or_else(|| record::gone(run, output.config.acks, send, partition, offset))
             .or_else(|| run.marker_of_record_lost(send.record, partition, offset?))
             .or_else(|| run.misread(run.transaction_of(send.record)?.1, partition, offset?, None))
+            .or_else(|| result_without_its_end(run, send, one.results))
     });
     lost.or_else(input_lost)
+}
+
+/// Whether a result is one too many, or the one that is missing, because the coordinator forgot its transaction: it has
+/// ended as a later one of its producer did.
+fn result_without_its_end(run: &FinishedRun<'_>, send: &Send, results: usize) -> Option<Excuse> {
+    let (partition, offset) = send.acknowledged()?;
+    let (offset, (_, own)) = (offset?, run.transaction_of(send.record)?);
+    let is_to_blame = match run.history.committed_read.as_ref()?.shows(partition, offset)? {
+        true => results > 1 && own.end != TransactionEnd::Committed,
+        false => results == 0 && matches!(own.end, TransactionEnd::Committed | TransactionEnd::Unknown),
+    };
+    is_to_blame.then(|| run.end_lost(own, partition, offset))?
 }

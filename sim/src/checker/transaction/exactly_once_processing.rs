@@ -172,7 +172,9 @@ fn committed<'a>(
 mod tests {
     use std::time::Duration;
 
-    use tribunal_engine::id::ProducerId;
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::id::{NodeId, ProducerId};
     use tribunal_engine::time::Instant;
     use tribunal_engine::variant::TransactionProtocol;
 
@@ -243,6 +245,33 @@ mod tests {
         assert_eq!(allowed_by(old, 40).as_deref(), Some("transaction.version=1"));
         assert_eq!(allowed_by(old, 1), None, "nothing was asked twice");
         assert_eq!(allowed_by(TransactionProtocol::EpochEach, 40), None);
+    }
+
+    #[test]
+    fn a_result_of_a_transaction_that_its_coordinator_forgot_may_count() {
+        let setting = |end: TransactionEnd, reason: ElectionReason| {
+            let mut run = TransactionSample::new();
+            run.group_wrote(1, &[(1, 0), (2, 0)]);
+            run.committed_are(&[0, 1, 2]);
+            let sample = &mut run.sample;
+            sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
+            for group in sample.plan.consumers.iter_mut().filter_map(|table| table.group.as_mut()) {
+                group.commit = Commit::InTransaction;
+            }
+            let (id, owner, began) = ("audit".to_owned(), (ProducerId(7), 0), sample.tick());
+            let first =
+                Transaction { id, owner, producer: 1, records: 0..1, began, asked: None, ended: None, end };
+            sample.history.transactions.push(first);
+            let partition = TopicPartition::new("__transaction_state", 0);
+            let (leader, isr) = (Some(NodeId(2)), vec![NodeId(2)]);
+            sample.event(100, Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason });
+            let finding = sample.finish(ExactlyOnceProcessing);
+            sample.allows(&ExactlyOnceProcessing, &finding.violations[0]).map(|excuse| excuse.setting)
+        };
+        let (aborted, unclean) = (TransactionEnd::Aborted(None), ElectionReason::Unclean);
+        assert_eq!(setting(aborted.clone(), unclean).as_deref(), Some("unclean.leader.election.enable=true"));
+        assert_eq!(setting(aborted, ElectionReason::LeaderLost), None, "nothing was forgotten");
+        assert_eq!(setting(TransactionEnd::Committed, unclean), None, "it counts as it should");
     }
 
     #[test]

@@ -486,6 +486,11 @@ pub struct Rot {
 }
 
 impl Rot {
+    /// Whether it struck the records of a log, on any broker.
+    pub(crate) fn is_in_records(&self, log: &TopicPartition) -> bool {
+        self.file.name.contains(".log") && self.file.directory == directory_of(log)
+    }
+
     /// Whether it struck the file that says to which topic a broker's log belongs.
     pub(crate) fn is_in_topic_id(&self, log: &TopicPartition, broker: NodeId) -> bool {
         self.node == broker && &*self.file.name == OWNER_FILE && self.file.directory == directory_of(log)

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
-use tribunal_engine::event::Event;
+use tribunal_engine::event::{BatchId, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::batches;
 use tribunal_engine::time::Instant;
 
 use super::super::{Excuse, Got, ROT, Shifted, blame_disk};
+use crate::checker::group::Stored;
 use crate::checker::{FinishedRun, Violation};
 use crate::evidence::history::{Read, RecordId};
 use crate::evidence::view::{Append, What, holds};
@@ -37,12 +38,19 @@ impl FinishedRun<'_> {
         let Some(state) = self.partition(wanted).filter(|_| served) else { return Vec::new() };
         let own = state.appends.iter().filter(|it| it.broker == broker);
         let own: BTreeSet<(u32, Offset)> = own.map(|it| (it.batch.crc, it.batch.base)).collect();
-        let found = batches(log.clone()).flatten().map(|batch| batch.id());
-        let shifted = found.filter(|it| !own.contains(&(it.crc, it.base))).filter_map(|it| {
+        let found: Vec<BatchId> = batches(log.clone()).flatten().map(|batch| batch.id()).collect();
+        // Compaction gives a batch another checksum. Then only its neighbours tell where it belongs.
+        let astray = found.windows(3).filter_map(|three| {
+            let [before, it, after] = three else { return None };
+            let is_between = before.last < it.base && it.last < after.base;
+            (!is_between && before.last < after.base && before.last < state.compacted_before)
+                .then(|| before.last.next()..=it.last.max(after.base.plus(-1)))
+        });
+        let shifted = found.iter().filter(|it| !own.contains(&(it.crc, it.base))).filter_map(|it| {
             let (crc, base) = *own.range((it.crc, Offset::ZERO)..).next()?;
             (crc == it.crc).then(|| base..=it.last.max(base.plus(it.last.since(it.base))))
         });
-        shifted.collect()
+        shifted.chain(astray).collect()
     }
 
     /// When a broker was the leader of a partition for the last time.
@@ -79,7 +87,27 @@ impl FinishedRun<'_> {
         is_moved.then(handed_out_elsewhere)
     }
 
-    /// The same for a record whose true offset no acknowledgement tells (acks=0): a reader leapt over a batch of a leader with a
+    /// Excuses the step back from a commit that rot had sent ahead: the last record below it that the group was given is not
+    /// at its place. The log has no such position, so the member goes on where `auto.offset.reset` says.
+    pub(in crate::checker) fn committed_behind_a_moved_record(
+        &self,
+        higher: &Stored,
+        lower: &Violation,
+    ) -> Option<Excuse> {
+        let wanted = lower.partition.as_ref()?;
+        let commits = self.view.groups.get(&higher.group)?.commits.iter();
+        let then = commits.filter(|it| it.at == higher.since && it.partition == *wanted);
+        let undone = lower.offset?..then.map(|it| it.offset).max()?;
+        let lives = self.history.members.iter().filter(|life| life.group == higher.group);
+        let given = lives.flat_map(|life| {
+            life.deliveries.iter().filter(move |it| life.partition(it.partition) == Some(wanted))
+        });
+        let before = given.filter(|it| it.at <= higher.since && undone.contains(&it.offset));
+        let last = before.max_by_key(|it| it.offset)?;
+        self.moved_by_rot(lower, last.offset..=last.offset, |_, at| at == Some(last.at))
+    }
+
+    /// Excuses a moved record whose true offset no acknowledgement tells (acks=0): a reader leapt over a batch of a leader with a
     /// rotten log to a place one flipped bit away, and the record that it got there had been sent before that batch was written.
     pub(in crate::checker) fn leapt_to(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
         let state = self.partition(wanted)?;
@@ -171,10 +199,46 @@ fn handed_out_elsewhere() -> Excuse {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::message::Acks;
+    use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
+    use tribunal_engine::time::Timestamp;
 
     use super::*;
+    use crate::checker::group::commits_never_regress::CommitsNeverRegress;
+    use crate::checker::group::sample::GroupSample;
     use crate::checker::sample::Sample;
+    use crate::scenario::Guarantee;
+
+    #[test]
+    fn a_compacted_batch_with_a_rotten_offset_hides_what_follows_and_what_made_way_for_that() {
+        let batch = |base: i64| {
+            let mut builder = BatchBuilder::new(Compression::None);
+            builder.push(Timestamp(0), None, Some([7_u8; 5].as_slice()), &[]);
+            let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
+            batch.with_position(Offset(base), LeaderEpoch(0)).to_bytes().to_vec()
+        };
+        // The records at 0 and 3 are missed. The first has key 1.
+        let verdict = |rotten: i32, second: i64, later_key: u64| {
+            let mut sample = Sample::new();
+            let producer = sample.producer(Acks::All);
+            sample.elect(1, 0, &[1, 2]);
+            for (offset, key) in [(0, 1), (3, later_key)] {
+                sample.acked(producer, offset);
+                sample.history.sends[0].last_mut().expect("it was sent").key = Some(key);
+            }
+            sample.compacts(1, 4);
+            sample.rots(rotten, "orders-0/0.log");
+            let log: Bytes = [1, second, 3].into_iter().flat_map(batch).collect();
+            sample.replica_logs.insert((sample.partition.clone(), NodeId(1)), log);
+            sample.log_is(&[]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(1, 66, 1), "disk-corrupt (rare hardware)");
+        assert_eq!(verdict(1, 66, 2), "Broken", "nothing had replaced the first");
+        assert_eq!(verdict(1, 2, 1), "Broken", "every batch is at its place");
+        assert_eq!(verdict(2, 66, 1), "Broken", "the leader's disk is sound");
+    }
 
     #[test]
     fn a_record_without_an_offset_has_moved_only_if_a_reader_leapt_one_bit_on_a_rotten_leader() {
@@ -194,6 +258,26 @@ mod tests {
         assert!(!is_excused(2, 6, 4), "the leader's disk is sound");
         assert!(!is_excused(1, 6, 6), "it was sent after the batches that were passed");
         assert!(!is_excused(1, 8, 4), "no single bit leads there");
+    }
+
+    #[test]
+    fn a_commit_may_go_back_from_behind_a_record_that_rot_has_moved() {
+        let is_excused = |file: &str, given: i64| {
+            let mut group = GroupSample::new();
+            let life = group.life("billing-0", "a");
+            group.sample.elect(1, 0, &[1, 2]);
+            (0..7).for_each(|offset| group.sample.append(1, offset, offset, 0, true));
+            group.sample.rots(1, file);
+            group.is_given(life, 0, given..given + 1);
+            group.committed(50, 0, 71, ("a", 1, 1));
+            group.committed(60, 0, 1, ("a", 1, 1));
+            let finding = group.finish(CommitsNeverRegress);
+            group.sample.allows(&CommitsNeverRegress, &finding.violations[0]).is_some()
+        };
+        assert!(is_excused("orders-0/0.log", 70));
+        assert!(!is_excused("orders-0/0.log", 6), "the record was at its place");
+        assert!(!is_excused("orders-0/0.log", 134), "the commit does not follow from it");
+        assert!(!is_excused("orders-1/0.log", 70), "the log is sound");
     }
 
     #[test]
