@@ -463,6 +463,7 @@ impl Broker {
         self.submit(partition, io, effects);
         self.after_role_change(now, partition, &image, effects);
         self.after_change(now, partition, before, effects);
+        self.forget_offsets_again(now, partition, effects);
     }
 
     fn add_replica(

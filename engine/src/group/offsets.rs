@@ -4,6 +4,8 @@
 //! read is committed, where Kafka reads what is committed at the moment. Both disclose committed offsets only; this one
 //! never tells a member less than what was stored before it asked.
 
+use std::collections::BTreeSet;
+
 use super::classic::{CONSUMER, ClassicGroup, GroupState};
 use super::consumer::ConsumerGroup;
 use super::record::{CommittedOffset, Record};
@@ -197,17 +199,23 @@ impl Shard {
         write_in_batches(out, records, then, Vec::new());
     }
 
-    /// Forgets the offsets of topics that are gone: a topic that gets the name later has other records.
+    /// Forgets the offsets of topics that are gone: a topic that gets the name later has other records. Those of open
+    /// transactions go too, or they would count for that topic when the transaction is committed.
     pub fn forget_topics(
         &mut self,
         is_gone: impl Fn(&TopicPartition, &CommittedOffset) -> bool,
         out: &mut Outcome,
     ) {
-        let mut records = Vec::new();
-        for (name, stored) in self.stored.groups() {
-            let gone = stored.offsets.iter().filter(|(partition, offset)| is_gone(partition, offset));
-            records.extend(gone.map(|(partition, _)| tombstone(name, partition)));
-        }
+        let committed = self.stored.groups().iter().flat_map(|(name, stored)| {
+            stored.offsets.iter().map(move |(partition, offset)| (name.as_str(), partition, offset))
+        });
+        let gone: BTreeSet<(&str, &TopicPartition)> = committed
+            .chain(self.stored.pending_offsets())
+            .filter(|(_, partition, offset)| is_gone(partition, offset))
+            .map(|(name, partition, _)| (name, partition))
+            .collect();
+        let records: Vec<Record> =
+            gone.into_iter().map(|(name, partition)| tombstone(name, partition)).collect();
         if !records.is_empty() {
             write_in_batches(out, records, Then(Continuation::Nothing), Vec::new());
         }

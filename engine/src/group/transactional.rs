@@ -172,6 +172,12 @@ impl Stored {
         self.pending.iter().any(|pending| pending.is_of(group, partition))
     }
 
+    /// The offsets that count if their transactions are committed, each with its group and partition.
+    pub(super) fn pending_offsets(&self) -> impl Iterator<Item = (&str, &TopicPartition, &CommittedOffset)> {
+        let newest = self.pending.iter().filter(|pending| !pending.is_overtaken);
+        newest.map(|pending| (pending.group.as_str(), &pending.partition, &pending.value))
+    }
+
     /// The partitions of which open transactions commit offsets for a group.
     pub(super) fn pending_of(&self, group: &str) -> impl Iterator<Item = &TopicPartition> {
         self.pending.iter().filter(move |pending| pending.group == group).map(|pending| &pending.partition)

@@ -53,10 +53,16 @@ impl Replica {
                     Guard::On => self.high_watermark,
                     Guard::Off => self.high_watermark_before,
                 };
-                let stable = self.log.producers().stable_before(known);
+                let stable = self.stable_before(known);
                 if stable < known { stable } else { self.high_watermark }
             }
         }
+    }
+
+    /// The last stable offset, if `known` is committed. The first records of an open transaction may be deleted: then it is where
+    /// the log starts, as in Kafka. A reader that is sent to an end below the start is out of range, again and again.
+    fn stable_before(&self, known: Offset) -> Offset {
+        self.log.producers().stable_before(known).max(self.log.start_offset()).min(known)
     }
 
     /// Where the partition ends, as such a reader is told. A new leader's high watermark may lie below what was acknowledged
@@ -67,7 +73,7 @@ impl Replica {
         match self.leader().map(Leader::start) {
             Ok(start) if self.high_watermark < start => match bound {
                 ReadBound::LastStableOffset if self.settings.variant.last_stable_offset == Guard::On => {
-                    self.log.producers().stable_before(start)
+                    self.stable_before(start)
                 }
                 _ => start,
             },

@@ -180,3 +180,23 @@ fn a_producer_expires_after_a_boot_though_all_records_were_deleted() {
     replica.expire_producers(Timestamp(1007), Duration::from_millis(1000));
     assert!(replica.log().producers().is_empty());
 }
+
+#[test]
+fn an_open_transaction_whose_first_records_are_deleted_holds_readers_where_the_log_starts() {
+    let mut bench = Bench::cutting_at(4);
+    bench.elect(1, 2);
+    bench.perform_all();
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.set_producer(ProducerId(1), 0, 0);
+    batch.set_transactional();
+    batch.push(Timestamp(0), None, None, &[]);
+    batch.push(Timestamp(0), None, None, &[]);
+    let batch = RecordBatch::parse(batch.build()).expect("built");
+    bench.replica.append(NOW, batch, &mut bench.io, &mut bench.effects).expect("it leads");
+    bench.perform_all();
+    for (before, stable) in [(2, 4), (5, 5), (6, 6)] {
+        bench.replica.delete_records(Offset(before), &mut bench.io, &mut bench.effects).expect("committed");
+        bench.perform_all();
+        assert_eq!(bench.replica.told_end(ReadBound::LastStableOffset), Offset(stable), "from {before} on");
+    }
+}

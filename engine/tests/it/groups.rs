@@ -243,3 +243,27 @@ fn a_coordinator_loads_a_log_with_the_gaps_that_compaction_leaves() {
     let answer = play("advance 100ms");
     assert!(answer.contains("offsets NONE [orders/0@59]"), "{answer}");
 }
+
+#[test]
+fn offsets_of_a_topic_that_was_replaced_while_their_log_took_nothing_go_when_it_does_again() {
+    let mut cluster = start(ProtocolVariant::SAFE, 1);
+    let mut play = |commands: &[&str]| {
+        for command in commands {
+            obey(&mut cluster, command);
+            obey(&mut cluster, "settle");
+        }
+        std::mem::take(&mut cluster.transcript)
+    };
+    play(&["given min.insync.replicas=3", "start controller", "start 1", "start 2", "start 3"]);
+    play(&["advance 500ms", "create orders replicas=1", "find-coordinator 1 g", "advance 500ms"]);
+    let told = play(&["find-coordinator 1 g"]);
+    let at = told.rsplit("coordinator ").next().expect("an answer").trim().to_owned();
+    // Broker 1 is asked to delete and to create.
+    let away = if at == "3" { 2 } else { 3 };
+    let told = play(&[&format!("commit {at} g none -1 42")]);
+    assert!(told.contains("committed orders/0 NONE"), "{told}");
+    play(&[&format!("crash {away}"), "advance 9000ms", "delete orders", "create orders replicas=1"]);
+    play(&[&format!("start {away}"), "advance 5000ms"]);
+    let told = play(&[&format!("committed {at} g")]);
+    assert!(told.contains("offsets NONE []"), "{told}");
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::broker::Broker;
 use crate::group::{Outcome, Record};
-use crate::id::{PartitionIndex, TopicId};
+use crate::id::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::machine::Effects;
 use crate::time::Now;
 
@@ -20,6 +20,19 @@ impl Broker {
         let hosted: Vec<PartitionIndex> = self.groups.shards.hosted.keys().copied().collect();
         for index in hosted {
             self.forget_offsets(now, index, deleted, effects);
+        }
+    }
+
+    /// The metadata of a partition has changed. While too few of its replicas were in sync its log took no record, so a
+    /// coordinator may still have offsets that it wanted to forget then.
+    pub(in crate::broker) fn forget_offsets_again(
+        &mut self,
+        now: Now,
+        partition: &TopicPartition,
+        effects: &mut Effects,
+    ) {
+        if partition.topic.as_str() == TopicName::CONSUMER_OFFSETS {
+            self.forget_offsets(now, partition.partition, &BTreeSet::new(), effects);
         }
     }
 

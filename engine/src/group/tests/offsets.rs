@@ -1,6 +1,7 @@
 //! Offsets: who may commit, what is answered when, and how long they live.
 
 use super::*;
+use crate::id::ProducerId;
 use crate::message::OffsetDeleteRequest;
 
 #[test]
@@ -244,4 +245,21 @@ fn a_group_with_very_many_offsets_is_deleted_in_batches_that_a_log_takes() {
     bench.carry_out(out);
     assert!(bench.answers.contains_key(&caller.ticket));
     assert!(bench.shard.stored().groups().is_empty());
+}
+
+#[test]
+fn the_offset_of_an_open_transaction_goes_with_its_topic() {
+    for (deleted, left) in [("orders", -1), ("other", 5)] {
+        let mut bench = Bench::new(&[]);
+        let (caller, producer) = (bench.caller(8), ProducerId(1));
+        let (shard, mut out) = (&mut bench.shard, Outcome::default());
+        shard.commit_offsets(bench.now, &caller, &committing("", -1, 5), Some((producer, 0)), &mut out);
+        shard.replay_in_transaction(producer, &out.writes[0].records[0]);
+        let mut out = Outcome::default();
+        shard.forget_topics(|partition, _| partition.topic.as_str() == deleted, &mut out);
+        out.writes.iter().flat_map(|write| &write.records).for_each(|record| shard.replay(record));
+        shard.end_transaction(producer, true);
+        let group = shard.stored().group(GROUP).expect("it has committed");
+        assert_eq!(group.offsets.values().next().map_or(-1, |it| it.offset.0), left, "without {deleted}");
+    }
 }
