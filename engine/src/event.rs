@@ -228,7 +228,8 @@ pub enum Event {
     GroupStable { group: String, epoch: i32 },
     /// An offset of a group is committed. `epoch` is what the committer said, `current_epoch` what it should have been
     /// when the offset was appended, `fenced` is true if it was no member at its epoch: a consumer without a group,
-    /// which names no member, or a planted bug.
+    /// which names no member, or a planted bug. A member of KIP-848 may say an earlier epoch for partitions that it has
+    /// owned ever since, and is not fenced then.
     OffsetCommitted {
         group: String,
         partition: TopicPartition,

@@ -18,7 +18,7 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::TopicPartition;
-use crate::log::LogIo;
+use crate::log::{Checked, LogIo};
 use crate::machine::{Effect, Effects, RequestContext};
 use crate::message::{
     Acks, LeaderIdAndEpoch, ProducePartition, ProduceRequest, ProduceResponse, ProducedPartition,
@@ -162,11 +162,19 @@ impl Broker {
         effects: &mut Effects,
     ) -> Result<Appended, ErrorCode> {
         let log_append_time =
-            if batch.is_log_append_time() { batch.max_timestamp() } else { Timestamp::NONE };
+            if batch.is_log_append_time() { self.append_time(&partition, &batch) } else { Timestamp::NONE };
         let appended = self.append_with(partition, effects, |replica, io, effects| {
             replica.append(now, batch, io, effects)
         })?;
         Ok(Appended { log_append_time, ..appended })
+    }
+
+    /// The time that readers find on a stamped batch. One that is sent again keeps the time of its first append.
+    fn append_time(&self, partition: &TopicPartition, batch: &RecordBatch) -> Timestamp {
+        match self.replicas.get(partition).map(|replica| replica.log().check_producer(batch)) {
+            Some(Ok(Checked::Duplicate(first))) => first.timestamp,
+            _ => batch.max_timestamp(),
+        }
     }
 
     /// Appends to a leader what `append` says.

@@ -334,7 +334,7 @@ struct Committer {
     may: Result<(), ErrorCode>,
     /// The epoch it should be at, or -1.
     epoch: i32,
-    /// It is a member, and at that epoch.
+    /// It is a member, and at that epoch or at an earlier one that still counts for these partitions.
     is_member: bool,
 }
 
@@ -362,7 +362,10 @@ impl ConsumerGroup {
         is_part: bool,
     ) -> Committer {
         let OffsetCommitRequest { generation: epoch, member_id, group_instance_id, .. } = request;
-        let valid = self.validate_member(member_id, *epoch);
+        let valid = match self.validate_member(member_id, *epoch) {
+            Err(ErrorCode::StaleMemberEpoch) if self.has_kept_partitions(request) => Ok(()),
+            valid => valid,
+        };
         let is_nobody = *epoch < 0 && member_id.is_empty() && group_instance_id.is_none();
         let may = match valid {
             // The group only keeps offsets here.
@@ -381,6 +384,18 @@ impl ConsumerGroup {
             valid => valid,
         };
         Committer { may, epoch: self.member_epoch(member_id), is_member: valid.is_ok() }
+    }
+
+    /// Whether a commit is of an earlier epoch of its member, which has owned all its partitions ever since (KIP-1251). Then
+    /// nobody else has read them. Epochs move on in the background, and a refusal would abort a transaction for nothing.
+    fn has_kept_partitions(&self, request: &OffsetCommitRequest) -> bool {
+        let (member, epoch) = (request.member_id.as_str(), request.generation);
+        let is_kept = |commit: &OffsetToCommit| {
+            let topic = self.topics.get(&commit.partition.topic);
+            let since = topic.and_then(|it| self.owned_since(member, (it.id, commit.partition.partition)));
+            since.is_some_and(|since| since <= epoch)
+        };
+        epoch < self.member_epoch(member) && request.partitions.iter().all(is_kept)
     }
 }
 

@@ -371,14 +371,16 @@ impl PartitionLog {
     }
 
     /// Whether the batch has to begin a new segment: the active one would be too long, too old (by the timestamps of
-    /// the batches, as Kafka does it where there are any), or too far from its base offset.
+    /// the batches, or by the clock of retention if its first batch has none), or too far from its base offset.
     fn must_roll(&self, batch: &RecordBatch) -> bool {
         let active = self.active();
         let first = active.first_timestamp;
-        let age = batch.max_timestamp().0.saturating_sub(first.0);
+        let lifetime =
+            if first > Timestamp::NONE { Some((first, batch.max_timestamp())) } else { active.seen };
         let too_long = active.bytes + batch.size() as u64 > self.settings.segment_bytes as u64;
-        let too_old =
-            first > Timestamp::NONE && age > self.settings.segment_millis_max() - self.roll_jitter();
+        let too_old = lifetime.is_some_and(|(from, to)| {
+            to.0.saturating_sub(from.0) > self.settings.segment_millis_max() - self.roll_jitter()
+        });
         !active.is_empty() && (too_long || too_old || !active.can_hold(batch.last_offset()))
     }
 

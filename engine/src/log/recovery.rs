@@ -79,10 +79,18 @@ struct Notes {
     /// The highest recovery point that a file has: a cut below it must be noted.
     highest_point: Offset,
     own_point: OwnPoint,
-    /// Between batches before this there may be gaps.
-    gaps_before: Offset,
+    /// Between batches before this there may be gaps; none if the file that says so is damaged.
+    gaps_before: Option<Offset>,
     /// Everything before was compacted.
     compacted_before: Offset,
+}
+
+impl Notes {
+    /// Up to where a scan takes gaps. The file of them has no checksum, and sound records must not be cut for a bit of it: so
+    /// the cleaner's own mark counts, too, and in doubt every gap.
+    fn takes_gaps_before(&self) -> Offset {
+        self.gaps_before.unwrap_or(OFFSET_MAX).max(self.compacted_before)
+    }
 }
 
 impl PartitionLog {
@@ -159,7 +167,7 @@ impl PartitionLog {
         let end = log.active().end;
         log.restore_epochs(disk, notes.epochs, cut.is_none()).await?;
         (log.progress, log.written, log.unflushed_from) = (Progress::recovered(end), end, end);
-        log.compaction.gaps_before = notes.gaps_before;
+        log.compaction.gaps_before = notes.gaps_before.unwrap_or(end);
         log.compaction.done_before = notes.compacted_before.min(end);
         (log.recovery_point, log.own_point) = (notes.highest_point, notes.own_point);
         let mut io = LogIo::default();
@@ -230,7 +238,10 @@ impl PartitionLog {
         let recovery_point = points().min().unwrap_or(Offset::ZERO);
         let highest_point = points().max().unwrap_or(Offset::ZERO);
         let own_point = if own_point.is_some() { OwnPoint::Needed } else { OwnPoint::Absent };
-        let gaps_before = self.read_checkpoint(disk, Checkpoint::Gaps).await?.unwrap_or(Offset::ZERO);
+        let gaps = read_file(disk, &Checkpoint::Gaps.file(&self.directory)).await?;
+        let gaps_before = gaps.map_or(Some(Offset::ZERO), |content| {
+            Checkpoint::decode(&content).filter(|offset| *offset <= OFFSET_MAX)
+        });
         let compacted_before = self.read_checkpoint(disk, Checkpoint::Cleaner).await?.unwrap_or(Offset::ZERO);
         let scan_from = match shutdown {
             _ if epochs.is_none() => Offset::ZERO,
@@ -273,7 +284,7 @@ impl PartitionLog {
             let mut scan = SegmentScan {
                 segment: Segment::new(&self.directory, *base),
                 index_interval_bytes: self.settings.index_interval_bytes,
-                gaps_before: notes.gaps_before,
+                gaps_before: notes.takes_gaps_before(),
                 start: notes.start,
                 tail: &mut self.tail,
                 epochs: &mut self.epochs,
@@ -313,7 +324,7 @@ impl PartitionLog {
             let mut scan = SegmentScan {
                 segment: Segment::new(&self.directory, *base),
                 index_interval_bytes: self.settings.index_interval_bytes,
-                gaps_before: notes.gaps_before,
+                gaps_before: notes.takes_gaps_before(),
                 start: notes.start,
                 tail: &mut tail,
                 epochs: &mut found,

@@ -17,8 +17,9 @@ impl PartitionLog {
     /// Deletes what `retention.ms` and `retention.bytes` give up (if `cleanup.policy` has `delete`) and what lies
     /// wholly before the log start offset. `now` is the wall clock. Returns the new log start offset if it moved.
     ///
-    /// A segment is as old as its largest timestamp; one without timestamps is never too old. If even the active
-    /// segment is to go, an empty one takes its place.
+    /// A segment is as old as its largest timestamp; one without timestamps ages from the first call that finds it
+    /// as it is, or it would stay for ever, and all behind it too. If even the active segment is to go, an empty one takes
+    /// its place.
     pub fn enforce_retention(
         &mut self,
         now: Timestamp,
@@ -27,6 +28,9 @@ impl PartitionLog {
     ) -> Option<Offset> {
         if self.is_cutting() {
             return None;
+        }
+        for segment in &mut self.segments {
+            segment.see(now);
         }
         let count = self.deletable(now, high_watermark.min(self.progress.submitted()));
         let end = count.checked_sub(1).and_then(|last| self.segments.get(last))?.end;
@@ -52,8 +56,9 @@ impl PartitionLog {
         let mut excess = bytes_max.map_or(0, |bytes_max| total.saturating_sub(bytes_max));
         let too_old = |segment: &Segment| {
             let newest = segment.newest.0;
-            let age = now.0.saturating_sub(newest.0);
-            settings.retention_millis >= 0 && newest > Timestamp::NONE && age > settings.retention_millis
+            let since =
+                if newest > Timestamp::NONE { newest } else { segment.unchanged_since.unwrap_or(now) };
+            settings.retention_millis >= 0 && now.0.saturating_sub(since.0) > settings.retention_millis
         };
         let mut count = 0;
         for segment in self.segments.iter().filter(|segment| !segment.is_empty()) {

@@ -32,6 +32,11 @@ pub(super) struct Segment {
     pub(super) newest: (Timestamp, Offset),
     /// Largest timestamp of its first batch.
     pub(super) first_timestamp: Timestamp,
+    /// When retention saw batches in it for the first time, and for the last. A log has no clock, and records need not have a
+    /// timestamp: then this is all that tells their age.
+    pub(super) seen: Option<(Timestamp, Timestamp)>,
+    /// When retention first saw it as it is now.
+    pub(super) unchanged_since: Option<Timestamp>,
     /// Where the scan at boot found ends of aborted transactions, until they are compared with their index.
     pub(super) scanned_aborts: Vec<Offset>,
     /// Bytes since the last entry of the indexes.
@@ -50,6 +55,8 @@ impl Segment {
             times: TimeIndex::new(base),
             newest: (Timestamp::NONE, base),
             first_timestamp: Timestamp::NONE,
+            seen: None,
+            unchanged_since: None,
             scanned_aborts: Vec::new(),
             unindexed: 0,
         }
@@ -113,6 +120,15 @@ impl Segment {
         self.unindexed += u64::from(batch.size);
         self.bytes = batch.end_position();
         self.end = batch.next;
+        self.unchanged_since = None;
+    }
+
+    /// Retention looks at it.
+    pub(super) fn see(&mut self, now: Timestamp) {
+        if !self.is_empty() {
+            self.seen = Some((self.seen.map_or(now, |(first, _)| first), now));
+            self.unchanged_since = self.unchanged_since.or(Some(now));
+        }
     }
 
     /// The last index entry lies at `position`, and batches will follow.
@@ -139,7 +155,9 @@ impl Segment {
         self.bytes = bytes;
         self.end = end;
         self.unindexed = bytes.saturating_sub(self.offsets.last_position());
+        self.unchanged_since = None;
         if bytes == 0 {
+            self.seen = None;
             self.first_timestamp = Timestamp::NONE;
         }
     }

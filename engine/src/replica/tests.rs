@@ -1,7 +1,7 @@
 //! Cuts that have to read the log first, and what happens to the replica meanwhile.
 
 use super::*;
-use crate::config::{BrokerConfig, Properties};
+use crate::config::{BrokerConfig, CleanupPolicy, Properties};
 use crate::id::ProducerId;
 use crate::log::LogSettings;
 use crate::machine::Effect;
@@ -160,6 +160,26 @@ fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
     let mut bench = Bench::cutting_at(5);
     bench.perform_all();
     assert_eq!(bench.replica.log().latest_epoch(), Some(LeaderEpoch(0)), "a follower begins no epoch");
+}
+
+#[test]
+fn records_may_be_deleted_unless_the_topic_is_only_compacted() {
+    for (delete, compact, expected) in [
+        (false, false, Ok(Offset(2))),
+        (true, true, Ok(Offset(2))),
+        (false, true, Err(ErrorCode::PolicyViolation)),
+    ] {
+        let mut bench = Bench::cutting_at(4);
+        bench.elect(1, 2);
+        bench.perform_all();
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.push(Timestamp(0), None, None, &[]);
+        let batch = RecordBatch::parse(batch.build()).expect("built");
+        bench.replica.append(NOW, batch, &mut bench.io, &mut bench.effects).expect("it leads");
+        bench.perform_all();
+        bench.replica.config.log.cleanup = CleanupPolicy { delete, compact };
+        assert_eq!(bench.replica.delete_records(Offset(2), &mut bench.io, &mut bench.effects), expected);
+    }
 }
 
 #[test]

@@ -89,7 +89,7 @@ impl Replica {
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE beyond the high watermark; POLICY_VIOLATION if
-    /// the topic's records are not to be deleted.
+    /// the topic is only compacted. One without any `cleanup.policy` has no other way to get rid of records.
     pub fn delete_records(
         &mut self,
         before: Offset,
@@ -97,7 +97,8 @@ impl Replica {
         effects: &mut Effects,
     ) -> Result<Offset, ErrorCode> {
         self.leader()?;
-        if !self.config.log.cleanup.delete {
+        let policy = self.config.log.cleanup;
+        if policy.compact && !policy.delete {
             return Err(ErrorCode::PolicyViolation);
         }
         if before < Offset::ZERO || before > self.high_watermark || self.log.is_cutting() {

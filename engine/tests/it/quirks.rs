@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
+use tribunal_engine::id::{NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition};
 use tribunal_engine::message::{
     CreateTopicsRequest, FetchPartition, FetchRequest, FetchTopic, FetchedPartition, MetadataRequest,
     MetadataResponse, NewTopic, OffsetForLeaderEpochRequest, PartitionEpochQuery, ProducePartition,
@@ -178,4 +178,18 @@ fn q31_who_leads_no_more_says_so() {
     let refused = produce(&mut cluster, 2, batch_of(None, b"a", &[]));
     assert_eq!(refused.error, ErrorCode::NotLeaderOrFollower);
     assert_eq!(metadata(&mut cluster, "orders").topics[0].partitions[0].leader, NodeId(1));
+}
+
+#[test]
+fn a_batch_that_is_sent_again_is_told_the_time_of_its_first_append() {
+    let mut cluster = cluster(&[], &[("message.timestamp.type", "LogAppendTime")]);
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.set_producer(ProducerId(7), 0, 0);
+    batch.push(Timestamp(5), None, Some(b"value"), &[]);
+    let batch = batch.build();
+    let first = produce(&mut cluster, 1, batch.clone());
+    cluster.advance(Duration::from_millis(100));
+    let again = produce(&mut cluster, 1, batch);
+    assert_eq!((first.error, again.error), (ErrorCode::None, ErrorCode::None));
+    assert_eq!(again.log_append_time, first.log_append_time);
 }

@@ -132,7 +132,7 @@ guarantees! {
         name: "zombie-commit-fenced",
         title: "Zombies cannot commit",
         definition: "A commit of a client that is no current member of the group is refused.",
-        how_checked: "Coordinators say with which epoch a commit came and which was the current one.",
+        how_checked: "Coordinators say with which epoch a commit came and whether that epoch still counted.",
         jepsen: "",
         needs: Needs::Group,
     }

@@ -1,6 +1,6 @@
 //! ConsumerGroupHeartbeat: a member joins, is alive, says what it owns, or leaves.
 
-use super::change::Change;
+use super::change::{Change, assignor_name};
 use super::identity::{Refusal, identify, validate};
 use super::{Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Topics};
 use crate::error::ErrorCode;
@@ -53,14 +53,20 @@ impl Shard {
         let (group, before) = self.consumer_group_for(name, joins, &unborn)?;
         let id =
             if request.member_id.is_empty() { caller.unique.to_string() } else { request.member_id.clone() };
-        if group.members.len() >= self.config.consumer_max_size && !group.members.contains_key(&id) {
+        // A static member that was restarted has a new id, and takes its old place.
+        let has_place = group.members.contains_key(&id)
+            || request.instance_id.as_deref().is_some_and(|instance| group.static_member(instance).is_some());
+        if group.members.len() >= self.config.consumer_max_size && !has_place {
             let why = "The group has reached its maximum capacity.".to_owned();
             return Err((ErrorCode::GroupMaxSizeReached, why));
         }
         let mut change = Change::new(name, group, self.variant.epoch_on_reassign);
         let (current, is_new) = identify(&mut change, &id, request)?;
         let changed = update(&mut change, &id, caller, (request, topics), is_new);
-        change.attend_topics(topics, changed);
+        // Static members that are restarted with another assignor change nothing else, so nothing else would put it to work.
+        let prefers_another = !change.records.is_empty()
+            && assignor_name(&change.group, &self.config) != assignor_name(group, &self.config);
+        change.attend_topics(topics, changed.or(prefers_another.then_some(RebalanceReason::MemberChanged)));
         let config = *self.config_of(name);
         let last = self.consumers.get(name).and_then(|timers| timers.assigned_at);
         // Without a first assignment a member would have no epoch.

@@ -105,6 +105,9 @@ pub struct ConsumerGroup {
     pub current: BTreeMap<String, CurrentAssignment>,
     /// The epoch at which a partition is owned; nobody owns one that is not here. Adds up from `current`.
     owned: BTreeMap<Place, i32>,
+    /// The epoch since which a member has owned a partition without a break. Adds up from the records of `current`; of a
+    /// compacted log it may be later than it was, which only refuses more.
+    since: BTreeMap<String, BTreeMap<Place, i32>>,
     /// How many members subscribe to a topic. Adds up from `members`.
     subscribers: BTreeMap<TopicName, usize>,
     /// `group.instance.id` -> member id. Adds up from `members`.
@@ -121,8 +124,9 @@ impl ConsumerGroup {
             ConsumerRecord::TargetEpoch(epoch) => self.target_epoch = epoch.unwrap_or(0),
             ConsumerRecord::Target(id, target) => drop(put(&mut self.targets, id, target.as_ref())),
             ConsumerRecord::Current(id, current) => {
-                let old = put(&mut self.current, id, current.as_ref());
-                self.note_owned(&old.unwrap_or_default(), current.as_ref(), epoch_on_reassign);
+                let old = put(&mut self.current, id, current.as_ref()).unwrap_or_default();
+                self.note_owned(&old, current.as_ref(), epoch_on_reassign);
+                self.note_since(id, &old, current.as_ref());
             }
         }
     }
@@ -173,6 +177,22 @@ impl ConsumerGroup {
                 }
             }
         }
+    }
+
+    /// Notes since when a member has what it owns now. What it had given up and gets again counts as new.
+    fn note_since(&mut self, member: &str, old: &CurrentAssignment, new: Option<&CurrentAssignment>) {
+        let before = self.since.remove(member).unwrap_or_default();
+        let Some(new) = new else { return };
+        let since = |place: Place| {
+            let is_kept = old.assigned.contains(place) || new.revoking.contains(place);
+            (place, before.get(&place).copied().filter(|_| is_kept).unwrap_or(new.epoch.max(0)))
+        };
+        self.since.insert(member.to_owned(), new.places().map(since).collect());
+    }
+
+    /// The epoch since which a member has owned a partition, if it does.
+    pub(in crate::group) fn owned_since(&self, member: &str, place: Place) -> Option<i32> {
+        self.since.get(member)?.get(&place).copied()
     }
 
     /// True if nothing is left of it.

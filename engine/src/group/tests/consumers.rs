@@ -235,6 +235,26 @@ fn a_static_member_comes_back_under_another_id_to_what_it_had() {
 }
 
 #[test]
+fn a_static_member_comes_back_to_a_group_that_is_full() {
+    let (mut bench, topics) = (Bench::new(&[("group.consumer.max.size", "1")]), orders(1));
+    bench.told(&topics, &joining("a", Some("i")));
+    let leaving = ConsumerGroupHeartbeatRequest { instance_id: Some("i".to_owned()), ..beat("a", -2) };
+    bench.told(&topics, &leaving);
+    assert_eq!(bench.refused(&topics, &joining("b", Some("j"))), ErrorCode::GroupMaxSizeReached);
+    assert_eq!(bench.told(&topics, &joining("b", Some("i"))), (1, Some(vec![0])));
+}
+
+#[test]
+fn a_group_is_assigned_anew_when_it_prefers_another_assignor() {
+    let (mut bench, topics) = (Bench::new(&[]), orders(1));
+    let preferring =
+        |name: &str| ConsumerGroupHeartbeatRequest { server_assignor: Some(name.to_owned()), ..beat("a", 1) };
+    bench.told(&topics, &joining("a", None));
+    assert_eq!(bench.told(&topics, &preferring("uniform")), (1, None), "it is in use already");
+    assert_eq!(bench.told(&topics, &preferring("range")), (2, None));
+}
+
+#[test]
 fn topics_that_grow_appear_or_go_are_noticed_at_the_next_heartbeat() {
     let mut bench = Bench::new(&[]);
     bench.told(&Known::default(), &joining("a", None));
@@ -271,6 +291,33 @@ fn only_a_member_at_its_epoch_commits() {
     assert_eq!(commit("b", 1, 9), ErrorCode::UnknownMemberId);
     assert_eq!(commit("", -1, 9), ErrorCode::UnknownMemberId);
     assert_eq!(commit("a", 1, 8), ErrorCode::UnsupportedVersion);
+}
+
+#[test]
+fn an_earlier_epoch_commits_what_the_member_has_owned_ever_since() {
+    let commit = |bench: &mut Bench, epoch: i32, index: i32| {
+        let mut request = committing("a", epoch, 7);
+        request.partitions[0].partition = TopicPartition::new("orders", index);
+        let caller = bench.caller(9);
+        bench.decide(|shard, now, out| shard.commit(now, &caller, &request, out));
+        bench.commit_error(caller.ticket)
+    };
+    let mut bench = Bench::new(&[]);
+    bench.told(&orders(1), &joining("a", None));
+    assert_eq!(bench.told(&orders(2), &beat("a", 1)), (2, Some(vec![0, 1])));
+    bench.fail_over();
+    assert_eq!(commit(&mut bench, 1, 0), ErrorCode::None);
+    assert_eq!(commit(&mut bench, 1, 1), ErrorCode::StaleMemberEpoch, "it got that one later");
+    assert_eq!(commit(&mut bench, 3, 0), ErrorCode::StaleMemberEpoch, "it has not come so far");
+    // Another member has partition 1 for a while.
+    bench.told(&orders(2), &joining("b", None));
+    assert_eq!(bench.told(&orders(2), &beat("a", 2)), (2, Some(vec![0])));
+    assert_eq!(bench.told(&orders(2), &owning("a", 2, &[0])), (3, None));
+    assert_eq!(commit(&mut bench, 2, 1), ErrorCode::StaleMemberEpoch);
+    bench.told(&orders(2), &beat("b", -1));
+    assert_eq!(bench.told(&orders(2), &beat("a", 3)), (4, Some(vec![0, 1])));
+    assert_eq!(commit(&mut bench, 2, 1), ErrorCode::StaleMemberEpoch, "it has not owned it all the time");
+    assert_eq!(commit(&mut bench, 2, 0), ErrorCode::None);
 }
 
 #[test]

@@ -299,6 +299,29 @@ fn a_log_with_a_damaged_base_offset_is_left_alone_too() {
 }
 
 #[test]
+fn no_flipped_bit_in_the_file_of_gaps_cuts_a_compacted_log() {
+    let name = "offset-gaps-checkpoint";
+    let compacted = || {
+        let mut bench = log_of(&[("a", V), ("b", V), ("a", V), ("a", V), ("b", V), ("a", V), ("c", V)]);
+        compact(&mut bench, 5, ALL);
+        // So that all of it is scanned.
+        bench.disk.remove(DIRECTORY, EPOCH_CHECKPOINT);
+        bench
+    };
+    let length = compacted().disk.content(DIRECTORY, name).expect("there are gaps").len();
+    for bit in 0..8 * length {
+        let bench = compacted();
+        bench.disk.damage(DIRECTORY, name, |content| content[bit / 8] ^= 1 << (bit % 8));
+        let (recovered, cut) = bench.recover();
+        assert_eq!((recovered.end_offset(), cut), (Offset(7), None), "bit {bit}");
+    }
+    let bench = compacted();
+    bench.disk.remove(DIRECTORY, name);
+    bench.disk.remove(DIRECTORY, "cleaner-offset-checkpoint");
+    assert!(bench.recover().1.is_some(), "nothing says that the log was compacted");
+}
+
+#[test]
 fn a_follower_takes_a_gap_only_when_it_was_told_and_finds_it_again_after_a_crash() {
     let mut leader = log_of(&[("a", V), ("b", V), ("a", V), ("a", V), ("b", V), ("a", V), ("c", V)]);
     compact(&mut leader, 5, ALL);

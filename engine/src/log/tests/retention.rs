@@ -37,6 +37,38 @@ fn a_segment_goes_when_its_newest_record_is_too_old() {
     assert_eq!(bench.log.read(Offset(3), 100, ALL).map_err(|error| error.start), Err(Offset(4)));
 }
 
+fn append_without_timestamp(bench: &mut Bench) {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(Timestamp::NONE, None, None, &[]);
+    let batch = RecordBatch::parse(builder.build()).expect("built");
+    bench.log.append_as_leader(batch, LeaderEpoch(1), &mut bench.io);
+    bench.perform_all();
+}
+
+#[test]
+fn a_segment_without_timestamps_goes_when_it_has_not_changed_for_too_long() {
+    let mut bench = Bench::with(LogSettings { retention_millis: 100, ..LogSettings::default() });
+    append_without_timestamp(&mut bench);
+    assert_eq!(enforce(&mut bench, 1000, ALL), None);
+    append_without_timestamp(&mut bench);
+    assert_eq!(enforce(&mut bench, 1101, ALL), None, "it has grown");
+    assert_eq!(enforce(&mut bench, 1201, ALL), None);
+    assert_eq!(enforce(&mut bench, 1202, ALL), Some(Offset(2)));
+}
+
+#[test]
+fn a_segment_that_begins_without_a_timestamp_is_closed_by_the_clock() {
+    let settings = LogSettings { segment_millis: 100, retention_millis: -1, ..LogSettings::default() };
+    let mut bench = Bench::with(settings);
+    append_without_timestamp(&mut bench);
+    for (now, segments) in [(1000, 1), (1100, 1), (1101, 2)] {
+        assert_eq!(enforce(&mut bench, now, ALL), None);
+        bench.append(1, 1, 1);
+        bench.perform_all();
+        assert_eq!(bench.log.segments.len(), segments, "at {now}");
+    }
+}
+
 #[test]
 fn segments_go_while_the_rest_is_large_enough() {
     let size = 2 * batch(2, 0).size();

@@ -8,7 +8,7 @@ use tribunal_engine::time::Instant;
 use super::Stored;
 use crate::checker::{Excuse, FinishedRun, rule};
 use crate::evidence::history::MemberLife;
-use crate::evidence::view::{GroupView, What};
+use crate::evidence::view::{GroupView, Happening, What};
 use crate::scenario::plan::ConsumerPlan;
 
 /// What allows the first refusal with this error; `None` if nothing does.
@@ -23,6 +23,11 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
         let lost = rule::group::lost_what_it_stored(run, &stored, Some(refusal.at))?;
         Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
     };
+    let earlier_member = || {
+        forgotten(
+            "The coordinator has an earlier member under the name of a static one, which gives up then.",
+        )
+    };
     let always = |setting: String| {
         Excuse::new(setting, "The coordinator refuses every member because of it: the group never works.")
     };
@@ -34,9 +39,8 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
         ErrorCode::GroupIdNotFound => forgotten(
             "The coordinator no longer knows the group, and a member of KIP-848 gives up then (GROUP_ID_NOT_FOUND).",
         ).or_else(|| refusal.group_was_deleted()),
-        ErrorCode::FencedInstanceId | ErrorCode::UnreleasedInstanceId => refusal.name_was_taken(error).or_else(|| {
-            forgotten("The coordinator has an earlier member under the name of a static one, which gives up then.")
-        }),
+        ErrorCode::FencedInstanceId => refusal.was_displaced(earlier_member),
+        ErrorCode::UnreleasedInstanceId => refusal.name_was_taken().or_else(earlier_member),
         ErrorCode::GroupMaxSizeReached => refusal.group_was_full(member.group_protocol),
         _ => None,
     }
@@ -68,30 +72,63 @@ impl Refusal<'_, '_> {
         })
     }
 
-    fn name_was_taken(&self, error: ErrorCode) -> Option<Excuse> {
+    /// Whenever a coordinator took or loaded an id under the name of the member, until the refusal. Not the arrivals
+    /// of the group: they lack what a deposed coordinator has said, and whom the next one has forgotten.
+    fn under_its_name(&self) -> Vec<(&Happening, &str)> {
+        let Some(name) = self.table.instance_id(&self.life.name) else { return Vec::new() };
+        let is_its =
+            |group: &str, instance: Option<&str>| group == self.life.group && instance == Some(name.as_str());
+        let before = self.run.view.happenings.iter().filter(|it| it.at <= self.at);
+        let named = before.filter_map(|it| match &it.what {
+            What::Event(Event::GroupMemberJoined { group, member, instance, .. }) => {
+                is_its(group, instance.as_deref()).then_some((it, member.as_str()))
+            }
+            What::Event(Event::GroupLoaded { group, members, .. }) => {
+                let (member, _) = members.iter().find(|(_, instance)| is_its(group, instance.as_deref()))?;
+                Some((it, member.as_str()))
+            }
+            _ => None,
+        });
+        named.collect()
+    }
+
+    fn blame_its_name(&self, sentence: &str) -> Option<Excuse> {
         let name = self.table.properties.get("group.instance.id")?;
-        let instance = format!("{name}-{}", self.life.name.rsplit_once('-')?.1);
-        let is_another = |member: &str, named: &Option<String>| {
-            named.as_ref() == Some(&instance) && self.life.ownerships.iter().all(|own| own.member != member)
-        };
-        let sentence = if error == ErrorCode::FencedInstanceId {
-            // Also what a deposed coordinator has said, or the next one has undone.
-            let mut meanwhile =
-                self.run.view.happenings.iter().filter(|it| (self.life.began..=self.at).contains(&it.at));
-            meanwhile.find(|it| {
-                matches!(&it.what, What::Event(Event::GroupMemberJoined { member, instance, .. }) if is_another(member, instance))
-            })?;
-            "A static member gives up if the coordinator has another id under its name (FENCED_INSTANCE_ID): a request to join came late, or the id that it got in a rebalance was never stored."
-        } else {
-            // Not the arrivals of the group: they lack whom a coordinator has forgotten since the refusal.
-            let mut before = self.run.view.happenings.iter().filter(|it| it.at <= self.at);
-            before.find(|it| {
-                matches!(&it.what, What::Event(Event::GroupMemberJoined { member, instance, .. })
-                    if is_another(member, instance) && self.was_still_there(member, it.at))
-            })?;
-            "A static member of KIP-848 gives up if it starts again before the session of its predecessor has ended (UNRELEASED_INSTANCE_ID)."
-        };
         Some(Excuse::new(format!("group.instance.id={name}"), sentence))
+    }
+
+    /// Kafka fences a member only if the coordinator has another id under its name. If that one is older than an id
+    /// that was stored, the log must have `lost` something: otherwise it is KAFKA-10284.
+    fn was_displaced(&self, lost: impl FnOnce() -> Option<Excuse>) -> Option<Excuse> {
+        let named = self.under_its_name();
+        // Its id is the last that it owned something with, or else the first that it got.
+        let owned = self.life.ownerships.last().map(|own| own.member.as_str());
+        let &(got, id) = named
+            .iter()
+            .find(|(it, id)| self.life.began <= it.at && owned.map_or(is_join(it), |owned| owned == *id))?;
+        // One who had the name before at the same broker has made way for it.
+        let mut others =
+            named.iter().filter(|(it, other)| *other != id && (got.at <= it.at || it.node != got.node));
+        let came_later = others.clone().any(|(it, _)| is_join(it) && got.at <= it.at);
+        others.next()?;
+        let was_stored = owned.is_some()
+            || self.view.assignments.iter().flat_map(|one| &one.assignments).any(|(member, _)| member == id);
+        if was_stored && !came_later {
+            return lost();
+        }
+        self.blame_its_name(
+            "A static member gives up if the coordinator has another id under its name (FENCED_INSTANCE_ID): a request to join came late, or the id that it got in a rebalance was never stored.",
+        )
+    }
+
+    fn name_was_taken(&self) -> Option<Excuse> {
+        let is_another = |member: &str| self.life.ownerships.iter().all(|own| own.member != member);
+        self.under_its_name()
+            .iter()
+            .find(|(it, member)| is_join(it) && is_another(member) && self.was_still_there(member, it.at))?;
+        self.blame_its_name(
+            "A static member of KIP-848 gives up if it starts again before the session of its predecessor has ended (UNRELEASED_INSTANCE_ID).",
+        )
     }
 
     /// Whether one who had joined was neither counted out nor forgotten when the refused member started.
@@ -124,8 +161,13 @@ impl Refusal<'_, '_> {
     }
 }
 
+fn is_join(happening: &Happening) -> bool {
+    matches!(happening.what, What::Event(Event::GroupMemberJoined { .. }))
+}
+
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::event::ElectionReason;
     use tribunal_engine::time::Duration;
 
     use super::super::sample::GroupSample;
@@ -134,12 +176,19 @@ mod tests {
 
     /// The only member, `a`, starts at 1 s, works, and is refused at 4 s.
     fn verdict(error: ErrorCode, before: impl FnOnce(&mut GroupSample)) -> String {
+        verdict_if(true, error, before)
+    }
+
+    /// The same, and whether it is known to have owned anything.
+    fn verdict_if(owns: bool, error: ErrorCode, before: impl FnOnce(&mut GroupSample)) -> String {
         let mut sample =
             GroupSample::with(&[("\"session.timeout.ms\" = 10000", "\"group.instance.id\" = \"desk\"")]);
         before(&mut sample);
         sample.high_watermark(3_500, 0, 50);
         let life = sample.life("billing-0", "a");
-        sample.owns(life, 0, 1, (1_500, Some(4_000)));
+        if owns {
+            sample.owns(life, 0, 1, (1_500, Some(4_000)));
+        }
         sample.works(life, 0, (3_600, 3_601));
         sample.dies(life, 4_000);
         let life = &mut sample.sample.history.members[life];
@@ -150,26 +199,55 @@ mod tests {
     #[test]
     fn a_static_member_is_fenced_only_by_another_that_came_later() {
         let fenced = |when, id, instance| {
-            verdict(ErrorCode::FencedInstanceId, |sample| sample.joined(when, id, Some(instance)))
+            verdict(ErrorCode::FencedInstanceId, |sample| {
+                let mut joins = [(1_200, "a", "desk-0"), (when, id, instance)];
+                joins.sort_unstable();
+                for (when, id, instance) in joins {
+                    sample.joined(when, id, Some(instance));
+                }
+            })
         };
         assert_eq!(fenced(3_000, "b", "desk-0"), "group.instance.id=desk");
         assert_eq!(fenced(500, "b", "desk-0"), "Broken", "its predecessor: KAFKA-10284");
+        assert_eq!(fenced(1_100, "b", "desk-0"), "Broken", "an id that it had before");
         assert_eq!(fenced(3_000, "a", "desk-0"), "Broken");
         assert_eq!(fenced(3_000, "b", "desk-1"), "Broken");
     }
 
+    /// Broker 2 takes the group up at 3 s, and has read that this id has the name.
+    fn loads(sample: &mut GroupSample, id: &str) {
+        let (group, members) = ("billing".to_owned(), vec![(id.to_owned(), Some("desk-0".to_owned()))]);
+        sample.happens(3_000, 2, What::Event(Event::GroupLoaded { group, epoch: 1, members, stable: true }));
+    }
+
     #[test]
     fn a_new_coordinator_fences_those_whose_rebalance_it_does_not_know() {
-        let fenced = |joins: bool| {
-            verdict(ErrorCode::FencedInstanceId, |sample| {
-                if joins {
-                    sample.joined(2_000, "new", Some("desk-0"));
+        let fenced = |stored: bool, loaded: &str| {
+            verdict_if(false, ErrorCode::FencedInstanceId, |sample| {
+                sample.joined(1_200, "a", Some("desk-0"));
+                if stored {
+                    sample.assigned(1_300, 1, &[("a", &[])]);
                 }
-                sample.taken_up_by(3_000, 1, &["old"]);
+                loads(sample, loaded);
             })
         };
-        assert_eq!(fenced(true), "group.instance.id=desk");
-        assert_eq!(fenced(false), "Broken");
+        assert_eq!(fenced(false, "old"), "group.instance.id=desk");
+        assert_eq!(fenced(false, "a"), "Broken", "nobody else has its name");
+        assert_eq!(fenced(true, "old"), "Broken", "KAFKA-10284, for a member without partitions");
+    }
+
+    #[test]
+    fn a_loss_of_the_log_fences_only_if_it_brings_another_id_back() {
+        let fenced = |election: ElectionReason, loaded: &str| {
+            verdict(ErrorCode::FencedInstanceId, |sample| {
+                sample.joined(1_200, "a", Some("desk-0"));
+                sample.gambles_on_coordinator(2_900, 2, election);
+                loads(sample, loaded);
+            })
+        };
+        assert_eq!(fenced(ElectionReason::Unclean, "old"), "unclean.leader.election.enable=true");
+        assert_eq!(fenced(ElectionReason::Unclean, "a"), "Broken", "it knows the member");
+        assert_eq!(fenced(ElectionReason::LeaderLost, "old"), "Broken", "nothing was lost: KAFKA-10284");
     }
 
     #[test]

@@ -3,9 +3,13 @@
 //! Source: `kafka.md` C4 and B39; `ClassicGroup.validateOffsetCommit`, KIP-848's STALE_MEMBER_EPOCH. A coordinator took
 //! a commit whose generation or member epoch was not the current one, or whose sender it had counted out before.
 //!
-//! Why not stricter: clients outside the group may commit while it is empty (tools do), and do not name a member.
+//! Why not stricter: clients outside the group may commit while it is empty (tools do), and do not name a member. A
+//! member of KIP-848 may commit with an earlier epoch what it has owned ever since (KIP-1251): that counts only if its
+//! coordinator calls it fenced.
 
 use std::collections::BTreeMap;
+
+use tribunal_engine::config::GroupProtocol;
 
 use super::super::found::Found;
 use super::super::{Checker, Finding, FinishedRun, Violation};
@@ -28,10 +32,14 @@ impl Checker for ZombieCommitFenced {
         for group in groups(run.plan, run.history, run.view) {
             let Some(view) = group.view else { continue };
             let absent = absences(view);
+            let membership = group.table.config.membership.as_ref();
+            let may_lag = membership.is_some_and(|it| it.group_protocol == GroupProtocol::Consumer);
             for commit in view.commits.iter().filter(|commit| !commit.member.is_empty()) {
                 checked += 1;
                 let gone = absent.get(commit.member.as_str()).is_some_and(|left| *left < commit.at);
-                if commit.fenced || commit.epoch != commit.current_epoch {
+                let counts =
+                    commit.epoch == commit.current_epoch || may_lag && commit.epoch < commit.current_epoch;
+                if commit.fenced || !counts {
                     found.add(|| violation(group.id, commit, gone));
                 }
             }
@@ -84,6 +92,21 @@ mod tests {
         let finding = sample.finish(ZombieCommitFenced);
         assert_eq!(finding.violated(), 1);
         assert!(finding.violations[0].text.contains("counted out"), "{}", finding.violations[0].text);
+    }
+
+    #[test]
+    fn only_a_member_of_kip_848_may_say_an_earlier_epoch() {
+        let violated = |protocol: &str, epoch: i32, fenced: bool| {
+            let setting = format!("\"group.protocol\" = \"{protocol}\"");
+            let mut sample = GroupSample::with(&[("\"session.timeout.ms\" = 10000", &setting)]);
+            sample.committed(10, 0, 5, ("a", epoch, 2));
+            sample.sample.view.groups.values_mut().for_each(|view| view.commits[0].fenced = fenced);
+            sample.finish(ZombieCommitFenced).violated()
+        };
+        assert_eq!(violated("consumer", 1, false), 0);
+        assert_eq!(violated("consumer", 1, true), 1, "it has not owned the partition since");
+        assert_eq!(violated("consumer", 3, false), 1, "that epoch is yet to come");
+        assert_eq!(violated("classic", 1, false), 1);
     }
 
     #[test]

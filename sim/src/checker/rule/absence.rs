@@ -5,6 +5,8 @@
 //! one that does not poll leaves for a while (epoch -2), which sets free what it was to give up.
 
 use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::event::Event;
+use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Excuse;
@@ -12,6 +14,7 @@ use crate::checker::group::ownership::{Interval, intervals};
 use crate::checker::group::{Group, groups};
 use crate::checker::{FinishedRun, Violation};
 use crate::evidence::history::Delivery;
+use crate::evidence::view::What;
 use crate::scenario::plan::Commit;
 
 impl FinishedRun<'_> {
@@ -35,7 +38,7 @@ impl FinishedRun<'_> {
                 // It hears of a rebalance with its next heartbeat, whose answer takes a while, too.
                 let unaware = config.heartbeat_interval.saturating_mul(2);
                 longest_batch(&group, old, rebalance) + unaware >= interval
-                    || self.was_hindered(&group, old, rebalance)
+                    || self.was_hindered(&group, old, rebalance, unaware)
             }),
         };
         // Who reads what it was never assigned has no epoch.
@@ -48,20 +51,44 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// Whether a fault may have kept the member from its coordinator then. A request that it struck hangs until it is
-    /// given up.
+    /// Whether a fault may have kept the member from its coordinator then: it struck one of the two, or a broker that
+    /// either had to wait for. A request that it struck hangs until it is given up.
     fn was_hindered(
         &self,
         group: &Group<'_>,
         owner: &Interval<'_>,
         (from, until): (Instant, Instant),
+        usual: Duration,
     ) -> bool {
-        let concerns_it =
-            |target: &String| target.strip_prefix("client ").is_none_or(|name| name == owner.life.name);
+        let lately = |at: Instant| from.since(at) < group.table.config.request_timeout;
+        let log = self.log_of_group(group.id);
+        let mut loads = self.view.happenings.iter().rev().filter(|one| one.at < until).filter(
+            |one| matches!(&one.what, What::Event(Event::GroupsLoaded { partition, .. }) if *partition == log),
+        );
+        let last = loads.next();
+        let moved = loads.next().and(last).map(|load| load.at);
+
+        let mut needed: Vec<NodeId> = last.and_then(|load| load.node).into_iter().collect();
+        // It commits before it joins, and that waits for the copies of the log. How long auto-commit took is not known.
+        let commit = group.table.group.as_ref().map(|group| group.commit);
+        let mut waits = owner
+            .life
+            .commits
+            .iter()
+            .map(|one| one.answered.unwrap_or(until).min(until).since(one.sent.max(from)));
+        if matches!(commit, Some(Commit::Auto | Commit::AutoAsync)) || waits.any(|wait| wait > usual) {
+            needed.extend(self.holders(&log));
+        }
+
         self.faults.iter().any(|fault| {
-            fault.began.is_some_and(|began| began < until)
-                && fault.ended.is_none_or(|ended| from.since(ended) < group.table.config.request_timeout)
-                && fault.targets.iter().any(concerns_it)
+            let Some(began) = fault.began.filter(|began| *began < until) else { return false };
+            // Who has lost its coordinator may ask any broker for the next one.
+            let had_to_ask = moved.is_some_and(|moved| began <= moved || lately(moved));
+            let concerns_it = |target: &String| match target.strip_prefix("client ") {
+                Some(name) => name == owner.life.name,
+                None => had_to_ask || needed.iter().any(|broker| *target == format!("broker {broker}")),
+            };
+            fault.ended.is_none_or(lately) && fault.targets.iter().any(concerns_it)
         })
     }
 }
@@ -98,6 +125,7 @@ fn longest_batch(group: &Group<'_>, owner: &Interval<'_>, (from, until): (Instan
 mod tests {
     use crate::checker::group::sample::GroupSample;
     use crate::scenario::Guarantee;
+    use crate::scenario::plan::Commit;
 
     const ALLOWED: &str = "group.instance.id=till, max.poll.interval.ms=3000";
     const CLASSIC: &str = "\"heartbeat.interval.ms\" = 300";
@@ -141,6 +169,35 @@ mod tests {
         };
         assert_eq!(struck("client billing-0"), ALLOWED);
         assert_eq!(struck("client billing-1"), "Broken", "it struck another member");
+    }
+
+    #[test]
+    fn only_a_broker_that_was_needed_may_keep_a_static_member_from_a_rebalance() {
+        // Broker 1 coordinates, 2 and 3 have copies of its log.
+        let struck = |broker: i32, commit: Commit, meanwhile: fn(&mut GroupSample)| {
+            let mut sample = handover(CLASSIC, true, 901, 1_000, 2);
+            sample.sample.plan.consumers[0].group.as_mut().expect("a group").commit = commit;
+            sample.becomes_coordinator(0, 1);
+            meanwhile(&mut sample);
+            sample.sample.fault("action = \"pause\", target = \"broker 1\", for = \"1s\"", &[broker], None);
+            verdict(&sample)
+        };
+        let by_hand = Commit::AfterProcessing;
+        let waits = |sample: &mut GroupSample| sample.commits(0, 0, 1, (1_100, None));
+        assert_eq!(struck(1, by_hand, |_| {}), ALLOWED);
+        assert_eq!(struck(2, by_hand, |_| {}), "Broken", "nothing waited for the copy");
+        assert_eq!([struck(2, by_hand, waits), struck(2, Commit::Auto, |_| {})], [ALLOWED; 2]);
+        assert_eq!(
+            [struck(4, by_hand, waits), struck(4, Commit::Auto, |_| {})],
+            ["Broken"; 2],
+            "it has no copy"
+        );
+        assert_eq!(struck(4, by_hand, |sample| sample.becomes_coordinator(500, 2)), ALLOWED);
+        assert_eq!(
+            struck(4, by_hand, |sample| sample.becomes_coordinator(5_000, 2)),
+            "Broken",
+            "it moved later"
+        );
     }
 
     #[test]

@@ -123,6 +123,22 @@ impl<'a> FinishedRun<'a> {
         since_its_own.any(|(_, reason)| reason == ElectionReason::Unclean).then(unclean)
     }
 
+    /// The same if it is not known who stored it: such a broker still wrote to the log between the two.
+    pub(super) fn written_by_the_deposed(
+        &self,
+        log: &TopicPartition,
+        from: Instant,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let mut then = self.view.internal_moves.iter().filter(|one| from <= one.at && one.at <= until);
+        then.find_map(|one| match &one.what {
+            What::Event(Event::Appended { partition, .. }) if partition == log => {
+                self.deposed_uncleanly(log, one.node?, one.at)
+            }
+            _ => None,
+        })
+    }
+
     fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
         let config = &self.plan.cluster.config;
         let count = |value: i64| usize::try_from(value).unwrap_or(usize::MAX);
@@ -296,7 +312,7 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// The brokers that ever were in sync for an internal partition.
-    fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
+    pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
         let in_sync = self.view.internal_moves.iter().filter_map(|happening| match &happening.what {
             What::Event(
                 Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },

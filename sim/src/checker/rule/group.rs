@@ -142,9 +142,13 @@ pub(in crate::checker) fn lost_what_it_stored(
     until: Option<Instant>,
 ) -> Option<Excuse> {
     let log = run.log_of_group(&stored.group);
-    run.coordinator_lost(&log, run.copied_by(&log, stored.since), until.unwrap_or(run.end)).or_else(|| {
-        let teller = run.view.groups.get(&stored.group)?.teller(stored.since)?;
-        run.deposed_uncleanly(&log, teller, stored.since)
+    let until = until.unwrap_or(run.end);
+    run.coordinator_lost(&log, run.copied_by(&log, stored.since), until).or_else(|| {
+        match run.view.groups.get(&stored.group)?.teller(stored.since) {
+            Some(teller) => run.deposed_uncleanly(&log, teller, stored.since),
+            // Nobody tells of the offsets of a transaction if its marker goes to a coordinator that does not have them.
+            None => run.written_by_the_deposed(&log, stored.since, until),
+        }
     })
 }
 
@@ -334,7 +338,7 @@ fn expired_while_empty(
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::{ElectionReason, Event, QuorumRole};
+    use tribunal_engine::event::{BatchId, ElectionReason, Event, QuorumRole};
     use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
@@ -468,6 +472,29 @@ mod tests {
         assert_eq!(allowed_by(&verdict(2, ElectionReason::Unclean)), "unclean.leader.election.enable=true");
         assert_eq!(verdict(1, ElectionReason::Unclean), Verdict::Broken, "the new leader took it");
         assert_eq!(verdict(2, ElectionReason::LeaderLost), Verdict::Broken, "the next one was in sync");
+    }
+
+    #[test]
+    fn offsets_of_a_transaction_may_go_that_a_deposed_coordinator_stored_and_nobody_told_of() {
+        // Broker 2 leads from 15 ms on. The offsets are sent at 20 ms, and their transaction is committed at 60 ms.
+        let verdict = |why: ElectionReason, writer: i32, when: u64, as_leader: bool| {
+            let mut sample = GroupSample::new();
+            let life = sample.life("billing-0", "a");
+            sample.gambles_on_coordinator(15, 2, why);
+            let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+            let partition = TopicPartition::new("__consumer_offsets", home.0);
+            let batch = BatchId { base: Offset(0), last: Offset(0), epoch: LeaderEpoch(0), crc: 0 };
+            sample.happens(when, writer, What::Event(Event::Appended { partition, batch, as_leader }));
+            sample.commits(life, 0, 5, (20, Some(60)));
+            sample.answers_at_the_end(&[]);
+            judged(&sample, Guarantee::AcknowledgedCommitSurvives)
+        };
+        let (unclean, clean) = (ElectionReason::Unclean, ElectionReason::LeaderLost);
+        assert_eq!(allowed_by(&verdict(unclean, 1, 21, true)), "unclean.leader.election.enable=true");
+        assert_eq!(verdict(unclean, 2, 21, true), Verdict::Broken, "the new leader stored them");
+        assert_eq!(verdict(unclean, 1, 21, false), Verdict::Broken, "the old one only copied them");
+        assert_eq!(verdict(unclean, 1, 19, true), Verdict::Broken, "it wrote nothing after they were sent");
+        assert_eq!(verdict(clean, 1, 21, true), Verdict::Broken, "the next one was in sync");
     }
 
     /// What is said of the first violation of a guarantee in this run.

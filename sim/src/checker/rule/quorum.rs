@@ -9,10 +9,11 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
 
-use super::super::{FinishedRun, Violation};
+use super::super::{Finding, FinishedRun, Violation};
 use super::coordinator::brokers_struck;
 use super::{Excuse, ROT, blame_disk};
 use crate::evidence::view::What;
+use crate::scenario::Guarantee;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
@@ -147,7 +148,7 @@ impl FinishedRun<'_> {
 
     /// Excuses that the quorum contradicts itself: before the last election a voter came back with spoiled files. One that
     /// has noticed its loss must not help the wrong candidate, and excuses nothing.
-    pub(crate) fn voter_forgot(&self, contradiction: &Violation) -> Option<Excuse> {
+    pub(in crate::checker) fn voter_forgot(&self, contradiction: &Violation) -> Option<Excuse> {
         let at = contradiction.at?;
         // Without an offset it is a second leader of an epoch. Epochs and votes have a file of their own, which no cut log changes.
         let kind = if contradiction.offset.is_some() { "" } else { QUORUM_STATE };
@@ -166,6 +167,37 @@ impl FinishedRun<'_> {
             fault,
             "A controller came back without metadata that it had acknowledged, and voted as if it had never had it. Kafka does not notice that: the controllers forgot what they had decided.",
         ))
+    }
+
+    /// What excuses the violations of a guarantee once a spoiled disk has made the quorum contradict itself. Controllers that
+    /// have forgotten what they decided elect replicas that are not in sync, and give epochs and producer ids out again.
+    ///
+    /// Why not only where the forgotten metadata is about the partition, its coordinator or its brokers: the view does not
+    /// tell how far the harm reaches. No event tells of producer ids, and one that is given out twice makes any partition take
+    /// new records for retries. And a broker that has applied the forgotten records may read on at the same offset of the
+    /// new log without a word: it misses whatever stands before, and counts epochs otherwise than the controllers.
+    pub(crate) fn after_contradiction(
+        &self,
+        findings: &[Finding],
+        guarantee: Guarantee,
+    ) -> impl Fn(&Violation) -> Option<Excuse> + use<> {
+        let quorum = findings.iter().find(|finding| finding.guarantee == Guarantee::MetadataQuorumSafe);
+        let first = quorum.and_then(|quorum| quorum.violations.first());
+        let forgotten = first.and_then(|first| Some((first.at?, self.voter_forgot(first)?)));
+        move |violation: &Violation| {
+            let (since, excuse) = forgotten.as_ref()?;
+            let is_later = violation.at.is_none_or(|at| at >= *since);
+            let is_reached = match guarantee {
+                // These are dated by the acknowledgement, and the record may have gone at any later time.
+                Guarantee::NoAckedRecordLost | Guarantee::OffsetMeansOneRecord => true,
+                // The coordinator took what it knew to be stale, whatever the metadata says.
+                Guarantee::ZombieCommitFenced => false,
+                // Votes are no metadata: a second leader of an epoch needs evidence of its own.
+                Guarantee::MetadataQuorumSafe => is_later && violation.offset.is_some(),
+                _ => is_later,
+            };
+            is_reached.then(|| excuse.clone())
+        }
     }
 
     /// Excuses what is pending at the end for want of a node whose controller cannot read its spoiled files.
@@ -211,7 +243,6 @@ mod tests {
     use crate::checker::metadata_quorum_safe::MetadataQuorumSafe;
     use crate::checker::sample::Sample;
     use crate::judge::promise::{Verdict, judge};
-    use crate::scenario::Guarantee;
 
     const LIES: &str = "fsync-lies (illegal hardware)";
 
@@ -336,6 +367,33 @@ mod tests {
             matches!(judge(&sample.plan, &run, finding), Verdict::Allowed { .. })
         };
         assert_eq!([Some(1), Some(61), None].map(is_allowed), [true, false, false]);
+    }
+
+    #[test]
+    fn forgotten_metadata_excuses_only_what_metadata_can_reach() {
+        let violation = |second: u64, offset: Option<i64>| Violation {
+            at: Some(Instant::START.after(Duration::from_secs(second))),
+            offset: offset.map(Offset),
+            ..Violation::saying(String::new())
+        };
+        // The quorum contradicts itself at second 10.
+        let is_allowed = |action: &str, guarantee: Guarantee, second: u64, offset: Option<i64>| {
+            let mut sample = struck(action, &[What::Crashed, What::Started]);
+            sample.event(3, role(QuorumRole::Leader));
+            let mut findings = sample.outcome().findings;
+            let quorum = findings.iter_mut().find(|it| it.guarantee == Guarantee::MetadataQuorumSafe);
+            quorum.expect("a finding").violations.push(violation(10, Some(5)));
+            let aftermath = sample.finished().after_contradiction(&findings, guarantee);
+            aftermath(&violation(second, offset)).is_some()
+        };
+        let rot = "disk-corrupt";
+        assert!(is_allowed(rot, Guarantee::SingleLeaderPerEpoch, 11, None));
+        assert!(!is_allowed(rot, Guarantee::SingleLeaderPerEpoch, 9, None), "it came first");
+        assert!(is_allowed(rot, Guarantee::NoAckedRecordLost, 9, Some(7)), "it was acknowledged then");
+        assert!(!is_allowed("disk-full", Guarantee::NoAckedRecordLost, 11, Some(7)), "nothing was spoiled");
+        assert!(!is_allowed(rot, Guarantee::ZombieCommitFenced, 11, Some(7)));
+        assert!(is_allowed(rot, Guarantee::MetadataQuorumSafe, 11, Some(7)));
+        assert!(!is_allowed(rot, Guarantee::MetadataQuorumSafe, 11, None), "the votes are sound");
     }
 
     #[test]

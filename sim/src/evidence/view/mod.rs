@@ -509,7 +509,8 @@ pub struct ClusterView {
     pub leaderless: Vec<Leaderless>,
     /// When one of those partitions got a leader that may lack what was committed, by time.
     pub internal_gambles: Vec<Gamble>,
-    /// Every change of their leaders, ISRs and eligible leaders, damage, and what replicas had when they came back, in order.
+    /// Every change of their leaders, ISRs and eligible leaders, damage, what replicas had when they came back, and what
+    /// deposed leaders went on writing, in order.
     pub internal_moves: Vec<Happening>,
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
@@ -593,6 +594,11 @@ impl ClusterView {
         if let What::Event(event) = &happening.what {
             if is_internal(event) {
                 self.take_internal(happening.at, event);
+                if let Event::Appended { partition, as_leader: true, .. } = event
+                    && self.internal_leaders.get(partition).is_some_and(|leader| *leader != happening.node)
+                {
+                    self.internal_moves.push(happening.clone());
+                }
                 if matches!(
                     event,
                     Event::LeaderElected { .. }

@@ -47,7 +47,7 @@
 //! | | nobody was given it, and by then compaction had removed it from some replica | allowed: `cleanup.policy=compact` |
 //! | | an unclean election, or a loss with the power as above, took the record's place in the log | allowed |
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
-//! | two owners of a partition | the older is static, and work or a fault kept it from a rebalance (KIP-848: from polling) for `max.poll.interval.ms` | allowed: `group.instance.id` and `max.poll.interval.ms` |
+//! | two owners of a partition | the older is static, and work or a fault (of itself, of its coordinator, or of a copy that its commit waited for) kept it from a rebalance (KIP-848: from polling) for `max.poll.interval.ms` | allowed: `group.instance.id` and `max.poll.interval.ms` |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
 //! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs | allowed: `disk-corrupt` |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
@@ -67,7 +67,7 @@
 //! | partition left to nobody, and a group that stands still there | cooperative, and the static member that had to give it up came back under a new id in that generation | allowed: `group.instance.id` and `partition.assignment.strategy` |
 //! | any other two owners of a partition, a zombie's commit taken, any other assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
 //! | two leaders in one epoch | anything | broken |
-//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | before the election a voter started after bits had rotted in its metadata (for two leaders: in `quorum-state`), or lost its power after flushes had lied or failed | allowed: that fault of the disk, which also allows lost records and what is violated from then on |
+//! | two leaders of the quorum in one epoch, or committed metadata lost or replaced | before the election a voter started after bits had rotted in its metadata (for two leaders: in `quorum-state`), or lost its power after flushes had lied or failed | allowed: that fault of the disk, which also allows lost records and what is violated from then on, except a zombie's commit or a second leader of the quorum |
 //! | | otherwise | broken: controllers sync before they count |
 //! | replicas differ below the high watermark | while the cluster runs, after an unclean election or a loss with the power as above | allowed: followers cut what differs when they fetch |
 //! | | bits rotted in one of the logs | allowed: `disk-corrupt` |
@@ -154,19 +154,9 @@ pub fn judge(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
 fn judgement<'a>(plan: &Plan, run: &RunOutcome, finding: &'a Finding) -> Judgement<'a> {
     let checker = checker::of(finding.guarantee);
     let finished = run.finished(plan);
-    // Controllers that have forgotten what they decided elect replicas that are not in sync, and give epochs out again.
-    let contradicted =
-        run.finding(Guarantee::MetadataQuorumSafe).and_then(|quorum| quorum.violations.first());
-    let forgotten = contradicted.and_then(|first| Some((first.at?, finished.voter_forgot(first)?)));
-    // These are dated by the acknowledgement, and the record may have gone at any later time.
-    let is_undated =
-        matches!(finding.guarantee, Guarantee::NoAckedRecordLost | Guarantee::OffsetMeansOneRecord);
-    let excuse = |violation: &Violation| {
-        checker.allowed_by(&finished, violation).or_else(|| {
-            let (since, excuse) = forgotten.as_ref()?;
-            (is_undated || violation.at.is_none_or(|at| at >= *since)).then(|| excuse.clone())
-        })
-    };
+    let aftermath = finished.after_contradiction(&run.findings, finding.guarantee);
+    let excuse =
+        |violation: &Violation| checker.allowed_by(&finished, violation).or_else(|| aftermath(violation));
     let excuses: Vec<Option<Excuse>> = finding.violations.iter().map(excuse).collect();
     let verdict = match excuses.is_empty() {
         true => clean(plan, run, finding),

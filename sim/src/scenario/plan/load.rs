@@ -148,7 +148,14 @@ impl ConsumerPlan {
         }
     }
 
-    /// Of them, those that have no process until a fault adds the member.
+    /// The `group.instance.id` of the member on one of them: static members are told apart by their numbers.
+    pub(crate) fn instance_id(&self, host: &str) -> Option<String> {
+        let name = self.properties.get("group.instance.id")?;
+        let number = self.hosts().iter().position(|one| one == host)?;
+        Some(format!("{name}-{number}"))
+    }
+
+    /// Of its hosts, those that have no process until a fault adds the member.
     #[must_use]
     pub fn late_hosts(&self) -> Vec<String> {
         let first = self.group.as_ref().map_or(u32::MAX, |group| group.members);

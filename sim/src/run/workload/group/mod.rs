@@ -69,7 +69,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
             members: cluster.members().clone(),
             bootstrap: cluster.bootstrap(),
             host: host.clone(),
-            config: config_of(kind, number),
+            config: config_of(kind, &host),
             kind: kind.clone(),
             group: group.clone(),
             variant: plan.protocol,
@@ -112,11 +112,11 @@ fn start_spread(plan: &Plan, config: &ConsumerConfig) -> Duration {
     }
 }
 
-/// The settings of one member: a static one is told apart by its number.
-fn config_of(kind: &ConsumerPlan, number: usize) -> ConsumerConfig {
+/// The settings of the member on a host.
+fn config_of(kind: &ConsumerPlan, host: &str) -> ConsumerConfig {
     let mut properties = kind.properties.clone();
-    if let Some(instance) = properties.get_mut("group.instance.id") {
-        *instance = format!("{instance}-{number}");
+    if let Some(instance) = kind.instance_id(host) {
+        properties.insert("group.instance.id".to_owned(), instance);
     }
     ConsumerConfig::from_properties(&properties).expect("the settings of the table are valid")
 }

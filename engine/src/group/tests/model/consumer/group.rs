@@ -33,6 +33,18 @@ pub(in crate::group::tests::model) struct Member {
     pub(super) instance: Option<String>,
     pub(super) target: BTreeSet<i32>,
     pub(super) current: Current,
+    /// The epoch since which it has owned partition 0, the one that members commit.
+    pub(super) since: Option<i32>,
+}
+
+impl Member {
+    fn own(&mut self, next: Current) {
+        let owns = next.assigned.contains(&0) || next.revoking.contains(&0);
+        let is_kept = self.current.assigned.contains(&0) || next.revoking.contains(&0);
+        let since = self.since.filter(|_| is_kept).unwrap_or(next.epoch);
+        self.since = owns.then_some(since);
+        self.current = next;
+    }
 }
 
 /// What a member owns.
@@ -123,7 +135,7 @@ impl Durable {
             // It is back, maybe under another id, and has what it had.
             let mut member = self.members.remove(&owner).expect("it is a member");
             if owner != beat.id {
-                member.current = Current::default();
+                member.own(Current::default());
             }
             self.members.insert(beat.id.clone(), member);
             return Ok(Current { assigned: current.assigned, ..Current::default() });
@@ -226,7 +238,7 @@ impl Consumer {
         }
         group.assign(self.assignor);
         let next = group.reconcile(&beat.id, &current, beat.says.as_ref());
-        group.members.get_mut(&beat.id).expect("it is a member").current = next.clone();
+        group.members.get_mut(&beat.id).expect("it is a member").own(next.clone());
 
         let (now, id) = (self.desk.now, beat.id.clone());
         if next.revoking.is_empty() {
@@ -252,9 +264,9 @@ impl Consumer {
             _ => {}
         }
         if beat.epoch == -2 {
-            let current = &mut group.members.get_mut(&beat.id).expect("it is a member").current;
-            let assigned = current.assigned.clone();
-            *current = Current { epoch: -2, previous: current.epoch, assigned, ..Current::default() };
+            let member = group.members.get_mut(&beat.id).expect("it is a member");
+            let (previous, assigned) = (member.current.epoch, member.current.assigned.clone());
+            member.own(Current { epoch: -2, previous, assigned, ..Current::default() });
         } else {
             group.take_out(&beat.id);
             group.after_removal();

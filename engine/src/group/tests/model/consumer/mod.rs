@@ -48,13 +48,17 @@ impl Consumer {
     }
 
     /// Whether somebody may commit.
-    fn commits(&self, id: &str, epoch: i32) -> Result<(), ErrorCode> {
+    fn commits(&self, id: &str, epoch: i32, topic: &str) -> Result<(), ErrorCode> {
         let group = self.desk.durable();
+        let has_kept = |member: &group::Member| {
+            topic == TOPICS[0]
+                && member.since.is_some_and(|since| (since..member.current.epoch).contains(&epoch))
+        };
         match group.members.get(id) {
             _ if !self.exists() && epoch >= 0 => Err(ErrorCode::GroupIdNotFound),
             _ if epoch < 0 && group.members.is_empty() => Ok(()),
             None => Err(ErrorCode::UnknownMemberId),
-            Some(member) if member.current.epoch == epoch => Ok(()),
+            Some(member) if member.current.epoch == epoch || has_kept(member) => Ok(()),
             Some(_) => Err(ErrorCode::StaleMemberEpoch),
         }
     }
@@ -117,7 +121,7 @@ impl Model for Consumer {
             Request::Leave { instance, .. } => {
                 self.remove(ticket, instance.as_deref().expect("it is for static members"));
             }
-            Request::Commit { id, epoch, topic, offset } => match self.commits(id, *epoch) {
+            Request::Commit { id, epoch, topic, offset } => match self.commits(id, *epoch, topic) {
                 Err(error) => self.desk.answer(ticket, Answer::Told(error)),
                 Ok(()) => {
                     let change = Change::Offset((*topic).to_owned(), Some((*offset, self.desk.now)));
@@ -214,7 +218,8 @@ impl Model for Consumer {
                     revoking: indexes(&current.revoking),
                     unreleased: current.state == MemberState::UnreleasedPartitions,
                 };
-                (id.clone(), group::Member { instance: member.instance_id.clone(), target, current })
+                let since = group.owned_since(id, (id_of(1), PartitionIndex(0)));
+                (id.clone(), group::Member { instance: member.instance_id.clone(), target, current, since })
             })
             .collect();
         assert_eq!(members, expected.members);
