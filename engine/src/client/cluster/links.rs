@@ -139,13 +139,20 @@ impl<P: Platform> Links<P> {
 
     /// The open connection with the fewest requests under way, to a broker that is `known`. One with as many as
     /// `max.in.flight.requests.per.connection` allows takes no more: a broker that fell silent under load is not asked.
-    pub(super) fn least_loaded(&self, known: impl Fn(NodeId) -> bool) -> Option<Connection> {
+    ///
+    /// Chance decides among equals, as in Kafka. If it were always the same one, a broker that no longer hears the
+    /// controllers would keep the client on its old metadata.
+    pub(super) fn least_loaded(&mut self, known: impl Fn(NodeId) -> bool) -> Option<Connection> {
         let brokers = self.links.iter().filter(|(peer, _)| matches!(peer, Peer::Broker(id) if known(*id)));
         let open = brokers.filter_map(|(_, link)| link.connection.as_ref());
         let open = open.filter(|connection| connection.status() == Status::Open);
         let free = open
             .filter(|connection| connection.in_flight() < self.config.max_in_flight_requests_per_connection);
-        free.min_by_key(|connection| connection.in_flight()).cloned()
+        let mut free: Vec<&Connection> = free.collect();
+        let fewest = free.iter().map(|connection| connection.in_flight()).min()?;
+        free.retain(|connection| connection.in_flight() == fewest);
+        let drawn = if free.len() > 1 { self.rng.below(free.len() as u64) } else { 0 };
+        free.get(usize::try_from(drawn).ok()?).copied().cloned()
     }
 
     /// Closes the connections of peers that `keep` does not want.

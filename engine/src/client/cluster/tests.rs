@@ -31,6 +31,26 @@ fn many_who_ask_share_one_refresh() {
 }
 
 #[test]
+fn brokers_that_are_equally_idle_are_all_asked() {
+    let test = TestCluster::new(&[1]);
+    for id in 1..=3 {
+        test.broker(id, |_| Answer::Silence);
+    }
+    let cluster = start(&test);
+    test.platform.run(async move {
+        cluster.refreshed().await;
+        for id in 1..=3 {
+            assert!(cluster.connect(NodeId(id)).await.is_ok());
+        }
+        for _ in 0..40 {
+            cluster.refreshed().await;
+        }
+    });
+    let asked = [1, 2, 3].map(|id| test.metadata_asked(id));
+    assert!(asked.iter().all(|count| *count > 1), "{asked:?}");
+}
+
+#[test]
 fn refreshes_are_a_backoff_apart() {
     let test = TestCluster::new(&[1]);
     test.broker(1, |_| Answer::Silence);

@@ -51,6 +51,8 @@ pub(super) struct Classic {
     last: Option<(Vec<TopicPartition>, i32)>,
     /// Why to join again.
     rejoin: Option<&'static str>,
+    /// The automatic commit before the next join is still to be made.
+    commits_first: bool,
     /// The partitions this member assigned as the leader.
     led: Option<Topics>,
     /// What is owned is told to be lost also if the member drops out while it joins (KAFKA-12983).
@@ -72,6 +74,7 @@ impl Classic {
             owned: BTreeSet::new(),
             last: None,
             rejoin: None,
+            commits_first: false,
             led: None,
             claim_check: Guard::On,
             last_poll: now,
@@ -333,6 +336,9 @@ impl Membership for Classic {
                 self.rejoin?;
                 let gone = self.given_up_to_join();
                 if gone.is_empty() {
+                    if std::mem::take(&mut self.commits_first) && !self.owned.is_empty() {
+                        return Some(Work::Commit);
+                    }
                     self.phase = Phase::Joining;
                 }
                 Some(Work::Revoke(gone)).filter(|_| self.phase == Phase::Stable)
@@ -349,6 +355,7 @@ impl Membership for Classic {
 
     fn takes_over(&mut self, partitions: &[TopicPartition]) {
         self.owned = partitions.iter().cloned().collect();
+        self.commits_first = self.config.enable_auto_commit;
         self.last = Some((partitions.to_vec(), self.generation));
     }
 

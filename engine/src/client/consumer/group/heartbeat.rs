@@ -21,12 +21,12 @@ impl<P: Platform> Group<P> {
     /// Sends the heartbeat that is due, and takes in the answer.
     ///
     /// If a joining heartbeat were sent after the leaving one, the coordinator would register a member that no client owns.
-    pub(super) async fn heartbeat(&self) -> After {
+    pub(super) async fn heartbeat(&self, is_retry: bool) -> After {
         let connection = match self.coordinator_for(Step::Heartbeat).await {
             Ok(connection) => connection,
             Err(after) => return after,
         };
-        let (beat, sent) = self.next_beat();
+        let (beat, sent) = self.next_beat(is_retry);
         match beat {
             Beat::Classic(request, timeout) => {
                 let answered =
@@ -57,14 +57,17 @@ impl<P: Platform> Group<P> {
         }
     }
 
-    fn next_beat(&self) -> (Beat, Identity) {
+    fn next_beat(&self, is_retry: bool) -> (Beat, Identity) {
         let now = self.cluster.now();
         let machine = &mut *self.machine.borrow_mut();
         let sent = machine.identity();
         let beat = match machine {
             Machine::Classic(machine) => {
                 // A coordinator that is silent for a whole session is taken for dead, as Kafka's clients do it.
-                let timeout = self.cluster.config().request_timeout.min(self.config.session_timeout);
+                // The silence counts from its last answer, one interval ago, or from when it was found again.
+                let silent = if is_retry { Duration::ZERO } else { self.config.heartbeat_interval };
+                let left = self.config.session_timeout.saturating_sub(silent);
+                let timeout = self.cluster.config().request_timeout.min(left);
                 Beat::Classic(machine.heartbeat_request(now).into(), timeout)
             }
             Machine::Consumer(machine) => Beat::Consumer(machine.heartbeat_request(now).into()),

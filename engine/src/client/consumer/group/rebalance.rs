@@ -108,8 +108,13 @@ impl<P: Platform> Consumer<P> {
             Work::Lose(partitions) => {
                 self.give_up(&group, &partitions, true).await;
             }
+            Work::Commit => group.auto_commit_now(self.shared.consumed()).await,
             Work::Revoke(partitions) => {
-                group.auto_commit_now(self.shared.consumed()).await;
+                // A cooperative member has committed before it joined and does not again, as in Kafka: the next owner
+                // repeats what was read during the rebalance.
+                if group.machine.borrow().is_stable() {
+                    group.auto_commit_now(self.shared.consumed()).await;
+                }
                 let lost = group.machine.borrow().committer().is_err();
                 self.give_up(&group, &partitions, lost).await;
             }

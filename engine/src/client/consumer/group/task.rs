@@ -40,7 +40,7 @@ impl<P: Platform> Group<P> {
                     continue;
                 }
                 Step::Join => self.join().await,
-                Step::Heartbeat => self.heartbeat().await,
+                Step::Heartbeat => self.heartbeat(failures > 0).await,
                 Step::PollLate => {
                     self.leave("the consumer has not polled for max.poll.interval.ms").await;
                     After::GoOn
@@ -112,8 +112,10 @@ impl<P: Platform> Group<P> {
             protocol_name: joined.protocol_name,
             assignments,
         };
-        match self.coordinator.ask::<SyncGroupResponse>(request, self.cluster.config().request_timeout).await
-        {
+        // Kafka's member sends heartbeats from here on. They wait behind this request, so all they do is end the wait
+        // after a session.
+        let timeout = self.cluster.config().request_timeout.min(self.config.session_timeout);
+        match self.coordinator.ask::<SyncGroupResponse>(request, timeout).await {
             Ok(response) => self.classic(|machine| machine.synced(&response, self.cluster.now())),
             Err(error) => {
                 self.classic(Classic::interrupted);

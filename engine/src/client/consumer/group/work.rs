@@ -9,6 +9,8 @@ pub(super) enum Work {
     Lose(Vec<TopicPartition>),
     /// These partitions are to be given up; until that is said they are this member's.
     Revoke(Vec<TopicPartition>),
+    /// The member is about to join with partitions that it keeps: their positions are committed automatically.
+    Commit,
     /// These are all of the member's partitions from now on.
     Assign(Vec<TopicPartition>),
 }

@@ -20,6 +20,7 @@ fn at(millis: u64) -> Instant {
 fn machine(strategy: &str) -> Classic {
     let given: Properties = [
         ("group.id", "g"),
+        ("enable.auto.commit", "false"),
         ("partition.assignment.strategy", strategy),
         ("session.timeout.ms", "6000"),
         ("heartbeat.interval.ms", "1000"),

@@ -37,6 +37,7 @@ struct Script {
     commit_takes: Duration,
     committed: Offset,
     committed_in: LeaderEpoch,
+    assigned: Vec<TopicPartition>,
 }
 
 type Shared = Rc<RefCell<Script>>;
@@ -54,6 +55,7 @@ fn coordinator(cluster: &TestCluster) -> Shared {
         commit_takes: Duration::ZERO,
         committed: Offset(11),
         committed_in: LeaderEpoch(0),
+        assigned: vec![partition()],
     }));
     let said = script.clone();
     cluster.broker(1, move |request| answer(&mut said.borrow_mut(), request));
@@ -85,7 +87,7 @@ fn answer(script: &mut Script, request: &Request) -> Answer {
             .into()
         }
         Request::SyncGroup(_) => {
-            let assignment = encode_assignment(&[partition()]);
+            let assignment = encode_assignment(&script.assigned);
             SyncGroupResponse { error: ErrorCode::None, protocol_type: None, protocol_name: None, assignment }
                 .into()
         }
@@ -243,6 +245,26 @@ fn automatic_commits_hold_what_earlier_polls_returned() {
 }
 
 #[test]
+fn a_cooperative_member_commits_before_it_joins_and_not_when_it_gives_up() {
+    let cluster = TestCluster::new(&[1]);
+    let script = coordinator(&cluster);
+    let strategy = ("partition.assignment.strategy", "cooperative-sticky");
+    let consumer = start(&cluster, &[strategy, ("auto.commit.interval.ms", "60000")]);
+    let events = cluster.platform.run(async move {
+        subscribe(&consumer, ());
+        read(&consumer).await;
+        script.borrow_mut().assigned.clear();
+        script.borrow_mut().heartbeat = ErrorCode::RebalanceInProgress;
+        for _ in 0..30 {
+            consumer.poll(WAIT).await;
+        }
+        consumer.take_events()
+    });
+    assert!(events.contains(&ConsumerEvent::Revoked { partitions: vec![partition()] }), "{events:?}");
+    assert_eq!(commits(&cluster), [(1, 13)]);
+}
+
+#[test]
 fn an_automatic_commit_waits_for_the_answer_to_the_last_one() {
     for protocol in PROTOCOLS {
         let cluster = TestCluster::new(&[1]);
@@ -352,6 +374,7 @@ fn a_member_that_is_closed_while_it_looks_for_the_coordinator_does_not_join_behi
             commit_takes: Duration::ZERO,
             committed: Offset(11),
             committed_in: LeaderEpoch(0),
+            assigned: vec![partition()],
         }));
         cluster.broker(1, move |request| match (request, answer(&mut script.borrow_mut(), request)) {
             (Request::FindCoordinator(_), Answer::Now(found)) => Answer::After(WAIT, found),
@@ -394,6 +417,30 @@ fn a_member_that_polls_too_late_has_lost_its_partitions_and_joins_again() {
         let partitions = vec![partition()];
         let lost = ConsumerEvent::Lost { partitions: partitions.clone() };
         assert_eq!(events, [lost, ConsumerEvent::Assigned { partitions, generation: 2 }], "{protocol:?}");
+    }
+}
+
+#[test]
+fn a_classic_member_looks_for_another_coordinator_one_session_after_the_last_answer() {
+    for silent_at_sync in [false, true] {
+        let cluster = TestCluster::new(&[1]);
+        let script = coordinator(&TestCluster::new(&[1]));
+        cluster.broker(1, move |request| match request {
+            Request::Heartbeat(_) => Answer::Silence,
+            Request::SyncGroup(_) if silent_at_sync => Answer::Silence,
+            _ => answer(&mut script.borrow_mut(), request),
+        });
+        let times = [("session.timeout.ms", "6000"), ("heartbeat.interval.ms", "2000")];
+        let consumer = start(&cluster, &times);
+        let platform = cluster.platform.clone();
+        cluster.platform.run(async move {
+            subscribe(&consumer, ());
+            consumer.poll(WAIT).await;
+            platform.sleep(Duration::from_secs(7)).await;
+        });
+        let seen = cluster.seen(1);
+        let searches = seen.iter().filter(|request| matches!(request, Request::FindCoordinator(_)));
+        assert_eq!(searches.count(), 2, "silent_at_sync={silent_at_sync}");
     }
 }
 
