@@ -73,11 +73,7 @@ pub(super) fn check(
     let records = records
         .filter(|records| !records.is_empty())
         .ok_or_else(|| Refusal::of_request(ErrorCode::InvalidRecord, "no record batch"))?;
-    let bytes_max = config.max_message_bytes;
-    if records.len() > bytes_max {
-        let message = format!("batch of {} bytes; max.message.bytes is {bytes_max}", records.len());
-        return Err(Refusal::because(ErrorCode::MessageTooLarge, message));
-    }
+    check_size(records.len(), config)?;
     expect_one_batch(&records)?;
     let batch = RecordBatch::parse(records)?;
     if batch.compression() == Compression::Zstd && produce_version < ZSTD {
@@ -101,12 +97,23 @@ pub(super) fn check(
         Some(codec) if codec != batch.compression() => batch.compressed_as(codec)?,
         _ => batch,
     };
+    // Another codec may have made it larger, and readers rely on the limit.
+    check_size(batch.size(), config)?;
     if batch.size() > config.log.segment_bytes {
         let segment = config.log.segment_bytes;
         let message = format!("batch of {} bytes; segment.bytes is {segment}", batch.size());
         return Err(Refusal::because(ErrorCode::RecordListTooLarge, message));
     }
     Ok(batch)
+}
+
+fn check_size(bytes: usize, config: &TopicConfig) -> Result<(), Refusal> {
+    let bytes_max = config.max_message_bytes;
+    if bytes > bytes_max {
+        let message = format!("batch of {bytes} bytes; max.message.bytes is {bytes_max}");
+        return Err(Refusal::because(ErrorCode::MessageTooLarge, message));
+    }
+    Ok(())
 }
 
 /// Whether there is one whole batch of format v2, as far as Kafka looks at that before it reads it.
@@ -162,13 +169,13 @@ fn check_records(batch: &RecordBatch, config: &TopicConfig, now: Timestamp) -> R
     };
     batch.scan(|record: RecordOutline| {
         newest = newest.max(record.timestamp);
-        if !in_time(record.timestamp) {
+        if log.cleanup.compact && !record.has_key {
+            wrong.note(&record, || "a compacted topic takes no record without a key".to_owned());
+        } else if !in_time(record.timestamp) {
             wrong.timestamps = true;
             wrong.note(&record, || {
                 format!("timestamp {} is not from {earliest} to {latest}", record.timestamp.0)
             });
-        } else if log.cleanup.compact && !record.has_key {
-            wrong.note(&record, || "a compacted topic takes no record without a key".to_owned());
         }
     })?;
     if wrong.count == 0 {
@@ -244,6 +251,23 @@ mod tests {
         let records = batch(Compression::None, &[1]);
         let limit = (records.len() - 1).to_string();
         assert_eq!(refused(records, &[("max.message.bytes", &limit)]).error, ErrorCode::MessageTooLarge);
+    }
+
+    #[test]
+    fn a_batch_that_the_topics_codec_makes_larger_than_max_message_bytes_is_too_large() {
+        let records = batch(Compression::Gzip, &[1; 100]);
+        let limit = records.len().to_string();
+        let settings = [("max.message.bytes", limit.as_str()), ("compression.type", "uncompressed")];
+        assert!(check(Some(records.clone()), &config(&settings[..1]), VERSION, NOW).is_ok());
+        assert_eq!(refused(records, &settings).error, ErrorCode::MessageTooLarge);
+    }
+
+    #[test]
+    fn a_missing_key_counts_before_a_wrong_timestamp() {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(NOW.0 * 100), None, Some(b"value"), &[]);
+        let refusal = refused(builder.build(), &[("cleanup.policy", "compact")]);
+        assert_eq!(refusal.error, ErrorCode::InvalidRecord);
     }
 
     #[test]

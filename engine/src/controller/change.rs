@@ -3,7 +3,8 @@
 //! Every change of an existing partition goes through here, whatever its cause, so that the rules hold for all:
 //! - a clean leader is in the ISR, or, if that is empty, eligible (KIP-966), and acceptable to the caller;
 //! - the sitting leader stays if it may; then assignment order decides;
-//! - a reassignment is complete when all replicas it adds are in sync and enough of the final ones are;
+//! - a reassignment is complete when all replicas it adds are in sync; if it removes more than it adds, when all
+//!   final ones are;
 //! - while the ISR is smaller than `min.insync.replicas`, whoever leaves it becomes an eligible leader: nothing is
 //!   committed without it any more, so it holds every committed record. Who was stopped uncleanly is not eligible;
 //! - if all of those stopped uncleanly, the last leader leads, or under `LastResort::LongestLog` whoever of them has the
@@ -203,8 +204,9 @@ impl<'a> ChangeBuilder<'a> {
         let stays = |broker: &&NodeId| !self.removing.contains(broker);
         let isr: Vec<NodeId> = self.isr.iter().filter(stays).copied().collect();
         let replicas: Vec<NodeId> = self.replicas.iter().filter(stays).copied().collect();
-        let enough = !isr.is_empty() && isr.len() >= self.min_insync_replicas.min(replicas.len());
-        if enough && self.adding.iter().all(|broker| isr.contains(broker)) {
+        // With fewer replicas than before, no good copy is given up for one that is behind.
+        let awaited = if self.adding.len() < self.removing.len() { &replicas } else { &self.adding };
+        if !isr.is_empty() && awaited.iter().all(|broker| isr.contains(broker)) {
             (self.isr, self.replicas) = (isr, replicas);
             self.adding.clear();
             self.removing.clear();

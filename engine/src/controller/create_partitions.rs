@@ -95,8 +95,8 @@ impl Controller {
         Ok(place(&places, partitions, replication, &mut self.settings.rng))
     }
 
-    /// Whether replicas chosen by hand may hold a partition: distinct registered brokers, one of them alive, as many
-    /// as the other partitions of the topic have.
+    /// Whether replicas chosen by hand may hold a partition: distinct registered brokers. A new partition has a
+    /// `replication` to keep, and needs a live replica to lead it. A reassignment has neither: it can wait.
     pub(super) fn check_replicas(
         &self,
         replicas: &[NodeId],
@@ -115,7 +115,7 @@ impl Controller {
         if replication.is_some_and(|replication| replication != replicas.len()) {
             return refuse("every partition of a topic must have equally many replicas".to_owned());
         }
-        if !replicas.iter().any(|broker| self.image.is_active(*broker)) {
+        if replication.is_some() && !replicas.iter().any(|broker| self.image.is_active(*broker)) {
             return refuse("none of the replicas is alive".to_owned());
         }
         Ok(())

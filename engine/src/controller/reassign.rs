@@ -59,16 +59,21 @@ impl Controller {
                 let problem = "no reassignment of the partition goes on".to_owned();
                 return Err((ErrorCode::NoReassignmentInProgress, problem));
             }
-            let isr = without(&current.isr, &current.adding);
-            if isr.is_empty() && !current.isr.is_empty() {
+            let mut isr = without(&current.isr, &current.adding);
+            // Also without a leader: an added replica may be the only one that has every committed record.
+            if isr.is_empty() && !topic.config(self.topic_defaults()).unclean_leader_election_enable {
                 let problem =
                     "without the added replicas nobody is in sync: this would be an unclean election";
                 return Err((ErrorCode::InvalidReplicaAssignment, problem.to_owned()));
             }
+            if isr.is_empty() && !self.keeps_elr() {
+                // Without eligible leaders an ISR is never empty.
+                isr.extend(before.first().copied());
+            }
             return Ok(builder.isr(isr).assignment(before, Vec::new(), Vec::new()).build());
         };
         self.check_replicas(target, None)?;
-        let has = without(&current.replicas, &current.removing).len().max(before.len());
+        let has = without(&current.replicas, &current.removing).len();
         if keep_replication_factor && target.len() != has {
             let problem = format!("the partition has {has} replicas, and {} are asked for", target.len());
             return Err((ErrorCode::InvalidReplicationFactor, problem));

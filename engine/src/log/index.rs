@@ -70,6 +70,12 @@ impl OffsetIndex {
         self.entries.get(index).map(|entry| entry.position.into())
     }
 
+    /// The last offset of the first indexed batch at or behind `position`.
+    pub(super) fn offset_from(&self, position: u64) -> Option<Offset> {
+        let index = self.entries.partition_point(|entry| u64::from(entry.position) < position);
+        self.entries.get(index).map(|entry| absolute(self.base, entry.last))
+    }
+
     /// Where the last indexed batch begins that begins at or before `position_max` and ends before `bound`.
     pub(super) fn last_within(&self, position_max: u64, bound: Offset) -> Option<u64> {
         let within = |entry: &OffsetEntry| {

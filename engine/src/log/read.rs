@@ -133,6 +133,15 @@ impl PartitionLog {
         })
     }
 
+    /// An offset close behind all that a plan yields. A reader need not hear of transactions that begin later, and
+    /// a segment may have very many of them.
+    pub(crate) fn end_of_read(&self, plan: &ReadPlan) -> Offset {
+        let ReadTrim { from, up_to, .. } = plan.trim;
+        let DiskOp::Read { position, length, .. } = &plan.op else { return up_to };
+        let behind = self.segment_of(from).and_then(|segment| segment.offsets.offset_from(position + length));
+        behind.map_or(up_to, |behind| behind.min(up_to))
+    }
+
     /// How many bytes count for a reader that waits for some: those from `from` to `up_to`, `bytes_max` at most, whether
     /// they are whole batches or not. If a later segment has some, they are as many as anybody waits for: a read
     /// stays within one segment, so to wait would not bring more. Kafka's `DelayedFetch` counts that way.

@@ -15,6 +15,7 @@ mod museum;
 mod quirks;
 mod quorum;
 mod reading;
+mod reassigning;
 mod stopping;
 mod tidy;
 

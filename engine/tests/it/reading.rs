@@ -125,6 +125,21 @@ fn q07_the_limits_hold_for_each_partition_and_for_all_together() {
 }
 
 #[test]
+fn a_partition_that_is_read_far_from_its_end_gets_what_fits_also_behind_another() {
+    let mut cluster = cluster(&[], &[&[1], &[1]]);
+    produce(&mut cluster, 1, 0, &[1]);
+    // More batches than a log knows the exact places of.
+    for _ in 0..520 {
+        produce(&mut cluster, 1, 1, &[1]);
+    }
+    for (max_bytes, fitting) in [(400, vec![0, 1]), (100, vec![])] {
+        let request = fetch(vec![wanted(0, 0), FetchPartition { max_bytes, ..wanted(1, 0) }]);
+        let read = read(&mut cluster, 1, 12, request);
+        assert_eq!(read.iter().map(|it| offsets(&it.records)).collect::<Vec<_>>(), [vec![0], fitting]);
+    }
+}
+
+#[test]
 fn q06_an_offset_inside_a_batch_returns_the_whole_batch() {
     let mut cluster = cluster(&[], &[&[1]]);
     produce(&mut cluster, 1, 0, &[1, 2, 3]);

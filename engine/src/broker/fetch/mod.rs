@@ -38,6 +38,8 @@ pub(super) struct ReadSlot {
     fetch: ReadId,
     answer: usize,
     trim: ReadTrim,
+    /// A batch that turns out to be larger is left for a later answer. The first one of an answer has no limit.
+    bytes_max: usize,
 }
 
 /// Fetches that wait, fetches that read, and the sessions they belong to.
@@ -335,9 +337,10 @@ impl Broker {
         let fetch = self.fetches.next_read;
         let reads_left = plan.reads.len();
         self.fetches.reading.insert(fetch, ReadingFetch { context, session, answered, reads_left });
-        for (answer, read) in plan.reads {
+        for (earlier, (answer, read)) in plan.reads.into_iter().enumerate() {
+            let bytes_max = if earlier == 0 { usize::MAX } else { read.bytes };
             let token = self.disk_token();
-            self.disk.insert(token, DiskWait::Fetch(ReadSlot { fetch, answer, trim: read.trim }));
+            self.disk.insert(token, DiskWait::Fetch(ReadSlot { fetch, answer, trim: read.trim, bytes_max }));
             effects.push(Effect::Disk { token, op: read.to_send() });
         }
     }
@@ -357,13 +360,16 @@ impl Broker {
         let (mut damaged, mut missing) = (None, None);
         match (reading.answered.get_mut(slot.answer), outcome) {
             (Some((wanted, fetched)), Ok(DiskDone::Read(bytes))) => match slot.trim.apply(bytes) {
+                Ok(records) if records.len() > slot.bytes_max => {}
                 Ok(records) => fetched.records = records,
                 Err(error) => {
                     fetched.error = error.error_code();
                     damaged = Some(wanted.clone());
                 }
             },
-            (Some((_, fetched)), Ok(DiskDone::InFile(range))) => fetched.records_in_file = Some(range),
+            (Some((_, fetched)), Ok(DiskDone::InFile(range))) => {
+                fetched.records_in_file = (range.length() <= slot.bytes_max).then_some(range);
+            }
             (Some((wanted, fetched)), outcome @ (Ok(DiskDone::Done) | Err(_))) => {
                 fetched.error = ErrorCode::KafkaStorageError;
                 missing = Some(wanted.clone()).filter(|_| outcome == Err(DiskError::NotFound));

@@ -150,10 +150,14 @@ impl Plan {
             let waiting = log.bytes_waiting(fetch.fetch_offset, most, bound);
             self.bytes_waiting = self.bytes_waiting.saturating_add(waiting);
         }
-        if let Some(read) = read.filter(|read| self.bytes == 0 || read.bytes <= wanted) {
+        // Further back in the log the size is only an upper bound. Whether a batch fits shows when it is read.
+        let may_fit = |read: &ReadPlan| read.bytes <= wanted || read.search.is_some() && wanted > 0;
+        if let Some(mut read) = read.filter(|read| self.bytes == 0 || may_fit(read)) {
+            if self.bytes > 0 {
+                read.bytes = read.bytes.min(wanted);
+            }
             if reader.bound() == ReadBound::LastStableOffset {
-                let end = replica.read_bound(ReadBound::LastStableOffset);
-                answer.aborted_transactions = replica.log().aborted_within(fetch.fetch_offset, end);
+                answer.aborted_transactions = log.aborted_within(fetch.fetch_offset, log.end_of_read(&read));
             }
             self.bytes += read.bytes;
             self.reads.push((self.answers.len(), read));

@@ -155,6 +155,26 @@ fn a_reassignment_waits_for_enough_of_its_final_replicas() {
     assert_eq!((&changed.replicas, changed.leader), (&nodes(&[4, 5]), Some(NodeId(4))));
 }
 
+#[test]
+fn a_reassignment_to_fewer_replicas_waits_for_all_of_them() {
+    let mut before = partition(&[1, 2, 4], Some(1));
+    (before.replicas, before.removing) = (nodes(&[1, 2, 3, 4]), nodes(&[4]));
+    assert_eq!(after(&before, &[1, 2, 4], |builder| builder), None);
+    let changed =
+        after(&before, &[1, 2, 3, 4], |builder| builder.isr(nodes(&[1, 2, 3, 4]))).expect("a change");
+    assert_eq!(changed.replicas, nodes(&[1, 2, 3]));
+}
+
+#[test]
+fn a_replica_is_replaced_although_too_few_are_in_sync_afterwards() {
+    let mut before = partition(&[1], Some(1));
+    before.replicas = nodes(&[3, 2, 1]);
+    (before.adding, before.removing) = (nodes(&[3]), nodes(&[1]));
+    let changed = after(&before, &[1, 3], |builder| builder.isr(nodes(&[1, 3]))).expect("a change");
+    assert_eq!((&changed.replicas, &changed.isr), (&nodes(&[3, 2]), &nodes(&[3])));
+    assert_eq!(changed.leader, Some(NodeId(3)));
+}
+
 /// Latest epoch and end of a log.
 type Log = (i32, i64);
 

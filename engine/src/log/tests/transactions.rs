@@ -151,9 +151,10 @@ impl Model {
     fn read(&self, start: Offset, stable: Offset) -> Vec<Record> {
         let (log, mut from, mut records) = (&self.bench.log, start, Vec::new());
         while let Ok(Some(plan)) = log.read(from, 300, stable) {
+            let end = log.end_of_read(&plan);
             let Ok(DiskDone::Read(bytes)) = self.bench.disk.perform(plan.op) else { panic!("a plan reads") };
             let bytes = plan.trim.apply(bytes).expect("batches");
-            let mut reader = CommittedOnly::new(&log.aborted_within(from, stable));
+            let mut reader = CommittedOnly::new(&log.aborted_within(from, end));
             let before = from;
             for batch in crate::record::batches(bytes) {
                 let batch = batch.expect("sound");
@@ -201,6 +202,18 @@ impl Model {
             }
         }
     }
+}
+
+#[test]
+fn a_reader_is_not_told_of_aborts_far_behind_what_it_gets() {
+    let mut model = Model::new(1 << 20);
+    for _ in 0..20 {
+        model.step(Step::Write { producer: 1, key: 0, count: 1 });
+        model.step(Step::End { producer: 1, commit: false });
+    }
+    let log = &model.bench.log;
+    let plan = log.read(Offset(0), 300, log.end_offset()).expect("in range").expect("written");
+    assert_eq!(log.aborted_within(Offset(0), log.end_of_read(&plan)).len(), 2);
 }
 
 #[test]

@@ -1,0 +1,76 @@
+//! Reassignments while brokers are away.
+
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::message::{AlterPartitionReassignmentsRequest, Reassignment, Response};
+use tribunal_engine::time::Duration;
+use tribunal_engine::variant::ProtocolVariant;
+
+use crate::dialogue::obey;
+use crate::mini_cluster::{CONTROLLER, MiniCluster};
+
+/// Does each command, and gives it time to take effect.
+fn run(cluster: &mut MiniCluster, commands: &[&str]) {
+    for command in commands {
+        obey(cluster, command);
+        cluster.advance(Duration::from_secs(5));
+    }
+}
+
+/// Four brokers, of which the last has stopped after `create`.
+fn without_4(variant: ProtocolVariant, create: &str) -> MiniCluster {
+    let mut cluster = MiniCluster::new(4, 1, &[], variant);
+    for id in [CONTROLLER, 1, 2, 3, 4] {
+        cluster.start(id);
+    }
+    cluster.advance(Duration::from_millis(500));
+    run(&mut cluster, &[create, "stop 4"]);
+    cluster
+}
+
+#[test]
+fn a_move_is_not_cancelled_while_only_an_added_replica_is_eligible() {
+    for variant in [ProtocolVariant::SAFE, ProtocolVariant::SERVED] {
+        let mut cluster = without_4(variant, "create orders replicas=2 min.insync.replicas=1");
+        run(&mut cluster, &["reassign replicas=3,4", "stop 2", "stop 3", "reassign cancel", "start 3"]);
+        let told = &cluster.transcript;
+        assert!(told.contains("reassigning orders/0 INVALID_REPLICA_ASSIGNMENT"), "{told}");
+        assert_eq!(cluster.leader(), Some(3), "{told}");
+    }
+}
+
+#[test]
+fn a_topic_with_unclean_elections_goes_back_to_a_replica_that_is_behind() {
+    let create = "create orders replicas=2 min.insync.replicas=1 unclean.leader.election.enable=true";
+    let mut cluster = without_4(ProtocolVariant::SAFE, create);
+    run(&mut cluster, &["reassign replicas=3,4", "stop 2", "reassign cancel", "start 2"]);
+    assert_eq!((cluster.leader(), cluster.isr()), (Some(2), vec![2]), "{}", cluster.transcript);
+}
+
+#[test]
+fn a_move_to_a_broker_that_is_away_waits_for_it() {
+    let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=2 min.insync.replicas=1");
+    run(&mut cluster, &["reassign replicas=4"]);
+    assert_eq!(cluster.leader(), Some(2));
+    run(&mut cluster, &["start 4"]);
+    assert_eq!((cluster.leader(), cluster.isr()), (Some(4), vec![4]), "{}", cluster.transcript);
+}
+
+#[test]
+fn the_replication_factor_to_keep_is_that_of_the_move_under_way() {
+    let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=1,2,4 min.insync.replicas=2");
+    run(&mut cluster, &["reassign replicas=1,4"]);
+    let mut keeping = |replicas: &[i32]| {
+        let replicas = Some(replicas.iter().copied().map(NodeId).collect());
+        let partitions = vec![Reassignment { partition: TopicPartition::new("orders", 0), replicas }];
+        let timeout = Duration::from_secs(30);
+        let request =
+            AlterPartitionReassignmentsRequest { timeout, keep_replication_factor: true, partitions };
+        match cluster.ask(1, 1, request.into()) {
+            Some(Response::AlterPartitionReassignments(answer)) => answer.partitions[0].error,
+            other => panic!("unexpected {other:?}"),
+        }
+    };
+    assert_eq!(keeping(&[1, 2, 3]), ErrorCode::InvalidReplicationFactor);
+    assert_eq!(keeping(&[1, 2]), ErrorCode::None);
+}
