@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
@@ -84,6 +85,38 @@ impl<'a> FinishedRun<'a> {
             .or_else(|| self.read_rot(&log))
             .or_else(|| self.lost_to_rot(&log))
             .or_else(|| self.last_in_sync_came_back(&log))
+    }
+
+    /// Excuses that a coordinator of transactions did not know at `until` what another had answered. That one took over between
+    /// `from` and `answered`, and loaded its whole log, as Kafka's does: the end of it was never committed, and a later one lacked it.
+    pub(super) fn loaded_uncommitted(
+        &self,
+        log: &TopicPartition,
+        from: Instant,
+        answered: Instant,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let (mut loaded, mut committed) = (Offset::ZERO, Offset::ZERO);
+        for one in self.view.internal_moves.iter().take_while(|one| one.at <= until) {
+            match &one.what {
+                What::Event(Event::HighWatermark { partition, high_watermark }) if partition == log => {
+                    committed = committed.max(*high_watermark);
+                }
+                What::Event(Event::BecameLeader { partition, start, .. }) if partition == log => {
+                    if (committed..loaded).contains(start) {
+                        return Some(Excuse::new(
+                            "two changes of the transaction coordinator in a row",
+                            "A new coordinator of transactions answers from its whole log, also from what is not committed yet. The next one lacked that, and did not end the transaction as it was: no setting of Kafka prevents it.",
+                        ));
+                    }
+                    if (from..=answered).contains(&one.at) {
+                        loaded = *start;
+                    }
+                }
+                _ => {}
+            }
+        }
+        None
     }
 
     /// Excuses what a coordinator did not know after it had stumbled over rot since `from`, if the next one took

@@ -197,11 +197,11 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         self.marker_lost(one, partition, offset).or_else(|| {
             let until = self.marked(one, partition, offset).or_else(|| self.aborted_by(one))?;
-            self.coordinator_lost(
-                &self.log_of_transactions(&one.id),
-                self.forerunner(one, partition).unwrap_or(one).began,
-                until.max(one.ended.unwrap_or(until)),
-            )
+            let ended = one.ended.unwrap_or(until);
+            let (log, until) = (self.log_of_transactions(&one.id), until.max(ended));
+            let from = self.forerunner(one, partition).unwrap_or(one).began;
+            self.coordinator_lost(&log, from, until)
+                .or_else(|| self.loaded_uncommitted(&log, from, ended, until))
         })
     }
 
@@ -363,6 +363,40 @@ mod tests {
         assert_eq!(setting(each, &all, 1), None, "it has an epoch of its own");
         assert_eq!(setting(each, &[1], 0), None, "the coordinator has lost nothing");
         assert_eq!(setting(TransactionProtocol::EpochOfProducer, &all, 0), None, "all have one epoch");
+    }
+
+    #[test]
+    fn a_transaction_may_have_no_end_if_a_coordinator_answered_from_what_was_not_committed() {
+        // Broker 1 takes over with five records of the coordinator's log, and then broker 2 with `kept` of them.
+        let allowed = |committed: i64, kept: i64, is_open: bool| {
+            let mut run = TransactionSample::new();
+            run.sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
+            let log = TopicPartition::new("__transaction_state", 0);
+            let takes_over = |run: &mut TransactionSample, broker: i32, start: i64| {
+                let (epoch, isr) = (LeaderEpoch(broker), vec![NodeId(broker)]);
+                let (leader, reason) = (Some(NodeId(broker)), ElectionReason::LeaderLost);
+                let partition = log.clone();
+                run.sample
+                    .event(100, Event::LeaderElected { partition, leader, epoch, isr: isr.clone(), reason });
+                let (partition, start) = (log.clone(), Offset(start));
+                run.sample.event(broker, Event::BecameLeader { partition, epoch, start, isr });
+            };
+            let before = run.sample.tick();
+            takes_over(&mut run, 1, 5);
+            let (partition, high_watermark) = (log.clone(), Offset(committed));
+            run.sample.event(1, Event::HighWatermark { partition, high_watermark });
+            run.transaction(1, TransactionEnd::Aborted(None));
+            if is_open {
+                run.sample.history.transactions[0].began = before;
+            }
+            takes_over(&mut run, 2, kept);
+            let (finished, one) = (run.sample.finished(), &run.sample.history.transactions[0]);
+            finished.end_lost(one, &run.sample.partition, Offset(0)).is_some()
+        };
+        assert!(allowed(4, 4, true));
+        assert!(!allowed(4, 5, true), "the next one has it all");
+        assert!(!allowed(5, 4, true), "what is committed must stay");
+        assert!(!allowed(4, 4, false), "what it loaded was older than the transaction");
     }
 
     /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset

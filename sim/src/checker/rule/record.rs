@@ -237,7 +237,10 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
     let (partition, offset) = (violation.partition.as_ref()?, violation.offset?);
     let Some(record) = violation.record else {
         // Readers see only what is committed: it must have been given up, and the offset used again.
-        return run.committed_records_given_up(violation).or_else(|| run.misplaced(partition, offset));
+        return run
+            .committed_records_given_up(violation)
+            .or_else(|| run.misplaced(partition, offset))
+            .or_else(|| kept_below_the_start(run, partition, offset));
     };
     // The offset is free for another record exactly if the acknowledged one may be gone from it.
     let acks = run.history.producers.get(record.producer as usize)?.acks;
@@ -246,6 +249,33 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
         // Or retention took it, and then the log went back behind its own start.
         .or_else(|| run.given_up_since(partition, offset, run.deletion_of(partition, offset, send)?.at))
         .or_else(|| came_back(run, send, partition, offset))
+        .or_else(|| kept_below_the_start(run, partition, offset))
+}
+
+/// Whether a retry was acknowledged at an offset that had been another record's, which retention had taken. A leader forgets its
+/// epochs with its records, so a follower that comes later does not cut its own batch there. If it leads, it knows the retry.
+fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+    let state = run.partition(wanted)?;
+    let here = state.appends.iter().filter(|append| holds(&append.batch, offset, None));
+    let newest = here.map(|append| append.batch.epoch).max()?;
+    let deleted = state.deletions.iter().find(|one| one.took(offset) == Some(newest))?.at;
+    let was_too_late = |given: &Acknowledgement| {
+        let mut before = state.appends.iter().take_while(|append| append.at <= deleted);
+        given.epoch > newest
+            && run.epoch_of_batch(wanted, offset, given) < newest
+            && !before.any(|append| append.broker == given.broker && append.batch.epoch >= newest)
+    };
+    if !state.acknowledgements_between(offset, deleted, None).any(was_too_late) {
+        return None;
+    }
+    let was_taken = |send: &&Send| {
+        send.acknowledged() == Some((wanted, Some(offset)))
+            && run.deletion_of(wanted, offset, send).is_some_and(|one| one.at == deleted)
+    };
+    let mut taken = run.history.sends.iter().flatten().filter(was_taken);
+    let due = taken.find_map(|send| run.retention(wanted, offset, send))?;
+    let so = "With them went the place where a follower's log parted from the leader's: it kept its own record there, and acknowledged a retry of it when it led.";
+    Some(Excuse::new(due.setting, format!("{} {so}", due.sentence)))
 }
 
 /// Whether a later leader had the record at its offset again, and all that had stood there in between may be gone.
@@ -388,6 +418,37 @@ mod tests {
         assert!(allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0))));
         assert!(!allowed(|sample| sample.power_cycle(2, 0)), "a copy was left");
         assert!(!allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.truncate(broker, 0))));
+    }
+
+    #[test]
+    fn a_retry_may_be_acknowledged_where_retention_has_taken_another_record() {
+        // Broker 1 has a record that was never committed. Broker 2 commits another there and deletes it. Then broker 1 leads again.
+        let verdict = |kept_millis: i64, before_the_deletion: fn(&mut Sample)| {
+            let mut sample = led();
+            sample.plan.topics[0].config.log.retention_millis = kept_millis;
+            let (waiting, sent) = (sample.producer(Acks::All), sample.tick());
+            sample.append(1, 0, 0, 0, true);
+            sample.elect(2, 1, &[2, 3]);
+            let other_sent = sample.tick();
+            [2, 3].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 2));
+            sample.acknowledge(2, 0, 1, Acks::All, &[2, 3]);
+            sample.acked(0, 0);
+            sample.history.sends[0][0].invoked = other_sent;
+            before_the_deletion(&mut sample);
+            sample.event(2, Event::LogStart { partition: sample.partition.clone(), log_start: Offset(1) });
+            sample.elect(1, 2, &ALL);
+            sample.acknowledge(1, 0, 2, Acks::All, &ALL);
+            sample.acked(waiting, 0);
+            sample.history.sends[1][0].invoked = sent;
+            sample.judged(Guarantee::OffsetMeansOneRecord)
+        };
+        assert_eq!(verdict(1, |_| {}), "retention.ms=1");
+        assert_eq!(verdict(1000, |_| {}), "Broken", "it was deleted too early");
+        assert_eq!(
+            verdict(1, |sample| sample.append(1, 1, 1, 1, false)),
+            "Broken",
+            "it followed and did not cut"
+        );
     }
 
     #[test]

@@ -510,7 +510,8 @@ pub struct ClusterView {
     /// When one of those partitions got a leader that may lack what was committed, by time.
     pub internal_gambles: Vec<Gamble>,
     /// Every change of their leaders, ISRs and eligible leaders, damage, what replicas had when they came back, and what
-    /// deposed leaders went on writing, in order.
+    /// deposed leaders went on writing, in order. Of `__transaction_state` also where its leaders began, and how far they
+    /// committed.
     pub internal_moves: Vec<Happening>,
     /// The voters of the metadata quorum.
     pub voters: BTreeMap<NodeId, VoterView>,
@@ -596,6 +597,12 @@ impl ClusterView {
                 self.take_internal(happening.at, event);
                 if let Event::Appended { partition, as_leader: true, .. } = event
                     && self.internal_leaders.get(partition).is_some_and(|leader| *leader != happening.node)
+                {
+                    self.internal_moves.push(happening.clone());
+                }
+                if let Event::BecameLeader { partition, .. } | Event::HighWatermark { partition, .. } = event
+                    && partition.topic.as_str() == TopicName::TRANSACTION_STATE
+                    && self.internal_leaders.get(partition) == Some(&happening.node)
                 {
                     self.internal_moves.push(happening.clone());
                 }
