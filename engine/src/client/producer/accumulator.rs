@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::batch::{Batch, Content, Promise};
-use super::sequences::{Identity, Sequences, Settled};
+use super::sequences::{Identity, Sequences, Settled, UNDER_WAY_MAX};
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
@@ -173,6 +173,18 @@ impl Accumulator {
             };
             Some((partition, first, ready))
         })
+    }
+
+    /// Partitions whose first batch has to wait for numbered ones under way. Kafka's producer has no limit for one
+    /// partition: it sends the batch, is refused for the gap, and waits then.
+    pub(super) fn out_of_turn(&self) -> impl Iterator<Item = &TopicPartition> {
+        let waits = |queue: &Queue| match queue.batches.front() {
+            Some(first) if first.number.is_some() => !queue.is_next(first.first_record),
+            _ => queue.under_way.len() >= UNDER_WAY_MAX,
+        };
+        self.filled()
+            .filter(move |(_, queue)| self.idempotent && waits(queue))
+            .map(|(partition, _)| partition)
     }
 
     /// True if the last batch of `partition` has reached `batch.size`.

@@ -407,6 +407,12 @@ impl<P: Platform> Shared<P> {
             (None, Partitioner::Default, Some(key)) => Ok(partition_for_key(key, count)),
             (None, Partitioner::Default, None) => {
                 if let Some(partition) = state.sticky.current(topic, count) {
+                    let partition = TopicPartition { topic: topic.clone(), partition };
+                    // Once all is sent no batch can stay half full, so a slow producer moves on after `batch.size` bytes, too.
+                    let is_sent = state.accumulator.first(&partition).is_none();
+                    state.sticky.took(&partition, 0, self.config.batch_size, is_sent);
+                }
+                if let Some(partition) = state.sticky.current(topic, count) {
                     return Ok(partition);
                 }
                 let adapts = self.config.partitioner_adaptive_partitioning_enable;

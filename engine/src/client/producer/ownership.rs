@@ -178,6 +178,9 @@ impl<P: Platform> Shared<P> {
 
     /// Ends the transaction. Every record of it has its outcome.
     pub(super) async fn end(&self, ownership: &Ownership<P>, commit: bool) -> Outcome<()> {
+        if let Standing::Lost(error) = ownership.standing() {
+            return Outcome::Failed(error);
+        }
         let (is_known, lacks_numbers, identity) = {
             let state = self.state.borrow();
             let open = state.open.as_ref();
@@ -254,6 +257,10 @@ impl<P: Platform> Shared<P> {
         let identity = {
             let state = &mut *self.state.borrow_mut();
             if let Some(open) = &mut state.open {
+                // It can still be aborted, which a refusal of the offsets might rule out.
+                if let Some(failure) = &open.failure {
+                    return Err(failure.clone());
+                }
                 open.is_known = true;
             }
             state.accumulator.identity().ok_or(ClientError::Broker(ErrorCode::InvalidTxnState))?
@@ -294,7 +301,12 @@ impl<P: Platform> Shared<P> {
         };
         let group = ownership.group(&self.cluster, &member.group_id);
         let answered = self.ask(ownership, &group, &request.into(), error, &doubt).await;
-        broker(error(&answered?))
+        let error = error(&answered?);
+        // Kafka's producer ends here, also if its transaction has only timed out. After a record that is refused so it goes on.
+        if matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced) {
+            ownership.stands(Standing::Lost(ClientError::Broker(error)));
+        }
+        broker(error)
     }
 
     /// Asks a coordinator, again and again where that may help, for at most `max.block.ms`. There is `doubt` if an attempt that was

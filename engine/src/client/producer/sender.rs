@@ -349,11 +349,15 @@ impl<P: Platform> Sender<'_, P> {
                 next = earliest(next, Some(ready));
             }
         }
+        // Kafka's producer stops filling a request at such a partition, and begins the next one there. So batches at a silent
+        // old leader hold up everything for the new one, until their request times out.
+        let held = state.accumulator.out_of_turn().filter_map(|partition| metadata.leader(partition));
+        let held: Vec<NodeId> = held.map(|leader| leader.broker).collect();
         drop(metadata);
         if leaderless {
             self.shared.cluster.request_update();
         }
-        let ready = nodes.into_iter().filter(|(_, (any, _))| *any);
+        let ready = nodes.into_iter().filter(move |(node, (any, _))| *any && !held.contains(node));
         (ready.map(|(node, (_, partitions))| (node, partitions)), next)
     }
 

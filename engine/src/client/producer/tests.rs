@@ -211,6 +211,22 @@ fn round_robin_spreads_records_over_all_partitions() {
 }
 
 #[test]
+fn a_slow_producer_moves_on_after_the_bytes_of_one_batch() {
+    let cluster = TestCluster::new(&[1; 50]);
+    cluster.broker(1, codes([]));
+    // A record alone in a batch takes 69 bytes.
+    let producer = start(&cluster, &[("batch.size", "200")]);
+    let partitions = cluster.platform.run(async move {
+        let mut partitions = Vec::new();
+        for _ in 0..24 {
+            partitions.push(producer.send(record("a")).await.ok().expect("acknowledged").partition.partition);
+        }
+        partitions
+    });
+    assert_eq!(partitions.chunk_by(|one, next| one == next).map(<[_]>::len).min(), Some(3));
+}
+
+#[test]
 fn records_without_a_key_stick_to_one_partition_per_batch() {
     let cluster = TestCluster::new(&[1, 1, 1]);
     cluster.broker(1, codes([]));
@@ -299,6 +315,35 @@ fn flush_sends_what_lingers() {
     });
     assert!(waited.as_nanos() < 1_000_000_000, "{waited}");
     assert_eq!(cluster.produced(1).len(), 1);
+}
+
+#[test]
+fn a_batch_at_a_silent_old_leader_holds_up_all_partitions_of_the_new_one() {
+    let cluster = TestCluster::new(&[1, 2]);
+    let (moving, mut is_first) = (cluster.clone(), true);
+    cluster.broker(1, move |request| {
+        if std::mem::take(&mut is_first) {
+            return produced(request, ErrorCode::None);
+        }
+        moving.lead(0, 2, 1);
+        Answer::Silence
+    });
+    cluster.broker(2, codes([ErrorCode::None, ErrorCode::OutOfOrderSequenceNumber]));
+    let producer = start(&cluster, &[("metadata.max.age.ms", "1000"), ("request.timeout.ms", "10000")]);
+    let platform = cluster.platform.clone();
+    let waited = cluster.platform.run(async move {
+        for partition in [0, 1] {
+            assert!(matches!(producer.send(record("a").partition(partition)).await, Outcome::Ok(_)));
+        }
+        // One for the old leader, and one for the new one, which misses the first.
+        for value in ["b", "c"] {
+            drop(producer.send(record(value).partition(0)));
+            platform.sleep(millis(3000)).await;
+        }
+        assert!(matches!(producer.send(record("d").partition(1)).await, Outcome::Ok(_)));
+        platform.now().mono
+    });
+    assert!(waited.as_nanos() >= 10_000_000_000, "{waited}");
 }
 
 #[test]

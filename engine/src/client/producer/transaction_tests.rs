@@ -296,6 +296,35 @@ fn a_transaction_that_is_dropped_is_aborted_before_the_next_one() {
 }
 
 #[test]
+fn an_old_epoch_ends_the_producer_if_its_offsets_are_refused_before_a_record_is() {
+    let old = ErrorCode::InvalidProducerEpoch;
+    let offsets_refused = ("offset 6 of shops in generation 4", Some(old));
+    for (troubles, next) in [
+        (vec![offsets_refused], Err(BeginError::Lost(broker(old)))),
+        (vec![("0/0 a", Some(old)), offsets_refused], Ok(())),
+    ] {
+        let stage = Stage::new(EPOCH_EACH, &troubles);
+        let mut producer = stage.producer();
+        let outcomes = stage.cluster.platform.run(async move {
+            let position = Position { offset: Offset(6), leader_epoch: LeaderEpoch(0) };
+            let offsets: Offsets = [(TopicPartition::new("orders", 0), position)].into();
+            let member = GroupMetadata {
+                group_id: "shops".to_owned(),
+                member_id: "m".to_owned(),
+                generation: 4,
+                group_instance_id: None,
+            };
+            let transaction = producer.begin().await.expect("ready");
+            drop(transaction.send(record("a")).await);
+            let added = transaction.commit_offsets(&offsets, &member).await;
+            let committed = transaction.commit().await;
+            (added, committed, producer.init_transactions().await)
+        });
+        assert_eq!(outcomes, (Err(broker(old)), Outcome::Failed(broker(old)), next));
+    }
+}
+
+#[test]
 fn offsets_go_with_the_transaction_and_a_refusal_ends_it() {
     for (version, expected) in [
         (

@@ -234,7 +234,7 @@ impl<P: Platform> Group<P> {
         }
     }
 
-    /// Commits positions before partitions are given up, if that is automatic.
+    /// Commits positions before the member joins or gives up partitions, if that is automatic.
     pub(super) async fn auto_commit_now(&self, offsets: Offsets) {
         if !self.config.enable_auto_commit || offsets.is_empty() {
             return;

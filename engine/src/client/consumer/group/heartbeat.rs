@@ -31,6 +31,9 @@ impl<P: Platform> Group<P> {
             Beat::Classic(request, timeout) => {
                 let answered =
                     self.coordinator.ask_over::<HeartbeatResponse>(connection, &request, timeout).await;
+                if answered.is_ok() {
+                    self.heard_at.set(self.cluster.now());
+                }
                 self.heartbeat_answered(
                     answered.map(|response| response.error).map_err(ClientError::from),
                     &sent,
@@ -64,8 +67,9 @@ impl<P: Platform> Group<P> {
         let beat = match machine {
             Machine::Classic(machine) => {
                 // A coordinator that is silent for a whole session is taken for dead, as Kafka's clients do it.
-                // The silence counts from its last answer, one interval ago, or from when it was found again.
-                let silent = if is_retry { Duration::ZERO } else { self.config.heartbeat_interval };
+                // The silence counts from its last answer, one interval ago at most, or from when it was found again.
+                let silent = now.since(self.heard_at.get()).min(self.config.heartbeat_interval);
+                let silent = if is_retry { Duration::ZERO } else { silent };
                 let left = self.config.session_timeout.saturating_sub(silent);
                 let timeout = self.cluster.config().request_timeout.min(left);
                 Beat::Classic(machine.heartbeat_request(now).into(), timeout)

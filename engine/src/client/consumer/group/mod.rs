@@ -95,6 +95,8 @@ pub(super) struct Group<P: Platform> {
     /// A callback is under way: the consumer is the listener's alone.
     in_callback: Cell<bool>,
     lane: Rc<Lane>,
+    /// When a classic heartbeat was answered last.
+    heard_at: Cell<Instant>,
     next_auto_commit: Cell<Instant>,
     /// An automatic commit is not answered yet.
     auto_commit_under_way: Cell<bool>,
@@ -131,6 +133,7 @@ impl<P: Platform> Group<P> {
             begun: RefCell::new(None),
             in_callback: Cell::new(false),
             lane: Rc::default(),
+            heard_at: Cell::new(now),
             next_auto_commit: Cell::new(now.after(membership.auto_commit_interval)),
             auto_commit_under_way: Cell::new(false),
             events: RefCell::new(Vec::new()),

@@ -1,7 +1,7 @@
 //! What polls do for a group.
 //!
 //! A piece of [`Work`] is a future that is kept beside the consumer. A poll goes on with it before it returns records;
-//! while a callback of the listener runs, or positions are committed before partitions are given up, no records are
+//! while a callback of the listener runs, or positions are committed for a rebalance, no records are
 //! returned. A poll that is dropped leaves the future where it is.
 
 use std::cell::Cell;
