@@ -44,7 +44,8 @@ pub enum Lane {
     Metadata,
     /// Fetches of partitions.
     Replication,
-    /// Transactions: what leaders ask their coordinators, and the ends that these send.
+    /// Transactions: what leaders ask their coordinators, and the ends that these send. The ends have a connection
+    /// of their own.
     Transactions,
     /// What clients ask of the controller.
     Forwarding,

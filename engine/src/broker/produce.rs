@@ -1,7 +1,7 @@
 //! Produce: append to leaders, then wait for what `acks` asks.
 //!
 //! acks=0 is not answered. acks=1 waits until the leader's own log has the records in the page cache, acks=all
-//! until the high watermark has passed them. A leader that loses its epoch meanwhile answers
+//! until the high watermark has passed them. A leader that loses the lead meanwhile answers
 //! NOT_LEADER_OR_FOLLOWER, which says nothing about the records' fate. A batch that an idempotent producer sent
 //! before is answered like a new one, with its old offsets, once they are what `acks` asks.
 //!
@@ -311,7 +311,10 @@ impl Appended {
 
     /// What became of the records, once it is known.
     pub(super) fn outcome(&self, replica: Option<&Replica>, acks: Acks) -> Option<Result<(), ErrorCode>> {
-        let leads = |replica: &&Replica| replica.leader().is_ok_and(|leader| leader.epoch() == self.epoch);
+        // A reassignment gives the same leader a new epoch. An error would make the producer write its records twice.
+        let leads = |replica: &&Replica| {
+            replica.leader().is_ok_and(|leader| (leader.since..=leader.epoch()).contains(&self.epoch))
+        };
         let Some(replica) = replica.filter(leads) else {
             let error = replica.and_then(|replica| replica.leader().err());
             return Some(Err(error.unwrap_or(ErrorCode::NotLeaderOrFollower)));
@@ -344,7 +347,7 @@ fn judge(
         partition: partition.clone(),
         base: appended.base,
         last: appended.last,
-        epoch: appended.epoch,
+        epoch: leader.epoch(),
         acks,
         isr: leader.isr().to_vec(),
     });

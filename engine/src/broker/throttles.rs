@@ -53,6 +53,11 @@ impl Throttle {
         self.is_limited && topic.is_some_and(|topic| is_listed(&topic.settings, self.list, partition, me))
     }
 
+    /// Whether there is a limit, so that bytes count.
+    pub(super) fn is_limited(&self) -> bool {
+        self.is_limited
+    }
+
     /// Whether anybody has to wait.
     pub(super) fn is_exceeded(&self) -> bool {
         self.is_exceeded

@@ -217,7 +217,7 @@ pub(super) const KEYS: &[Key] = &[
         "enable.auto.commit",
         Kind::Boolean,
         "true",
-        "Commit the positions of records returned by earlier polls from time to time, and before partitions are given up.",
+        "Commit the positions of records returned by earlier polls from time to time, and before a rebalance. A cooperative member reads on during a rebalance, and the next owner may repeat those records.",
     ),
     key(
         Consumer,

@@ -18,6 +18,7 @@ use super::shutdown::ShutdownSignal;
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
+use crate::message::Request;
 use crate::sorted::SortedMap;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::Listener;
@@ -62,7 +63,8 @@ pub struct Node<P: Platform, M: Machine> {
     observer: Rc<dyn Observer<M>>,
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
-    peers: SortedMap<(NodeId, Lane), Peer>,
+    /// By process, lane, and whether the calls carry ends of transactions.
+    peers: SortedMap<(NodeId, Lane, bool), Peer>,
     directories: SortedMap<Arc<str>, Directory<P>>,
     effects: Effects,
 }
@@ -166,10 +168,13 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             Effect::Close { connection, reason } => self.answer(connection, Answer::Close(reason)),
             Effect::Call { to, endpoint, lane, token, request, timeout } => {
                 let deadline = now.mono.after(timeout);
-                self.peer(to, lane).calls.send(Outgoing { endpoint, token, request, deadline });
+                // Ends wait for followers. Behind them, no transaction of any other partition could begin. They would have a
+                // lane of their own, if programs that name every lane went on compiling.
+                let are_ends = matches!(request, Request::WriteTxnMarkers(_));
+                self.peer(to, lane, are_ends).calls.send(Outgoing { endpoint, token, request, deadline });
             }
             Effect::Disconnect { from, lane } => {
-                if let Some(peer) = self.peers.get(&(from, lane)) {
+                if let Some(peer) = self.peers.get(&(from, lane, false)) {
                     peer.disconnect();
                 }
             }
@@ -191,9 +196,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         self.step(Input::Closed { connection });
     }
 
-    fn peer(&mut self, to: NodeId, lane: Lane) -> &Peer {
+    fn peer(&mut self, to: NodeId, lane: Lane, are_ends: bool) -> &Peer {
         let (platform, inbox, name) = (&self.platform, &self.inbox, &self.name);
-        self.peers.get_or_insert_with(&(to, lane), || {
+        self.peers.get_or_insert_with(&(to, lane, are_ends), || {
             let peer = Peer::new();
             let conversation = converse(platform.clone(), peer.clone(), inbox.clone(), name.clone());
             platform.spawner().spawn("peer", conversation);

@@ -23,6 +23,8 @@ use crate::variant::{HighWatermarkQuorum, IsrJoin, IsrRollback};
 #[derive(Debug)]
 pub struct Leader {
     epoch: LeaderEpoch,
+    /// It has led from this epoch on and followed nobody in between, so all that it appended is still in its log.
+    pub(crate) since: LeaderEpoch,
     /// Log end offset when the epoch began. A high watermark below it is stale: it may be lower than what an
     /// earlier leader has already acknowledged.
     start: Offset,
@@ -56,6 +58,8 @@ struct Progress {
     /// When it last had everything; never, for one that was not in sync when the epoch began.
     last_caught_up: Option<Instant>,
     broker_epoch: BrokerEpoch,
+    /// That fetch came from the boot that the metadata knows. No other can join the ISR.
+    is_registered: bool,
 }
 
 impl Progress {
@@ -67,6 +71,7 @@ impl Progress {
             leader_end_at_last_fetch: Offset::ZERO,
             last_caught_up,
             broker_epoch: BrokerEpoch::NONE,
+            is_registered: false,
         }
     }
 
@@ -75,6 +80,12 @@ impl Progress {
         let recently = |caught_up| now.since(caught_up) <= lag_time_max;
         self.end == Some(leader_end) || self.last_caught_up.is_some_and(recently)
     }
+}
+
+/// Whether this boot of a broker is the one in the metadata. One that names no boot is taken for it.
+fn is_registered(member: IsrMember, metadata: &MetadataImage) -> bool {
+    let known = metadata.brokers().get(&member.broker);
+    known.is_some_and(|known| [BrokerEpoch::NONE, known.epoch].contains(&member.broker_epoch))
 }
 
 /// What a leader answers a follower's fetch with.
@@ -100,6 +111,7 @@ impl Leader {
         let progress = |replica| Progress::new(image.isr.contains(&replica).then_some(now));
         Leader {
             epoch: image.leader_epoch,
+            since: image.leader_epoch,
             start,
             replicas: image.replicas.clone(),
             isr: image.isr.clone(),
@@ -269,9 +281,10 @@ impl Replica {
     ) -> Result<FollowerFetch, ErrorCode> {
         self.check_reader(fetch.current_leader_epoch, false)?;
         let registered = metadata.brokers().get(&follower.broker);
-        // A fetch of an earlier boot of the follower says nothing about its log of today (KIP-903).
+        // A fetch of an earlier boot of the follower says nothing about its log of today (KIP-903). A later boot is
+        // served: it may have got the metadata before us.
         if registered
-            .is_none_or(|known| follower.broker_epoch.0 != -1 && known.epoch != follower.broker_epoch)
+            .is_none_or(|known| follower.broker_epoch.0 != -1 && known.epoch.0 > follower.broker_epoch.0)
         {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -281,7 +294,7 @@ impl Replica {
         if fetch.fetch_offset < self.log.start_offset() || fetch.fetch_offset > self.log.end_offset() {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        let moved = self.record_fetch(now, follower, fetch)?;
+        let moved = self.record_fetch(now, follower, fetch, metadata)?;
         self.maybe_expand_isr(now, follower, metadata, effects);
         self.maybe_advance_high_watermark(now, effects);
         Ok(FollowerFetch::Read { moved })
@@ -319,6 +332,7 @@ impl Replica {
         now: Now,
         follower: IsrMember,
         fetch: &FetchPartition,
+        metadata: &MetadataImage,
     ) -> Result<bool, ErrorCode> {
         let end = fetch.fetch_offset;
         let leader_end = self.log.end_offset();
@@ -335,6 +349,7 @@ impl Replica {
         progress.last_fetch = now.mono;
         progress.leader_end_at_last_fetch = leader_end;
         progress.broker_epoch = follower.broker_epoch;
+        progress.is_registered = is_registered(follower, metadata);
         Ok(moved)
     }
 
@@ -358,7 +373,7 @@ impl Replica {
         };
         let progress = leader.followers.get(&follower.broker);
         let caught_up = progress.and_then(|progress| progress.end).is_some_and(|end| end >= reached);
-        if !caught_up || !metadata.is_active(follower.broker) {
+        if !caught_up || !metadata.is_active(follower.broker) || !is_registered(follower, metadata) {
             return;
         }
         let mut isr = leader.members(metadata);
@@ -399,6 +414,10 @@ impl Replica {
         if let Ok(leader) = self.leader_mut() {
             leader.fenced =
                 leader.replicas.iter().copied().filter(|broker| !metadata.is_active(*broker)).collect();
+            for (broker, progress) in &mut leader.followers {
+                let member = IsrMember { broker: *broker, broker_epoch: progress.broker_epoch };
+                progress.is_registered = progress.end.is_some() && is_registered(member, metadata);
+            }
             self.maybe_advance_high_watermark(now, effects);
         }
     }
@@ -500,7 +519,7 @@ impl Leader {
             |broker: NodeId| self.maximal().all(|member| member != broker) && !self.fenced.contains(&broker);
         let joins = move |(broker, progress): &(&NodeId, &Progress)| {
             is_outside(**broker)
-                && progress.end.is_some_and(|end| end >= self.start)
+                && progress.is_registered
                 && progress.is_caught_up(leader_end, now, lag_time_max)
         };
         self.followers.iter().filter(joins).map(|(broker, _)| *broker)

@@ -266,6 +266,7 @@ impl Replica {
                     self.log.forget_producers();
                 }
                 let mut leader = Leader::elected(&self.settings, image, self.log.end_offset(), now.mono);
+                leader.since = self.leader().map_or(image.leader_epoch, |before| before.since);
                 if let Some(epoch) = wanted {
                     leader.ask_for(epoch);
                 }

@@ -2,19 +2,21 @@
 //! readers with another idea of the leader epoch. And what followers ask.
 
 use bytes::Bytes;
-use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 use tribunal_engine::message::{
-    CreateTopicsRequest, FetchPartition, FetchRequest, FetchResponse, FetchTopic, FetchedPartition,
-    ListOffsetsPartition, ListOffsetsRequest, ListedOffset, NewTopic, OffsetForLeaderEpochRequest,
-    OffsetSpec, PartitionEpochQuery, ProducePartition, ProduceRequest, Response,
+    AlterClientQuotasRequest, CreateTopicsRequest, FetchPartition, FetchRequest, FetchResponse, FetchTopic,
+    FetchedPartition, ListOffsetsPartition, ListOffsetsRequest, ListedOffset, NewTopic,
+    OffsetForLeaderEpochRequest, OffsetSpec, PartitionEpochQuery, ProducePartition, ProduceRequest,
+    QuotaChange, QuotaChanges, QuotaSubject, Response,
 };
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression, batches};
 use tribunal_engine::time::{Duration, Timestamp};
 use tribunal_engine::variant::ProtocolVariant;
 
+use crate::dialogue::obey;
 use crate::mini_cluster::{CONTROLLER, MiniCluster};
 
 /// Three brokers in racks `rack-1` to `rack-3`, and `orders` with these replicas, one list a partition.
@@ -136,6 +138,26 @@ fn a_partition_that_is_read_far_from_its_end_gets_what_fits_also_behind_another(
         let request = fetch(vec![wanted(0, 0), FetchPartition { max_bytes, ..wanted(1, 0) }]);
         let read = read(&mut cluster, 1, 12, request);
         assert_eq!(read.iter().map(|it| offsets(&it.records)).collect::<Vec<_>>(), [vec![0], fitting]);
+    }
+}
+
+#[test]
+fn a_batch_that_does_not_fit_costs_no_quota() {
+    let mut cluster = cluster(&[], &[&[1], &[1]]);
+    produce(&mut cluster, 1, 0, &[1]);
+    for _ in 0..520 {
+        produce(&mut cluster, 1, 1, &[1]);
+    }
+    let subject = vec![QuotaSubject { kind: "user".to_owned(), name: None }];
+    let changes = vec![QuotaChange { key: "consumer_byte_rate".to_owned(), value: 1000.0, remove: false }];
+    let entries = vec![QuotaChanges { subject, changes }];
+    cluster.ask(1, 1, AlterClientQuotasRequest { entries, validate_only: false }.into()).expect("an answer");
+    cluster.advance(Duration::from_millis(500));
+    // Ten seconds of the quota are enough for fifty batches of 170 bytes, but not for 100 bytes more with each.
+    for _ in 0..50 {
+        let request = fetch(vec![wanted(0, 0), FetchPartition { max_bytes: 100, ..wanted(1, 0) }]);
+        let read = read(&mut cluster, 1, 12, request);
+        assert_eq!(read.iter().map(|it| offsets(&it.records)).collect::<Vec<_>>(), [vec![0], vec![]]);
     }
 }
 
@@ -447,4 +469,40 @@ fn the_first_fetch_from_a_leader_names_all_partitions_that_a_follower_copies_fro
     let first = cluster.transcript.rsplit("2> recovered orders/1").next().expect("a restart");
     let fetches = first.lines().filter(|line| line.contains("2> fetch from 1")).count();
     assert!(fetches >= 2 && first.contains("2> append orders/1 @0..0"), "{first}");
+}
+
+/// The error that leader 1 gives to a fetch of this boot of broker 2, which has nothing.
+fn fetch_as_2(cluster: &mut MiniCluster, replica_epoch: BrokerEpoch) -> ErrorCode {
+    let topics = fetch(vec![wanted(0, 0)]).topics;
+    read(cluster, 1, 12, FetchRequest { replica_epoch, ..FetchRequest::new(NodeId(2), topics) })[0].error
+}
+
+#[test]
+fn a_leader_serves_a_later_boot_of_a_follower_than_it_knows_but_no_earlier_one() {
+    let mut cluster = cluster(&[], &[&[1, 2]]);
+    cluster.advance(Duration::from_secs(2));
+    produce(&mut cluster, 1, 0, &[1]);
+    let known = cluster.broker_epoch(2).0;
+    assert_eq!(fetch_as_2(&mut cluster, BrokerEpoch(known + 1)), ErrorCode::None);
+    assert_eq!(fetch_as_2(&mut cluster, BrokerEpoch(known - 1)), ErrorCode::NotLeaderOrFollower);
+}
+
+#[test]
+fn writes_wait_for_a_restarted_follower_from_its_first_fetch_on_however_little_it_has() {
+    let mut cluster = cluster(&[], &[&[1, 2, 3]]);
+    cluster.advance(Duration::from_secs(2));
+    produce(&mut cluster, 1, 0, &[1]);
+    // The move begins a leader epoch behind the first record.
+    for command in ["reassign replicas=1,2", "advance 3000ms", "crash 2", "cut 1 2", "start 2"] {
+        obey(&mut cluster, command);
+    }
+    cluster.advance(Duration::from_secs(15));
+    assert_eq!(cluster.isr(), [1]);
+    produce(&mut cluster, 1, 0, &[2]);
+    let boot = cluster.broker_epoch(2);
+    assert_eq!(fetch_as_2(&mut cluster, boot), ErrorCode::None);
+    cluster.produce(1, -1, &["three"]);
+    let asked = cluster.asked();
+    cluster.settle();
+    assert!(cluster.answer_to(asked).is_none(), "{}", cluster.transcript);
 }

@@ -48,6 +48,14 @@ fn a_topic_with_unclean_elections_goes_back_to_a_replica_that_is_behind() {
 }
 
 #[test]
+fn a_write_that_waits_is_acknowledged_by_a_leader_that_stays() {
+    let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=1,2,3 min.insync.replicas=2");
+    run(&mut cluster, &["cut 1 3", "produce 1 acks=all one", "reassign replicas=1,2"]);
+    let told = &cluster.transcript;
+    assert!(told.contains("produced orders/0 base=0 NONE"), "{told}");
+}
+
+#[test]
 fn a_move_to_a_broker_that_is_away_waits_for_it() {
     let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=2 min.insync.replicas=1");
     run(&mut cluster, &["reassign replicas=4"]);

@@ -18,10 +18,13 @@ use super::replicas::{Rest, is_all_committed};
 use super::{Broker, BrokerSettings, DiskWait, Marks, partition_of};
 use crate::error::ErrorCode;
 use crate::event::Event;
+use crate::file_range::FileRange;
 use crate::id::{ConnectionId, NodeId, TopicId, TopicName, TopicPartition};
 use crate::log::ReadTrim;
 use crate::machine::{Effect, Effects, RequestContext, Wakeup};
-use crate::message::{FetchRequest, FetchResponse, FetchedTopic, IsrMember, MetadataBroker};
+use crate::message::{
+    FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, IsrMember, MetadataBroker,
+};
 use crate::metadata::TopicImage;
 use crate::replica::{FollowerFetch, Leader, Replica};
 use crate::rng::Rng;
@@ -74,6 +77,7 @@ struct PendingFetch {
 struct ReadingFetch {
     context: RequestContext,
     session: Session,
+    is_consumer: bool,
     answered: Vec<Answered>,
     reads_left: usize,
 }
@@ -318,13 +322,6 @@ impl Broker {
 
     fn start_reads(&mut self, now: Now, fetch: PendingFetch, plan: Plan, effects: &mut Effects) {
         let PendingFetch { context, reader, session, targets, .. } = fetch;
-        if reader.is_consumer() && plan.bytes > 0 && !self.may_read(now.mono, &context, plan.bytes, effects) {
-            let nothing = FetchResponse { session_id: session.id(), ..FetchResponse::new(Vec::new()) };
-            return effects.respond(&context, nothing.into());
-        }
-        if !reader.is_consumer() {
-            self.note_sent(now, &plan, &targets);
-        }
         // By itself a `Vec` makes room for four, which is too much for the allocator's fast way.
         let mut answered = Vec::with_capacity(plan.answers.len());
         for (place, fetched) in plan.answers {
@@ -336,7 +333,10 @@ impl Broker {
         self.fetches.next_read += 1;
         let fetch = self.fetches.next_read;
         let reads_left = plan.reads.len();
-        self.fetches.reading.insert(fetch, ReadingFetch { context, session, answered, reads_left });
+        let is_consumer = reader.is_consumer();
+        self.fetches
+            .reading
+            .insert(fetch, ReadingFetch { context, session, is_consumer, answered, reads_left });
         for (earlier, (answer, read)) in plan.reads.into_iter().enumerate() {
             let bytes_max = if earlier == 0 { usize::MAX } else { read.bytes };
             let token = self.disk_token();
@@ -345,12 +345,32 @@ impl Broker {
         }
     }
 
+    /// All is read. Quotas and throttles count it only now, as in Kafka: far from the end of a log a plan has only an upper
+    /// bound, and a read may yield nothing.
+    fn end_reads(&mut self, now: Now, reading: ReadingFetch, effects: &mut Effects) {
+        let ReadingFetch { context, session, is_consumer, answered, .. } = reading;
+        if is_consumer {
+            let bytes: usize = answered.iter().map(|(_, fetched)| record_bytes(fetched)).sum();
+            if bytes > 0 && !self.may_read(now.mono, &context, bytes, effects) {
+                let nothing = FetchResponse { session_id: session.id(), ..FetchResponse::new(Vec::new()) };
+                return effects.respond(&context, nothing.into());
+            }
+        } else if self.throttles.leader.is_limited() {
+            self.note_sent(now, &answered);
+        }
+        self.answer_fetch(now, &context, session, answered, effects);
+    }
+
     /// Counts what followers get, for throttles.
-    fn note_sent(&mut self, now: Now, plan: &Plan, targets: &SortedMap<Place, Target>) {
-        for (answer, read) in &plan.reads {
-            let target = plan.answers.get(*answer).and_then(|(place, _)| targets.get(place));
-            if let Some(partition) = target.and_then(|target| target.partition.as_ref()) {
-                self.note_copied(now.mono, |throttles| &mut throttles.leader, partition, read.bytes);
+    fn note_sent(&mut self, now: Now, answered: &[Answered]) {
+        for (wanted, fetched) in answered {
+            if let Some(partition) = self.partition_of_wanted(wanted) {
+                self.note_copied(
+                    now.mono,
+                    |throttles| &mut throttles.leader,
+                    &partition,
+                    record_bytes(fetched),
+                );
             }
         }
     }
@@ -378,10 +398,9 @@ impl Broker {
         }
         reading.reads_left -= 1;
         if reading.reads_left == 0
-            && let Some(ReadingFetch { context, session, answered, .. }) =
-                self.fetches.reading.remove(&slot.fetch)
+            && let Some(ended) = self.fetches.reading.remove(&slot.fetch)
         {
-            self.answer_fetch(now, &context, session, answered, effects);
+            self.end_reads(now, ended, effects);
         }
         if let Some(wanted) = damaged {
             self.note_damage(&wanted, effects);
@@ -501,6 +520,10 @@ impl Broker {
 
 fn target(topic: Option<&TopicImage>, wanted: Wanted) -> Target {
     Target { partition: topic.map(|topic| partition_of(topic, wanted.fetch.partition)), wanted }
+}
+
+fn record_bytes(fetched: &FetchedPartition) -> usize {
+    fetched.records_in_file.as_ref().map_or(fetched.records.len(), FileRange::length)
 }
 
 /// Groups neighbours of one topic, as the response has them.

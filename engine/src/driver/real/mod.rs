@@ -112,7 +112,9 @@ mod tests {
     use crate::event::Event;
     use crate::id::{Endpoint, NodeId};
     use crate::machine::{CallToken, Effect, Effects, Input, Lane, Machine, Wakeup};
-    use crate::message::{BrokerHeartbeatRequest, Request};
+    use crate::message::{
+        AddPartitionsToTxnRequest, BrokerHeartbeatRequest, Request, WriteTxnMarkersRequest,
+    };
     use crate::storage::{DiskOp, DiskToken, FileName};
     use crate::time::{Duration, Instant, Now};
     use crate::wire::Listener;
@@ -193,5 +195,61 @@ mod tests {
         }));
         let before = last.0.get().expect("the call was over");
         assert!(before < FILES / 2, "{before} files were written before");
+    }
+
+    /// Makes its calls to one broker in one lane, and stops at the first reply.
+    struct Caller {
+        calls: Vec<(Endpoint, Request)>,
+        first: Rc<std::cell::Cell<Option<u64>>>,
+    }
+
+    impl Machine for Caller {
+        fn step(&mut self, _now: Now, input: Input, effects: &mut Effects) {
+            if let Input::Reply { token, .. } = input {
+                self.first.set(self.first.get().or(Some(token.0)));
+            }
+            let (to, lane, timeout) = (NodeId(2), Lane::Transactions, Duration::from_secs(10));
+            for (token, (endpoint, request)) in (0..).map(CallToken).zip(self.calls.drain(..)) {
+                effects.push(Effect::Call { to, endpoint, lane, token, request, timeout });
+            }
+        }
+
+        fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
+            None
+        }
+
+        fn may_stop(&self) -> bool {
+            self.first.get().is_some()
+        }
+
+        fn invariants(&self) {}
+    }
+
+    impl Observer<Caller> for Last {
+        fn note(&self, _now: Now, _event: &Event) {}
+
+        fn stepped(&self, _now: Now, _caller: &Caller) {}
+    }
+
+    #[test]
+    fn a_question_to_a_coordinator_does_not_wait_behind_the_end_of_another_transaction() {
+        let folder = test_folder("ends");
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let waits = Endpoint::new("127.0.0.1", silent.local_addr().expect("an address").port());
+        let calls = vec![
+            (waits, Request::from(WriteTxnMarkersRequest::default())),
+            (nobody(), Request::from(AddPartitionsToTxnRequest::default())),
+        ];
+        let first = Rc::new(std::cell::Cell::new(None));
+        let caller = Caller { calls, first: first.clone() };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(tokio::task::LocalSet::new().run_until(async {
+            let disk = FileDisk::new(&folder, |_| ());
+            let platform = RealPlatform::new(TcpNetwork::default(), disk, LocalSpawner::default());
+            let name = "broker-1".to_owned();
+            let node = Node::new(platform, caller, Listener::Broker, name, 1 << 20, Rc::new(Last::default()));
+            node.run(nobody(), &ShutdownSignal::new()).await.expect("a free port");
+        }));
+        assert_eq!(first.get(), Some(1));
     }
 }

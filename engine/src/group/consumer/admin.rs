@@ -64,7 +64,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Whether a member, at the epoch it says, may commit or fetch offsets.
+    /// Whether a member is at the epoch it says: then it may commit and fetch offsets. Some commits may say an earlier one.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, or STALE_MEMBER_EPOCH if the member is at another epoch.

@@ -105,8 +105,8 @@ pub struct ConsumerGroup {
     pub current: BTreeMap<String, CurrentAssignment>,
     /// The epoch at which a partition is owned; nobody owns one that is not here. Adds up from `current`.
     owned: BTreeMap<Place, i32>,
-    /// The epoch since which a member has owned a partition without a break. Adds up from the records of `current`; of a
-    /// compacted log it may be later than it was, which only refuses more.
+    /// The epoch since which a member has owned a partition without a break. Adds up from the records of `current`; where
+    /// compaction has removed an epoch of the member it begins anew, which only refuses more.
     since: BTreeMap<String, BTreeMap<Place, i32>>,
     /// How many members subscribe to a topic. Adds up from `members`.
     subscribers: BTreeMap<TopicName, usize>,
@@ -183,8 +183,10 @@ impl ConsumerGroup {
     fn note_since(&mut self, member: &str, old: &CurrentAssignment, new: Option<&CurrentAssignment>) {
         let before = self.since.remove(member).unwrap_or_default();
         let Some(new) = new else { return };
+        // Records between the two may be compacted away, if the old one was read or copied before: then nothing is known.
+        let follows = old.epoch < 0 || old.epoch == new.epoch || old.epoch == new.previous_epoch;
         let since = |place: Place| {
-            let is_kept = old.assigned.contains(place) || new.revoking.contains(place);
+            let is_kept = follows && (old.assigned.contains(place) || new.revoking.contains(place));
             (place, before.get(&place).copied().filter(|_| is_kept).unwrap_or(new.epoch.max(0)))
         };
         self.since.insert(member.to_owned(), new.places().map(since).collect());

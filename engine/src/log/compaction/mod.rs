@@ -18,7 +18,7 @@
 //!
 //! Between other batches there are gaps from now on. The `offset-gaps-checkpoint` says up to where, durably and before
 //! the first appears, so that recovery still tells a gap from damage; the `cleaner-offset-checkpoint` is written when
-//! all is done.
+//! all is done. Recovery takes gaps up to the later of the two, and all gaps if the first is damaged.
 //!
 //! Records of aborted transactions go, and replace nothing. The end of a transaction stays while it has records, and for
 //! `delete.retention.ms` after a compaction that found none.
