@@ -78,7 +78,10 @@ fn lost_commits(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec
             let asked = look.at.or(history.commits_asked);
             let Some((committed, at)) = acknowledged.before(look.partition, asked) else { continue };
             checked += 1;
-            if look.found.is_some_and(|found| found >= committed) || stepped_back(&group, &look, committed) {
+            if look.found.is_some_and(|found| found >= committed)
+                || stepped_back(&group, &look, committed)
+                || may_have_stepped_back(&group, &look, (committed, at))
+            {
                 continue;
             }
             lost.push(LostCommit {
@@ -188,6 +191,25 @@ fn stepped_back(group: &Group<'_>, look: &Look<'_>, committed: Offset) -> bool {
     later && here.any(|commit| Some(commit.offset) <= look.found && commit.offset < committed)
 }
 
+/// Whether a member sent a lower commit between the acknowledgement and the look, and never learnt what became of it. A
+/// coordinator that is deposed before such a commit is replicated tells nobody of it, and the next one may load it.
+fn may_have_stepped_back(
+    group: &Group<'_>,
+    look: &Look<'_>,
+    (committed, acknowledged): (Offset, Instant),
+) -> bool {
+    group.lives.iter().any(|life| {
+        life.commits.iter().any(|commit| {
+            matches!(commit.outcome, CommitOutcome::Unknown(_) | CommitOutcome::Pending)
+                && life.partition(commit.partition) == Some(look.partition)
+                && acknowledged <= commit.sent
+                && look.at.is_none_or(|at| commit.sent <= at)
+                && commit.offset < committed
+                && Some(commit.offset) <= look.found
+        })
+    })
+}
+
 fn violation(lost: &LostCommit) -> Violation {
     let found = match lost.found {
         Some(found) => format!("found offset {found}"),
@@ -283,6 +305,24 @@ mod tests {
         let mut sample = takeover(3);
         sample.committed(25, 0, 3, ("z", 1, 2));
         assert_eq!(sample.finish(AcknowledgedCommitSurvives).violated(), 0);
+    }
+
+    #[test]
+    fn a_step_back_that_got_no_answer_may_stand() {
+        let violated = |partition: u32, offset: i64, sent: u64, outcome: CommitOutcome| {
+            let mut sample = takeover(3);
+            sample.commits(0, partition, offset, (sent, None));
+            sample.sample.history.members[0].commits[1].outcome = outcome;
+            sample.finish(AcknowledgedCommitSurvives).violated()
+        };
+        let unknown = || CommitOutcome::Unknown("NOT_COORDINATOR".to_owned());
+        assert_eq!(violated(0, 3, 25, unknown()), 0);
+        assert_eq!(violated(0, 3, 25, CommitOutcome::Pending), 0);
+        assert_eq!(violated(0, 3, 25, CommitOutcome::Refused("ILLEGAL_GENERATION".to_owned())), 1);
+        assert_eq!(violated(0, 3, 10, unknown()), 1, "the higher commit came after it");
+        assert_eq!(violated(0, 3, 35, unknown()), 1, "the successor had begun");
+        assert_eq!(violated(0, 4, 25, unknown()), 1, "the successor began before it");
+        assert_eq!(violated(1, 3, 25, unknown()), 1, "another partition");
     }
 
     #[test]

@@ -88,6 +88,7 @@ impl Checker for GroupsProgress {
             rule::group::waits_for_an_operator(run, table, standstill.until)
                 .or_else(|| run.stopped_by_rot(table, standstill.until))
                 .or_else(|| rule::group::waits_for_a_lost_end(run, table, standstill.until))
+                .or_else(|| rule::group::waits_at_a_hanging_transaction(run, table, standstill.until))
                 .or_else(|| run.quorum_lost_by(standstill.until))
                 .or_else(|| run.waits_for_a_second_round(table, standstill.until))
         })
@@ -501,9 +502,11 @@ mod tests {
     use tribunal_engine::error::ErrorCode;
     use tribunal_engine::event::{ElectionReason, Event};
     use tribunal_engine::id::ProducerId;
+    use tribunal_engine::variant::TransactionProtocol;
 
     use super::super::sample::GroupSample;
     use super::*;
+    use crate::evidence::history::CommittedRead;
 
     /// `billing` of the sample: a poll may take 3 s, and the run is over after 60 s.
     fn sample() -> GroupSample {
@@ -679,6 +682,34 @@ mod tests {
         assert_eq!(violated(&[(10, 0, true), (11, 0, true), (11, 1, false)]), 1, "a record in its place");
         assert_eq!(violated(&[(10, 0, true), (11, 1, false), (11, 0, true)]), 1, "a deposed leader's marker");
         assert_eq!(violated(&[(10, 0, true), (11, 1, true), (11, 0, false)]), 0, "a deposed leader's record");
+    }
+
+    #[test]
+    fn a_group_may_wait_at_a_transaction_that_may_stay_open() {
+        // The group stands at 10. The final read of committed records did not come to its end.
+        let is_allowed = |read_committed: bool, verifies: bool, begins: i64, log: &[i64]| {
+            let mut sample = GroupSample::new();
+            sample.drop_timeouts();
+            sample.life("billing-0", "a");
+            sample.high_watermark(1_000, 0, 20);
+            sample.committed(1_500, 0, 10, ("a", 1, 1));
+            let run = &mut sample.sample;
+            run.plan.consumers[0].config.read_committed = read_committed;
+            run.plan.protocol.transactions = TransactionProtocol::EpochOfProducer;
+            run.plan.cluster.config.transaction.partition_verification_enable = verifies;
+            let open = [(run.partition.clone(), (Offset(begins), Offset(20)))].into();
+            run.history.committed_read = Some(CommittedRead { open, ..CommittedRead::default() });
+            let log = log.iter().map(|offset| (Offset(*offset), None)).collect();
+            run.history.final_reads.insert(run.partition.clone(), log);
+            let finding = run.finish(GroupsProgress);
+            run.allows(&GroupsProgress, &finding.violations[0]).is_some()
+        };
+        assert!(is_allowed(true, false, 10, &[]));
+        assert!(is_allowed(true, false, 13, &[9, 13]), "compaction has left a gap");
+        assert!(!is_allowed(true, false, 13, &[12, 13]), "it could read a record");
+        assert!(!is_allowed(true, false, 13, &[9]), "nobody knows what lies between");
+        assert!(!is_allowed(true, true, 10, &[]), "nothing allows that it stays open");
+        assert!(!is_allowed(false, false, 10, &[]), "it reads everything");
     }
 
     #[test]

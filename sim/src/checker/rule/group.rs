@@ -9,13 +9,15 @@ use std::collections::BTreeSet;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Violation};
-use super::{Excuse, compaction, record};
-use crate::checker::group::Stored;
+use super::{Excuse, compaction, record, transaction};
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
+use crate::checker::group::lag::Lag;
+use crate::checker::group::{Stored, groups};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
 use crate::evidence::view::{AcceptedCommit, What};
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
@@ -209,6 +211,34 @@ pub(in crate::checker) fn waits_for_a_lost_end(
     };
     let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+}
+
+/// Whether a group that reads committed records may stand still until then: wherever records wait, it has come to a transaction
+/// that nobody ends, and something allows that.
+pub(in crate::checker) fn waits_at_a_hanging_transaction(
+    run: &FinishedRun<'_>,
+    table: &ConsumerPlan,
+    until: Instant,
+) -> Option<Excuse> {
+    let read = run.history.committed_read.as_ref().filter(|_| table.config.read_committed)?;
+    let group = groups(run.plan, run.history, run.view).find(|one| one.table.name == table.name)?;
+    // The step that ends a standstill is no part of it.
+    let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
+    let held_up = |name: &TopicPartition| {
+        let (begins, _) = *read.open.get(name)?;
+        let mut commits = group.view.into_iter().flat_map(|view| &view.commits);
+        let last = commits.rfind(|commit| commit.partition == *name && commit.at <= at);
+        let position = last.map_or(Offset::ZERO, |commit| commit.offset);
+        // Compaction may have left a gap before it, and a fetch that brings nothing moves no position.
+        let mut log = run.history.final_reads.get(name).into_iter().flatten();
+        let next = log.find(|(offset, _)| position <= *offset).map_or(position, |(offset, _)| *offset);
+        (begins <= next).then(|| transaction::hangs(run, name, begins))?
+    };
+    let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name, run.view).at(at) > 0);
+    let excuses: Vec<Excuse> = waiting.map(held_up).collect::<Option<_>>()?;
+    let open = excuses.into_iter().next()?;
+    let so = "A transaction stays open then, and who reads committed records does not get past it.";
+    Some(Excuse::new(open.setting, format!("{} {so}", open.sentence)))
 }
 
 /// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request

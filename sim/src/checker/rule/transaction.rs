@@ -89,6 +89,19 @@ pub(in crate::checker) fn successor_forgotten(run: &FinishedRun<'_>, transaction
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
 
+/// Whatever allows that the transaction which begins at an offset is still open when all is over.
+pub(in crate::checker) fn hangs(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<Excuse> {
+    // With the records its end may have been lost.
+    left_open_unverified(run.plan)
+        .or_else(|| run.given_up(partition, offset))
+        .or_else(|| stays_open(run, partition, offset))
+        .or_else(|| run.quorum_lost())
+}
+
 /// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it,
 /// or knows it and cannot store its end.
 pub(in crate::checker) fn stays_open(
@@ -218,17 +231,24 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             .or_else(|| record::gone(run, output.config.acks, send, partition, offset))
             .or_else(|| run.marker_of_record_lost(send.record, partition, offset?))
             .or_else(|| run.misread(run.transaction_of(send.record)?.1, partition, offset?, None))
-            .or_else(|| result_without_its_end(run, send, one.results))
     });
-    lost.or_else(input_lost)
+    let mut sends = results.iter().filter_map(|record| run.history.send(*record));
+    lost.or_else(|| sends.find_map(|send| result_without_its_end(run, send, one.results))).or_else(input_lost)
 }
 
 /// Whether a result is one too many, or the one that is missing, because the coordinator forgot its transaction: it has
 /// ended as a later one of its producer did.
 fn result_without_its_end(run: &FinishedRun<'_>, send: &Send, results: usize) -> Option<Excuse> {
-    let (partition, offset) = send.acknowledged()?;
-    let (offset, (_, own)) = (offset?, run.transaction_of(send.record)?);
-    let is_to_blame = match run.history.committed_read.as_ref()?.shows(partition, offset)? {
+    let (read, (_, own)) = (run.history.committed_read.as_ref()?, run.transaction_of(send.record)?);
+    // Its producer may have died before it was told where the result is.
+    let found = || {
+        read.records.iter().find_map(|(partition, records)| {
+            Some((partition, *records.iter().find(|(_, record)| **record == Some(send.record))?.0))
+        })
+    };
+    let told = send.acknowledged().and_then(|(partition, offset)| Some((partition, offset?)));
+    let (partition, offset) = told.or_else(found)?;
+    let is_to_blame = match read.shows(partition, offset)? {
         true => results > 1 && own.end != TransactionEnd::Committed,
         false => results == 0 && matches!(own.end, TransactionEnd::Committed | TransactionEnd::Unknown),
     };

@@ -46,11 +46,7 @@ impl Checker for TransactionsEnd {
             let (id, state) = unfinished.find(|(id, state)| violation.text == stays_in(id, state))?;
             return transaction::stays_unfinished(run, id, state);
         };
-        // With the records its end may have been lost.
-        transaction::left_open_unverified(run.plan)
-            .or_else(|| run.given_up(partition, offset))
-            .or_else(|| transaction::stays_open(run, partition, offset))
-            .or_else(|| run.quorum_lost())
+        transaction::hangs(run, partition, offset)
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

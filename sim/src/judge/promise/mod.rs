@@ -62,6 +62,7 @@
 //! | committed offset goes back | the log it counts in lost records, as above | allowed |
 //! | | otherwise | broken |
 //! | transaction counts otherwise than its producer was told, or stays open | its marker was lost like a record; the log of its coordinator lost it like a commit | allowed: what allows that loss |
+//! | | a coordinator answered from the uncommitted end of its log, which the next one lacked | allowed: two changes of the coordinator in a row |
 //! | | it is read otherwise than its marker says, and a replica has read its indexes back after bits rotted | allowed: `disk-corrupt` |
 //! | | it was aborted and is read, a flush of an index lied, and the power failed when a recovery point could have been noted | allowed: `fsync-lies` |
 //! | partition left to nobody, and a group that stands still there | cooperative, and the static member that had to give it up came back under a new id in that generation | allowed: `group.instance.id` and `partition.assignment.strategy` |

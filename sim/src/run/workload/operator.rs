@@ -297,7 +297,13 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
             let unfinished = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(str::to_owned).to_vec();
             let unfinished = admin.list_transactions(unfinished, Some(now.since(began))).await.ok();
             if read.open.is_empty() && unfinished.as_ref().is_some_and(Vec::is_empty) || now >= patience {
-                read.open.retain(|partition, (stable, _)| first.get(partition) == Some(stable));
+                for (partition, (stable, _)) in &mut read.open {
+                    *stable = first_open(&admin, partition).await.map_or(*stable, |first| first.min(*stable));
+                    read.stable.insert(partition.clone(), *stable);
+                }
+                read.open.retain(|partition, (stable, _)| {
+                    first.get(partition).is_some_and(|first| *stable <= *first)
+                });
                 let unfinished = unfinished.into_iter().flatten();
                 read.unfinished = unfinished.map(|one| (one.transactional_id, one.state)).collect();
                 break;
@@ -320,6 +326,15 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
         }
         load.history.borrow_mut().committed_read = Some(read);
     })
+}
+
+/// Where the oldest open transaction of a partition begins. Readers are not told if that is before the start of the log.
+async fn first_open(admin: &Admin<SimPlatform>, partition: &TopicPartition) -> Option<Offset> {
+    let topics = admin.describe_topics(Some(vec![partition.topic.clone()])).await.ok()?;
+    let leader = topics.first()?.partitions.iter().find(|one| one.partition == partition.partition)?.leader;
+    let described = admin.describe_producers(leader, vec![partition.clone()]).await.ok()?;
+    let starts = described.partitions.first()?.producers.iter().map(|one| one.current_txn_start_offset);
+    starts.filter(|start| *start >= Offset::ZERO).min()
 }
 
 /// The end of every partition as this consumer sees it.
