@@ -88,6 +88,7 @@ pub enum LastResort {
     #[default]
     LastKnownLeader,
     /// Whoever of them has the longest log, once enough of them have said how long theirs is.
+    /// And writes do not wait for a follower that has come back without its log.
     LongestLog,
 }
 

@@ -17,7 +17,7 @@ use crate::message::{DivergingEpoch, FetchPartition, IsrMember};
 use crate::metadata::{MetadataImage, PartitionImage};
 use crate::offset::Offset;
 use crate::time::{Duration, Instant, Now};
-use crate::variant::{HighWatermarkQuorum, IsrJoin, IsrRollback};
+use crate::variant::{HighWatermarkQuorum, IsrJoin, IsrRollback, LastResort};
 
 /// A partition's leader in one leader epoch.
 #[derive(Debug)]
@@ -336,8 +336,13 @@ impl Replica {
     ) -> Result<bool, ErrorCode> {
         let end = fetch.fetch_offset;
         let leader_end = self.log.end_offset();
+        let is_strict = self.settings.variant.last_resort == LastResort::LongestLog;
         let leader = self.leader_mut()?;
         let progress = leader.followers.get_mut(&follower.broker).ok_or(ErrorCode::NotLeaderOrFollower)?;
+        // A new boot may have an empty disk. Kafka still counts it as caught up, and writes wait while it copies.
+        if is_strict && progress.end.is_some() && progress.broker_epoch != follower.broker_epoch {
+            progress.last_caught_up = None;
+        }
         if end >= leader_end {
             progress.last_caught_up = Some(now.mono);
         } else if end >= progress.leader_end_at_last_fetch && progress.last_fetch > Instant::START {

@@ -21,7 +21,11 @@ use crate::mini_cluster::{CONTROLLER, MiniCluster};
 
 /// Three brokers in racks `rack-1` to `rack-3`, and `orders` with these replicas, one list a partition.
 fn cluster(properties: &[(&str, &str)], assignments: &[&[i32]]) -> MiniCluster {
-    let mut cluster = MiniCluster::new(3, 1, properties, ProtocolVariant::SAFE);
+    cluster_of(ProtocolVariant::SAFE, properties, assignments)
+}
+
+fn cluster_of(variant: ProtocolVariant, properties: &[(&str, &str)], assignments: &[&[i32]]) -> MiniCluster {
+    let mut cluster = MiniCluster::new(3, 1, properties, variant);
     for id in [CONTROLLER, 1, 2, 3] {
         cluster.start(id);
     }
@@ -487,9 +491,9 @@ fn a_leader_serves_a_later_boot_of_a_follower_than_it_knows_but_no_earlier_one()
     assert_eq!(fetch_as_2(&mut cluster, BrokerEpoch(known - 1)), ErrorCode::NotLeaderOrFollower);
 }
 
-#[test]
-fn writes_wait_for_a_restarted_follower_from_its_first_fetch_on_however_little_it_has() {
-    let mut cluster = cluster(&[], &[&[1, 2, 3]]);
+/// Broker 2 had everything a moment ago. It has started again, is out of sync, and has fetched once, with an empty log.
+fn with_an_emptied_follower(variant: ProtocolVariant) -> MiniCluster {
+    let mut cluster = cluster_of(variant, &[], &[&[1, 2, 3]]);
     cluster.advance(Duration::from_secs(2));
     produce(&mut cluster, 1, 0, &[1]);
     // The move begins a leader epoch behind the first record.
@@ -501,6 +505,17 @@ fn writes_wait_for_a_restarted_follower_from_its_first_fetch_on_however_little_i
     produce(&mut cluster, 1, 0, &[2]);
     let boot = cluster.broker_epoch(2);
     assert_eq!(fetch_as_2(&mut cluster, boot), ErrorCode::None);
+    cluster
+}
+
+#[test]
+fn served_writes_do_not_wait_for_a_follower_that_has_lost_its_log() {
+    produce(&mut with_an_emptied_follower(ProtocolVariant::SERVED), 1, 0, &[3]);
+}
+
+#[test]
+fn writes_wait_for_a_restarted_follower_from_its_first_fetch_on_however_little_it_has() {
+    let mut cluster = with_an_emptied_follower(ProtocolVariant::SAFE);
     cluster.produce(1, -1, &["three"]);
     let asked = cluster.asked();
     cluster.settle();
