@@ -323,6 +323,19 @@ mod tests {
     }
 
     #[test]
+    fn members_of_kip_848_get_the_time_for_two_heartbeats() {
+        let seconds = |protocol: &str| {
+            let group =
+                format!("[consumer.audit]\nmembers = 1\nconfig = {{ \"group.protocol\" = \"{protocol}\" }}");
+            let mut plan = crate::checker::sample::plan(&[("[consumer.audit]", group.as_str())]);
+            let usual = plan.recovery_time();
+            plan.cluster.config.group.consumer_heartbeat_interval += Duration::from_secs(3);
+            plan.recovery_time().saturating_sub(usual).as_secs()
+        };
+        assert_eq!((seconds("consumer"), seconds("classic")), (6, 0));
+    }
+
+    #[test]
     fn followers_that_wait_for_more_bytes_than_they_take_get_their_time() {
         let seconds = |min_bytes: i32, max_bytes: i32| {
             let mut plan = Sample::new().plan;

@@ -115,6 +115,11 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
     for life in &group.lives {
         for (index, ownership) in life.ownerships.iter().enumerate() {
             let Some(partition) = life.partition(ownership.partition) else { continue };
+            // Who keeps a partition under a new id reads on, and asks for no commit.
+            let before = life.ownerships.iter().take(index).rfind(|it| it.partition == ownership.partition);
+            if before.is_some_and(|it| it.until == Some(ownership.from) && it.member != ownership.member) {
+                continue;
+            }
             let Some((shown, found)) = start_of(life, index, ownership) else { continue };
             let (at, shown) = (Some(ownership.from), Some(shown));
             looks.push(Look { partition, at, shown, found, by: &life.name });
@@ -298,6 +303,21 @@ mod tests {
         sample.owns(other, 0, 2, (30, None));
         sample.is_given(other, 0, 3..4);
         assert_eq!(sample.finish(AcknowledgedCommitSurvives).checked, 0);
+    }
+
+    #[test]
+    fn a_member_that_keeps_a_partition_under_a_new_id_has_looked_for_no_commit() {
+        let violated = |until: u64| {
+            let mut sample = GroupSample::new();
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.commits(one, 0, 5, (19, Some(20)));
+            sample.owns(other, 0, 1, (1, Some(until)));
+            sample.sample.history.members[other].ownerships[0].member = "earlier".to_owned();
+            sample.owns(other, 0, 3, (30, None));
+            sample.is_given(other, 0, 3..4);
+            sample.finish(AcknowledgedCommitSurvives).violated()
+        };
+        assert_eq!((violated(30), violated(29)), (0, 1));
     }
 
     #[test]

@@ -135,6 +135,24 @@ pub(in crate::checker) fn lost_commit(run: &FinishedRun<'_>, lost: &LostCommit) 
     let stored = Stored { group: lost.group.clone(), since: taken(run, lost) };
     expired_while_empty(run, &lost.group, &lost.partition, until)
         .or_else(|| lost_what_it_stored(run, &stored, lost.at))
+        .or_else(|| asked_the_deposed(run, lost))
+}
+
+/// Whether the member that missed a commit got its partition from a coordinator that an unclean election had deposed. Alone in
+/// sync, that one goes on until it hears of it, and knows nothing of what its successors took.
+fn asked_the_deposed(run: &FinishedRun<'_>, lost: &LostCommit) -> Option<Excuse> {
+    let (at, view) = (lost.at?, run.view.groups.get(&lost.group)?);
+    let lives = run.history.members.iter().filter(|life| life.group == lost.group && life.name == lost.by);
+    let owned = lives
+        .flat_map(|life| {
+            life.ownerships.iter().filter(move |one| life.partition(one.partition) == Some(&lost.partition))
+        })
+        .filter(|one| one.from <= at)
+        .max_by_key(|one| one.from)?;
+    let assigned = view.assignments.iter().rfind(|one| {
+        one.at <= owned.from && one.assignments.iter().any(|(member, _)| *member == owned.member)
+    })?;
+    run.deposed_uncleanly(&run.log_of_group(&lost.group), view.teller(assigned.at)?, owned.from)
 }
 
 /// Whether the log in which coordinators keep the group may have lost what was written at that time, before `until`.
@@ -502,6 +520,28 @@ mod tests {
         assert_eq!(allowed_by(&verdict(2, ElectionReason::Unclean)), "unclean.leader.election.enable=true");
         assert_eq!(verdict(1, ElectionReason::Unclean), Verdict::Broken, "the new leader took it");
         assert_eq!(verdict(2, ElectionReason::LeaderLost), Verdict::Broken, "the next one was in sync");
+    }
+
+    #[test]
+    fn a_member_of_a_deposed_coordinator_may_miss_what_the_next_one_took() {
+        let verdict = |why: ElectionReason, assigner: i32| {
+            let mut sample = GroupSample::new();
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.gambles_on_coordinator(10, 2, why);
+            sample.becomes_coordinator(11, 2);
+            sample.commits(one, 0, 5, (19, Some(20)));
+            sample.committed(20, 0, 5, ("a", 1, 1));
+            let (group, protocol) = ("billing".to_owned(), "range".to_owned());
+            let assignments = vec![("b".to_owned(), vec![TopicPartition::new("orders", 0)])];
+            let assigned = Event::GroupAssigned { group, epoch: 2, protocol, assignments };
+            sample.happens(29, assigner, What::Event(assigned));
+            sample.owns(other, 0, 2, (30, None));
+            sample.finds_no_commit(other, 0, 35, 0);
+            judged(&sample, Guarantee::AcknowledgedCommitSurvives)
+        };
+        assert_eq!(allowed_by(&verdict(ElectionReason::Unclean, 1)), "unclean.leader.election.enable=true");
+        assert_eq!(verdict(ElectionReason::Unclean, 2), Verdict::Broken, "its coordinator took the commit");
+        assert_eq!(verdict(ElectionReason::LeaderLost, 1), Verdict::Broken, "the election was clean");
     }
 
     #[test]

@@ -51,6 +51,32 @@ impl FinishedRun<'_> {
         ends.rev().min_by_key(|(at, _)| *at).map(|(_, committed)| committed)
     }
 
+    /// Excuses that a record at `offset` counts although its transaction was aborted: its producer had given it up, the leader took
+    /// it behind the marker without asking the coordinator, and the next commit of that producer took it along.
+    pub(super) fn written_after_its_abort(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+        let setting = super::transaction::left_open_unverified(self.plan)?.setting;
+        let record = (*self.history.committed_read.as_ref()?.records.get(wanted)?.get(&offset)?)?;
+        let (_, one) = self.transaction_of(record)?;
+        let sent = self.history.send(record).filter(|send| send.acknowledged().is_none())?.invoked;
+        let since = self.view.happenings.iter().filter(|it| sent <= it.at);
+        let before: Vec<_> = since
+            .filter_map(|it| match &it.what {
+                What::Event(Event::TransactionEnded { partition, producer, epoch, committed, at })
+                    if partition == wanted && *producer == one.owner.0 && *at < offset =>
+                {
+                    Some((*epoch, *committed))
+                }
+                _ => None,
+            })
+            .collect();
+        // Behind a marker of a newer epoch the leader must refuse the write by itself.
+        let is_late =
+            before.contains(&(one.owner.1, false)) && before.iter().all(|(epoch, _)| *epoch <= one.owner.1);
+        let sentence = "The leader does not ask whether a write belongs to an open transaction: one that comes after its abort is committed with the next transaction of its producer (KIP-890).";
+        (is_late && self.was_commit_at(one, wanted, offset, self.end)?)
+            .then(|| Excuse::new(setting, sentence))
+    }
+
     /// Excuses that readers of committed records take a record at `offset` otherwise than the marker behind it says: the final
     /// read does, or somebody who was `given` it at that time.
     pub(super) fn misread(
@@ -290,6 +316,38 @@ mod tests {
         let hidden = |committed| setting(rotted(TransactionEnd::Committed, committed, "txnindex", true), &[]);
         assert_eq!(hidden(true).as_deref(), Some(ROT));
         assert_eq!(hidden(false), None, "the marker is wrong");
+    }
+
+    #[test]
+    fn a_write_that_comes_after_its_abort_is_committed_with_the_next_transaction_if_nobody_asks() {
+        // The record at offset 2 was given up. Markers have an offset, an epoch, and whether they commit.
+        let settings = |protocol: TransactionProtocol, asks: bool, markers: &[(i64, i16, bool)]| {
+            let mut run = TransactionSample::new();
+            run.transaction(0, TransactionEnd::Aborted(None));
+            let sample = &mut run.sample;
+            sample.plan.protocol.transactions = protocol;
+            sample.plan.cluster.config.transaction.partition_verification_enable = asks;
+            sample.unknown(0);
+            sample.history.transactions[0].records = 0..1;
+            sample.log_is(&[(2, 0, 0)]);
+            for &(at, epoch, committed) in markers {
+                let (partition, producer, at) = (sample.partition.clone(), ProducerId(7), Offset(at));
+                sample.event(1, Event::TransactionEnded { partition, producer, epoch, committed, at });
+            }
+            sample.reader("audit", &[(2, 0, 0)]);
+            run.committed_are(&[2]);
+            let (torn, read) = (run.finish(TransactionsAtomic), run.finish(NoAbortedRead));
+            let torn = run.sample.allows(&TransactionsAtomic, &torn.violations[0]);
+            let read = run.sample.allows(&NoAbortedRead, &read.violations[0]);
+            [torn, read].into_iter().flatten().map(|excuse| excuse.setting).collect::<Vec<_>>()
+        };
+        let (old, late) = (TransactionProtocol::EpochOfProducer, [(1, 0, false), (3, 1, true)]);
+        assert_eq!(settings(old, false, &late), ["transaction.partition.verification.enable=false"; 2]);
+        assert!(settings(old, true, &late).is_empty(), "the leader asks");
+        assert!(settings(TransactionProtocol::EpochEach, false, &late).is_empty(), "the epoch tells");
+        assert!(settings(old, false, &[(3, 0, true)]).is_empty(), "the write came in time");
+        assert!(settings(old, false, &[(0, 0, false), (1, 1, true), (3, 1, true)]).is_empty(), "fenced");
+        assert!(settings(old, false, &[(1, 0, false), (3, 1, false)]).is_empty(), "no commit took it");
     }
 
     #[test]

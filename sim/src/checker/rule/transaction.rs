@@ -45,6 +45,12 @@ pub(in crate::checker) fn decided_by_a_late_request(
     })
 }
 
+/// Whether a record that counts was written after its transaction was aborted, and committed with the next one.
+pub(in crate::checker) fn joined_the_next(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {
+    let mut places = [&torn.place].into_iter().chain(&torn.counted);
+    places.find_map(|(partition, offset)| run.written_after_its_abort(partition, *offset))
+}
+
 /// Whether what the coordinator had decided, or its markers, may have been lost.
 pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {
     let one = run.history.transactions.get(torn.transaction)?;
@@ -236,8 +242,8 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     lost.or_else(|| sends.find_map(|send| result_without_its_end(run, send, one.results))).or_else(input_lost)
 }
 
-/// Whether a result is one too many, or the one that is missing, because the coordinator forgot its transaction: it has
-/// ended as a later one of its producer did.
+/// Whether a result is one too many, or the one that is missing, because the coordinator forgot its transaction, or it came
+/// after its abort: it has ended as a later one of its producer did.
 fn result_without_its_end(run: &FinishedRun<'_>, send: &Send, results: usize) -> Option<Excuse> {
     let (read, (_, own)) = (run.history.committed_read.as_ref()?, run.transaction_of(send.record)?);
     // Its producer may have died before it was told where the result is.
@@ -252,5 +258,6 @@ fn result_without_its_end(run: &FinishedRun<'_>, send: &Send, results: usize) ->
         true => results > 1 && own.end != TransactionEnd::Committed,
         false => results == 0 && matches!(own.end, TransactionEnd::Committed | TransactionEnd::Unknown),
     };
-    is_to_blame.then(|| run.end_lost(own, partition, offset))?
+    let came_late = || run.written_after_its_abort(partition, offset);
+    is_to_blame.then(|| run.end_lost(own, partition, offset).or_else(came_late))?
 }

@@ -115,6 +115,7 @@ impl Checker for NoAbortedRead {
             ));
         }
         transaction::lost_decision(run, torn)
+            .or_else(|| transaction::joined_the_next(run, torn))
             .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
             .or_else(|| transaction::misread(run, torn, violation.at))
     }

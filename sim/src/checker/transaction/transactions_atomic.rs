@@ -82,6 +82,7 @@ impl Checker for TransactionsAtomic {
                 true => record::gone(run, acks, send, partition, Some(offset)),
                 false => record::taken_for_a_retry(run, send, partition, offset),
             })
+            .or_else(|| transaction::joined_the_next(run, torn))
             .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
             .or_else(|| transaction::misread(run, torn, None))
     }

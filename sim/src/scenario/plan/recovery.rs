@@ -81,12 +81,16 @@ impl Plan {
         let Some((group, member)) = table.group.as_ref().zip(table.config.membership.as_ref()) else {
             return table.config.request_timeout;
         };
+        let broker = &self.cluster.config.group;
         let session = match member.group_protocol {
             GroupProtocol::Classic => member.session_timeout,
-            GroupProtocol::Consumer => self.cluster.config.group.consumer_session_timeout,
+            // Members hear of a new assignment only with a heartbeat: first who gives a partition up, then who gets it.
+            GroupProtocol::Consumer => {
+                broker.consumer_session_timeout + broker.consumer_heartbeat_interval * 2
+            }
         };
         let records = u32::try_from(table.config.max_poll_records).unwrap_or(u32::MAX);
         let busy = group.work.max().saturating_mul(records).min(member.max_poll_interval);
-        session + busy + self.cluster.config.group.initial_rebalance_delay + table.config.request_timeout
+        session + busy + broker.initial_rebalance_delay + table.config.request_timeout
     }
 }
