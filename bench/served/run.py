@@ -28,8 +28,11 @@ class Case(NamedTuple):
     acks: str = "all"
     fsync: bool = False
     rate: int = FLOOD
+    past_a_segment: bool = False
 
     def records(self):
+        if self.past_a_segment:
+            return 1_200_000_000 // self.size
         return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
@@ -44,6 +47,7 @@ class Case(NamedTuple):
             f"{self.rate} records/s": self.rate > 0,
             "one by one": self.rate == ONE_BY_ONE,
             "prepared": self.rate == PREPARED,
+            "past a full segment": self.past_a_segment,
         }
         return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
 
@@ -51,6 +55,7 @@ class Case(NamedTuple):
 LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
 USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED), Case(100, rate=PREPARED)]
 ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for size in [1000, 100]] + LATENCIES[1:]
+LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -140,6 +145,9 @@ def main():
         client = Path(folder, "client")
         subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
         ours, theirs = (measure(command, nodes, client, cases, given.rounds) for command in [tribunal, peer])
+        # On clusters of its own: so many bytes would be most of the totals.
+        for found, command in [] if given.noida else [(ours, tribunal), (theirs, peer)]:
+            found |= measure(command, nodes, client, LONG, given.rounds) | found
     print(f"| Load | Figure | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|")
     for key, own in ours.items():
         print("|", " | ".join([*key, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")

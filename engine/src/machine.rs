@@ -140,7 +140,7 @@ pub enum Effect {
         /// The lane.
         lane: Lane,
     },
-    /// Perform a disk operation; operations of one directory in this order.
+    /// Perform a disk operation; operations of one directory in this order, but see [`Machine::is_in_background`].
     Disk {
         /// Comes back with the outcome.
         token: DiskToken,
@@ -259,6 +259,13 @@ pub trait Machine {
 
     /// True when a shutdown is complete and the shell may end the process. Asked after every step.
     fn may_stop(&self) -> bool;
+
+    /// Whether the disk operation with this token may run in the background. It waits for all before it in its directory, like
+    /// any other. But a later append or read that is not in the background waits for it only if it changes that very file; a sync
+    /// changes none. Asked when the operation is handed over.
+    fn is_in_background(&self, _token: DiskToken) -> bool {
+        false
+    }
 
     /// Checks every invariant; panics on a bug of ours.
     fn invariants(&self);

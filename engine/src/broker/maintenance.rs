@@ -93,9 +93,10 @@ impl Broker {
                 |replica, io, _| {
                     let millis = u64::try_from(replica.config().log.flush_millis).unwrap_or(0);
                     let last = flushed.entry(replica.partition().clone()).or_insert(Instant::START);
-                    if now.mono.since(*last) >= Duration::from_millis(millis) {
+                    if now.mono.since(*last) >= Duration::from_millis(millis)
+                        && replica.sync_in_background(io)
+                    {
                         *last = now.mono;
-                        replica.sync(io);
                     }
                 },
             );

@@ -80,6 +80,9 @@ pub const STARTING: &str = "the broker is starting";
 /// Why it closes one when its logs are closed.
 pub const STOPPING: &str = "the broker is shutting down";
 
+/// Set in the token of a disk operation that may run in the background.
+const IN_BACKGROUND: u64 = 1 << 63;
+
 /// What a broker is born with.
 #[derive(Clone, Debug)]
 pub struct BrokerSettings {
@@ -597,9 +600,10 @@ impl Broker {
         self.fetch_on(partition);
     }
 
-    fn submit(&mut self, partition: &TopicPartition, mut io: LogIo, effects: &mut Effects) {
-        for (op, completion) in io.drain() {
-            let token = self.disk_token();
+    fn submit(&mut self, partition: &TopicPartition, io: LogIo, effects: &mut Effects) {
+        for (op, completion, is_in_background) in io.into_operations() {
+            let DiskToken(number) = self.disk_token();
+            let token = DiskToken(if is_in_background { number | IN_BACKGROUND } else { number });
             self.taking_over.begins(token, partition, completion);
             self.disk.insert(token, DiskWait::Log(partition.clone(), completion));
             effects.push(Effect::Disk { token, op });
@@ -738,6 +742,10 @@ impl Machine for Broker {
 
     fn may_stop(&self) -> bool {
         self.shutdown == shutdown::Shutdown::Stopped
+    }
+
+    fn is_in_background(&self, token: DiskToken) -> bool {
+        token.0 & IN_BACKGROUND != 0
     }
 
     fn invariants(&self) {

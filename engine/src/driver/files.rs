@@ -1,73 +1,273 @@
-//! Disk operations: those of one directory are performed one after the other, in the order they were emitted.
+//! Disk operations: those of one directory are performed one after the other, in the order they were emitted. Only appends and
+//! reads may pass what runs in the background ([`Machine::is_in_background`](crate::machine::Machine::is_in_background)).
 //!
-//! An operation is tried at once if the directory is idle: page-cache writes and cached reads of most disks are done
-//! by then, and cost no task a wake-up. What has to wait is finished by the directory's task, and so is everything
-//! that comes behind it. Either way the loop hears of the end through its mailbox, after the step that asked for it.
+//! So a directory has two queues, and an operation may have to wait until the other queue has come to a certain place. It is
+//! tried at once if its queue is idle: page-cache writes and cached reads of most disks are done by then, and cost no task a
+//! wake-up. What has to wait is finished by the queue's task, and so is everything that comes behind it. Either way the loop
+//! hears of the end through its mailbox, after the step that asked for it.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use super::mailbox::Mailbox;
 use super::node::Mail;
-use super::platform::{Platform, Spawner};
+use super::platform::Spawner;
 use crate::machine::Input;
 use crate::storage::{Disk, DiskOp, DiskOutcome, DiskToken};
 
 type Execution = Pin<Box<dyn Future<Output = DiskOutcome>>>;
 
 /// The operations of one directory.
-pub(super) struct Directory<P> {
-    platform: P,
+pub(super) struct Directory<D, S> {
+    disk: D,
+    spawner: S,
     inbox: Mailbox<Mail>,
-    /// To the directory's task, which is started when it is needed for the first time.
-    queue: Option<Mailbox<(DiskToken, Execution)>>,
-    /// How many operations are with the task.
-    waiting: Rc<Cell<usize>>,
+    foreground: Queue,
+    background: Queue,
+    /// By the name of a file, the number of the last operation in the background that changes it.
+    changed: BTreeMap<Arc<str>, u64>,
 }
 
-impl<P: Platform> Directory<P> {
+impl<D: Disk, S: Spawner> Directory<D, S> {
     /// A directory where nothing is under way.
-    pub(super) fn new(platform: P, inbox: Mailbox<Mail>) -> Directory<P> {
-        Directory { platform, inbox, queue: None, waiting: Rc::default() }
+    pub(super) fn new(disk: D, spawner: S, inbox: Mailbox<Mail>) -> Directory<D, S> {
+        let (foreground, background) = (Queue::default(), Queue::default());
+        Directory { disk, spawner, inbox, foreground, background, changed: BTreeMap::new() }
     }
 
-    /// Performs an operation after all before it; its end arrives in the mailbox.
+    /// Performs an operation after all before it that it may not pass; its end arrives in the mailbox.
     pub(super) fn perform(&mut self, token: DiskToken, op: DiskOp) {
-        let disk = self.platform.disk().clone();
-        let mut execution: Execution = Box::pin(async move { disk.execute(op).await });
-        if self.waiting.get() == 0 {
-            // Nobody is to be woken: if it is not done, the task polls it anew.
-            let mut context = Context::from_waker(Waker::noop());
-            if let Poll::Ready(outcome) = execution.as_mut().poll(&mut context) {
-                return end(&self.inbox, token, outcome);
+        let behind = match &op {
+            DiskOp::Append { file, .. } | DiskOp::Read { file, .. } | DiskOp::ReadToSend { file, .. } => {
+                self.changed.get(&file.name).copied().unwrap_or(0)
             }
-        }
-        self.waiting.set(self.waiting.get() + 1);
-        self.queue().send((token, execution));
+            _ => self.background.begun,
+        };
+        let execution = self.background.after(behind, self.disk.clone(), op);
+        self.foreground.perform(token, execution, &self.spawner, &self.inbox);
     }
 
-    fn queue(&mut self) -> &Mailbox<(DiskToken, Execution)> {
-        let (platform, inbox, waiting) = (&self.platform, &self.inbox, &self.waiting);
-        self.queue.get_or_insert_with(|| {
-            let queue = Mailbox::new();
-            platform.spawner().spawn("files", finish(queue.clone(), waiting.clone(), inbox.clone()));
-            queue
+    /// Performs an operation on a file after all before it, and lets appends and reads pass.
+    pub(super) fn perform_in_background(&mut self, token: DiskToken, op: DiskOp) {
+        let Some(file) = op.file().filter(|file| !file.name.is_empty()) else {
+            // Nothing may pass what concerns the whole directory.
+            return self.perform(token, op);
+        };
+        if self.background.is_idle() {
+            self.changed.clear();
+        }
+        let number = self.background.begun + 1;
+        if !matches!(op, DiskOp::Sync { .. }) {
+            self.changed.insert(file.name.clone(), number);
+        }
+        if let DiskOp::Rename { to, .. } = &op {
+            self.changed.insert(to.clone(), number);
+        }
+        let execution = self.foreground.after(self.foreground.begun, self.disk.clone(), op);
+        self.background.perform(token, execution, &self.spawner, &self.inbox);
+    }
+}
+
+/// Operations that end in the order in which they came.
+#[derive(Default)]
+struct Queue {
+    begun: u64,
+    ended: Rc<Ended>,
+    /// To the queue's task, which is started when it is needed for the first time.
+    task: Option<Mailbox<(DiskToken, Execution)>>,
+}
+
+/// How many operations of a queue have ended, and the task of the other queue, if it waits for more.
+#[derive(Default)]
+struct Ended {
+    count: Cell<u64>,
+    waiting: Cell<Option<Waker>>,
+}
+
+impl Queue {
+    fn is_idle(&self) -> bool {
+        self.ended.count.get() == self.begun
+    }
+
+    /// An operation for the other queue that begins when `count` of this one have ended.
+    fn after(&self, count: u64, disk: impl Disk, op: DiskOp) -> Execution {
+        if self.ended.count.get() >= count {
+            return Box::pin(async move { disk.execute(op).await });
+        }
+        let ended = self.ended.clone();
+        Box::pin(async move {
+            poll_fn(|context| ended.poll_reached(count, context)).await;
+            disk.execute(op).await
         })
     }
-}
 
-/// Finishes the operations of one directory, for ever.
-async fn finish(queue: Mailbox<(DiskToken, Execution)>, waiting: Rc<Cell<usize>>, inbox: Mailbox<Mail>) {
-    loop {
-        let (token, execution) = queue.receive().await;
-        let outcome = execution.await;
-        waiting.set(waiting.get() - 1);
-        end(&inbox, token, outcome);
+    fn perform(
+        &mut self,
+        token: DiskToken,
+        mut execution: Execution,
+        spawner: &impl Spawner,
+        inbox: &Mailbox<Mail>,
+    ) {
+        let was_idle = self.is_idle();
+        self.begun += 1;
+        // Nobody is to be woken: if it is not done, the task polls it anew.
+        if was_idle
+            && let Poll::Ready(outcome) = execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
+        {
+            return self.ended.one_more(inbox, token, outcome);
+        }
+        let task = self.task.get_or_insert_with(|| {
+            let task = Mailbox::new();
+            spawner.spawn("files", finish(task.clone(), self.ended.clone(), inbox.clone()));
+            task
+        });
+        task.send((token, execution));
     }
 }
 
-fn end(inbox: &Mailbox<Mail>, token: DiskToken, outcome: DiskOutcome) {
-    inbox.send(Mail::Input { input: Input::Disk { token, outcome }, bytes: 0 });
+impl Ended {
+    fn poll_reached(&self, count: u64, context: &Context<'_>) -> Poll<()> {
+        if self.count.get() >= count {
+            return Poll::Ready(());
+        }
+        self.waiting.set(Some(context.waker().clone()));
+        Poll::Pending
+    }
+
+    fn one_more(&self, inbox: &Mailbox<Mail>, token: DiskToken, outcome: DiskOutcome) {
+        self.count.update(|count| count + 1);
+        inbox.send(Mail::Input { input: Input::Disk { token, outcome }, bytes: 0 });
+        if let Some(waiting) = self.waiting.take() {
+            waiting.wake();
+        }
+    }
+}
+
+/// Finishes the operations of one queue, for ever.
+async fn finish(queue: Mailbox<(DiskToken, Execution)>, ended: Rc<Ended>, inbox: Mailbox<Mail>) {
+    loop {
+        let (token, execution) = queue.receive().await;
+        ended.one_more(&inbox, token, execution.await);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use futures_util::stream::FuturesUnordered;
+    use futures_util::{FutureExt as _, StreamExt as _};
+
+    use super::*;
+    use crate::rng::Rng;
+    use crate::storage::{DiskDone, DiskError, FileName};
+
+    type Task = Pin<Box<dyn Future<Output = ()>>>;
+    /// An operation, and where it is told to end.
+    type Running = (DiskOp, Mailbox<()>);
+
+    /// A disk whose operations end when the test says so, and the tasks that wait for them.
+    #[derive(Clone, Default)]
+    struct Bench {
+        running: Rc<RefCell<Vec<Running>>>,
+        spawned: Rc<RefCell<Vec<Task>>>,
+    }
+
+    impl Disk for Bench {
+        async fn execute(&self, op: DiskOp) -> DiskOutcome {
+            let end = Mailbox::new();
+            self.running.borrow_mut().push((op, end.clone()));
+            end.receive().await;
+            Ok(DiskDone::Done)
+        }
+
+        async fn list(&self, _directory: &str) -> Result<Vec<(String, u64)>, DiskError> {
+            Ok(Vec::new())
+        }
+
+        async fn directories(&self) -> Result<Vec<String>, DiskError> {
+            Ok(Vec::new())
+        }
+    }
+
+    impl Spawner for Bench {
+        fn spawn(&self, _name: &'static str, task: impl Future<Output = ()> + 'static) {
+            self.spawned.borrow_mut().push(Box::pin(task));
+        }
+    }
+
+    fn draw(rng: &mut Rng) -> DiskOp {
+        let directory: Arc<str> = "orders-0".into();
+        let mut file = || FileName::new(&directory, &rng.below(3).to_string());
+        let (file, other) = (file(), file());
+        match rng.below(8) {
+            0 | 1 => DiskOp::Append { file, parts: Vec::new() },
+            2 | 3 => DiskOp::Read { file, position: 0, length: 1 },
+            4 => DiskOp::Sync { file },
+            5 => DiskOp::Delete { file },
+            6 => DiskOp::Rename { file, to: other.name },
+            _ => DiskOp::RemoveDirectory { directory },
+        }
+    }
+
+    /// The rule of `Machine::is_in_background`, for one pair.
+    fn passes((later, later_is_back): &(DiskOp, bool), (earlier, earlier_is_back): &(DiskOp, bool)) -> bool {
+        let (DiskOp::Append { file, .. } | DiskOp::Read { file, .. }) = later else { return false };
+        let is_unchanged = match earlier {
+            DiskOp::Sync { .. } => true,
+            DiskOp::Rename { file: from, to } => from != file && *to != file.name,
+            other => other.file().is_some_and(|changed| changed != file),
+        };
+        *earlier_is_back && !later_is_back && is_unchanged
+    }
+
+    #[test]
+    fn exactly_those_operations_run_that_may_pass_all_before_them() {
+        let mut passed = 0;
+        for seed in 0..200 {
+            let (mut rng, bench, inbox) = (Rng::from_seed(seed), Bench::default(), Mailbox::new());
+            let mut directory = Directory::new(bench.clone(), bench.clone(), inbox.clone());
+            let (mut tasks, mut open) = (FuturesUnordered::new(), BTreeMap::new());
+            for number in 0..100 {
+                let running = bench.running.borrow().len() as u64;
+                if running == 0 || rng.below(2) == 0 {
+                    let (op, is_in_background) = (draw(&mut rng), rng.below(2) == 0);
+                    open.insert(DiskToken(number), (op.clone(), is_in_background));
+                    match is_in_background {
+                        true => directory.perform_in_background(DiskToken(number), op),
+                        false => directory.perform(DiskToken(number), op),
+                    }
+                } else {
+                    let chosen = usize::try_from(rng.below(running)).expect("small");
+                    bench.running.borrow_mut().remove(chosen).1.send(());
+                }
+                // Only tasks that were woken are polled. One may wake the other.
+                tasks.extend(bench.spawned.take());
+                for _ in 0..2 {
+                    let _ = tasks.next().now_or_never();
+                }
+                while let Some(Mail::Input { input: Input::Disk { token, .. }, .. }) =
+                    inbox.receive().now_or_never()
+                {
+                    open.remove(&token).expect("it ends once");
+                }
+                let free = open.iter().filter(|(token, later)| {
+                    open.range(..**token).all(|(_, earlier)| passes(later, earlier))
+                });
+                let mut expected: Vec<String> = free.map(|(_, (op, _))| op.to_string()).collect();
+                let mut seen: Vec<String> =
+                    bench.running.borrow().iter().map(|(op, _)| op.to_string()).collect();
+                expected.sort();
+                seen.sort();
+                assert_eq!(seen, expected, "seed {seed}, step {number}");
+                passed += usize::from(seen.len() > 1);
+            }
+        }
+        assert!(passed > 200, "{passed}");
+    }
 }

@@ -65,7 +65,7 @@ pub struct Node<P: Platform, M: Machine> {
     connections: Rc<Connections>,
     /// By process, lane, and whether the calls carry ends of transactions.
     peers: SortedMap<(NodeId, Lane, bool), Peer>,
-    directories: SortedMap<Arc<str>, Directory<P>>,
+    directories: SortedMap<Arc<str>, Directory<P::Disk, P::Spawner>>,
     effects: Effects,
 }
 
@@ -178,6 +178,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     peer.disconnect();
                 }
             }
+            Effect::Disk { token, op } if self.machine.is_in_background(token) => {
+                self.directory(op.directory()).perform_in_background(token, op);
+            }
             Effect::Disk { token, op } => self.directory(op.directory()).perform(token, op),
             Effect::Note(event) => self.observer.note(now, &event),
         }
@@ -206,9 +209,11 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         })
     }
 
-    fn directory(&mut self, directory: &Arc<str>) -> &mut Directory<P> {
+    fn directory(&mut self, directory: &Arc<str>) -> &mut Directory<P::Disk, P::Spawner> {
         let (platform, inbox) = (&self.platform, &self.inbox);
-        self.directories.get_or_insert_with(directory, || Directory::new(platform.clone(), inbox.clone()))
+        self.directories.get_or_insert_with(directory, || {
+            Directory::new(platform.disk().clone(), platform.spawner().clone(), inbox.clone())
+        })
     }
 
     fn accept(&self, number: u64, listener: <P::Network as Network>::Listener) {

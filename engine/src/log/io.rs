@@ -1,13 +1,15 @@
 //! Disk operations of a log, each with what its end means to the log.
 
+use std::ops::Range;
+
 use crate::offset::Offset;
 use crate::storage::DiskOp;
 
 /// What the successful end of an operation means to the log that emitted it.
 ///
 /// Truncation starts a new generation. A completion of an older one says nothing about the log as it is now and
-/// is ignored; the truncation's own completion stands for all writes before it, since operations of a directory
-/// end in order.
+/// is ignored; the truncation's own completion stands for all writes before it, since it waits for all
+/// earlier operations of its directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogCompletion {
     /// Batches up to `end` are in the page cache.
@@ -55,6 +57,8 @@ pub enum LogCompletion {
 #[derive(Debug, Default)]
 pub struct LogIo {
     pending: Vec<(DiskOp, LogCompletion)>,
+    /// Those that later appends and reads need not wait for.
+    background: Vec<Range<usize>>,
 }
 
 impl LogIo {
@@ -63,9 +67,26 @@ impl LogIo {
         self.pending.push((op, completion));
     }
 
+    /// What `emit` adds may run in the background: see [`Machine::is_in_background`](crate::machine::Machine::is_in_background).
+    pub(super) fn in_background<T>(&mut self, emit: impl FnOnce(&mut LogIo) -> T) -> T {
+        let first = self.pending.len();
+        let result = emit(self);
+        self.background.push(first..self.pending.len());
+        result
+    }
+
     /// Takes all operations in order, leaving the buffer empty with its memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, (DiskOp, LogCompletion)> {
+        self.background.clear();
         self.pending.drain(..)
+    }
+
+    /// All operations in order, each with whether it may run in the background.
+    pub(crate) fn into_operations(self) -> impl Iterator<Item = (DiskOp, LogCompletion, bool)> {
+        let LogIo { pending, background } = self;
+        pending.into_iter().enumerate().map(move |(place, (op, completion))| {
+            (op, completion, background.iter().any(|range| range.contains(&place)))
+        })
     }
 
     /// True if there is nothing to do.

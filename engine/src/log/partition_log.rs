@@ -395,15 +395,19 @@ impl PartitionLog {
         i64::try_from(segment.below(most.unsigned_abs())).unwrap_or(0)
     }
 
-    /// Closes the active segment, with its indexes and everything of it on disk, and begins the next.
+    /// Closes the active segment and begins the next. The closed one gets its indexes and is synced in the background: for a
+    /// gigabyte that takes seconds. A power loss meanwhile may leave the new segment without the end of the old one, and recovery
+    /// ends the log at that gap.
     pub(super) fn roll(&mut self, io: &mut LogIo) {
-        self.active_mut().write_indexes(io);
-        self.sync(io);
-        self.active().sync_indexes(io);
-        self.sync_aborted(io);
-        let segment = Segment::new(&self.directory, self.end_offset());
-        self.segments.push(segment);
-        self.snapshot_producers(io);
+        io.in_background(|io| {
+            self.active_mut().write_indexes(io);
+            self.sync(io);
+            self.active().sync_indexes(io);
+            self.sync_aborted(io);
+            let segment = Segment::new(&self.directory, self.end_offset());
+            self.segments.push(segment);
+            self.snapshot_producers(io);
+        });
     }
 
     /// The segment that holds `offset`; none at the end of the log.
@@ -443,6 +447,17 @@ impl PartitionLog {
         }
     }
 
+    /// Begins a sync that appends do not wait for (`flush.ms`). False if an earlier one is still under way: they would pile up
+    /// on a slow disk.
+    pub(crate) fn sync_in_background(&mut self, io: &mut LogIo) -> bool {
+        let is_syncing =
+            self.synced_in == Some(self.generation) && self.progress.durable() < self.unflushed_from;
+        if !is_syncing {
+            io.in_background(|io| self.sync(io));
+        }
+        !is_syncing
+    }
+
     /// An operation of this log ended well with `done`; what follows from it is emitted. Operations that failed are
     /// not reported: the replica goes offline.
     pub fn complete(&mut self, completion: LogCompletion, done: &DiskDone, io: &mut LogIo) {
@@ -471,7 +486,7 @@ impl PartitionLog {
             }
             LogCompletion::CompactionRead { run } => {
                 if let DiskDone::Read(chunk) = done {
-                    self.continue_compaction(run, chunk, io);
+                    io.in_background(|io| self.continue_compaction(run, chunk, io));
                 }
             }
             _ => {}

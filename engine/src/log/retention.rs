@@ -1,9 +1,8 @@
 //! The beginning of a log moves on: by retention, by DeleteRecords, after its leader's.
 //!
 //! Only what lies below the high watermark is ever given up (KAFKA-5634). Retention takes whole segments. The new log
-//! start offset is on disk before a file goes, so that what was deleted does not come back. Files go at once: a
-//! directory's operations end in order, so every read that was planned before a deletion is done before it
-//! (`file.delete.delay.ms` has nothing to wait for).
+//! start offset is on disk before a file goes, so that what was deleted does not come back. Files go at once, in the
+//! background: every read that was planned before a deletion is done before it (`file.delete.delay.ms` has nothing to wait for).
 
 use super::checkpoint::Checkpoint;
 use super::io::LogIo;
@@ -34,6 +33,11 @@ impl PartitionLog {
         }
         let count = self.deletable(now, high_watermark.min(self.progress.submitted()));
         let end = count.checked_sub(1).and_then(|last| self.segments.get(last))?.end;
+        io.in_background(|io| self.delete_oldest(count, end, io)).then_some(end)
+    }
+
+    /// Deletes the first `count` segments, which go up to `end`. True if the log start offset moved.
+    fn delete_oldest(&mut self, count: usize, end: Offset, io: &mut LogIo) -> bool {
         self.abort_compaction(io);
         if count == self.segments.len() {
             self.roll(io);
@@ -45,7 +49,7 @@ impl PartitionLog {
         }
         self.delete_snapshots_before(end, io);
         self.keep_aborted(|last| last >= end, io);
-        moved.then_some(end)
+        moved
     }
 
     /// How many segments, from the oldest on, may go.
@@ -83,10 +87,12 @@ impl PartitionLog {
         assert!(to <= self.end_offset(), "{}: the log cannot start at {to}", self.partition);
         (self.start, self.lacks_start) = (to, false);
         self.progress.deleted_before(to);
-        Checkpoint::LogStart.write(&self.directory, &self.partition, to, io);
-        if self.epochs.truncate_before(to) {
-            self.persist_epochs(io);
-        }
+        io.in_background(|io| {
+            Checkpoint::LogStart.write(&self.directory, &self.partition, to, io);
+            if self.epochs.truncate_before(to) {
+                self.persist_epochs(io);
+            }
+        });
         true
     }
 

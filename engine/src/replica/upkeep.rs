@@ -59,6 +59,11 @@ impl Replica {
         }
     }
 
+    /// See `PartitionLog::sync_in_background`.
+    pub(crate) fn sync_in_background(&mut self, io: &mut LogIo) -> bool {
+        !self.is_offline() && self.log.sync_in_background(io)
+    }
+
     /// The process is about to end in order: see `PartitionLog::close`.
     pub fn close(&mut self, io: &mut LogIo) {
         if !self.is_offline() {

@@ -175,7 +175,7 @@ impl PartitionLog {
         self.compaction.runs += 1;
         let (run, first) = (self.compaction.runs, self.segment_of(part.from));
         let compaction = Compaction::new(run, now, buffers, (part.from, part.to), first);
-        self.read_on(Box::new(compaction), io);
+        io.in_background(|io| self.read_on(Box::new(compaction), io));
     }
 
     /// Ends a compaction that goes on, if there is one. What was replaced stays replaced.

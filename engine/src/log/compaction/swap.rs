@@ -4,7 +4,7 @@
 //! it is renamed to `B.log.swap`, from when on it counts; the old segments are deleted, oldest first; it is renamed to
 //! `B.log`; its indexes are written. Whatever of that a crash leaves, [`super::recovery`] finishes or undoes.
 //!
-//! In memory the change is made when these operations are emitted: those of a directory end in order, so what was
+//! In memory the change is made when these operations are emitted: those on one file end in order, so what was
 //! planned by the old segments is read before, and what is planned by the new one after. No index of an old segment may
 //! be left when the new one gets its name, since an index carries no checksum that would tell them apart.
 

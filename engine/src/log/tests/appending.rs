@@ -177,3 +177,27 @@ fn a_leader_of_an_older_epoch_is_a_bug_of_ours() {
     bench.start_epoch(5);
     bench.append(1, 1, 4);
 }
+
+#[test]
+fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
+    let in_foreground = |bench: &mut Bench| -> Vec<String> {
+        let operations = std::mem::take(&mut bench.io)
+            .into_operations()
+            .filter(|(_, _, is_in_background)| !is_in_background);
+        operations.map(|(op, ..)| op.to_string().split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()
+    };
+    let append = "append orders-0/00000000000000000012.log";
+    let mut bench = Bench::with_three_segments();
+    bench.append(2, 6, 3);
+    assert_eq!(in_foreground(&mut bench), [append], "the batch begins a new segment");
+    assert!(!bench.log.sync_in_background(&mut bench.io) && bench.io.is_empty(), "syncs do not pile up");
+
+    let mut bench = Bench::with_three_segments();
+    assert!(bench.log.sync_in_background(&mut bench.io) && !bench.io.is_empty());
+    assert!(in_foreground(&mut bench).is_empty());
+
+    let mut bench = Bench::with_three_segments();
+    bench.log.configure(LogSettings { flush_messages: 1, ..bench.settings });
+    bench.append(2, 6, 3);
+    assert_eq!(in_foreground(&mut bench), [append.to_owned(), append.replace("append", "sync")]);
+}

@@ -46,6 +46,8 @@ use together::Together;
 const ASIDE: &str = ".replacing";
 /// How long an operation waits for a file descriptor before it is tried again.
 const STARVED_BACKOFF: Duration = Duration::from_millis(100);
+/// A file of this size is deleted on another thread: to free a gigabyte takes the system some tenths of a second.
+const LARGE_BYTES: u64 = 8 << 20;
 /// Most slices one system call takes (`IOV_MAX` is 1024 on every system we know).
 const SLICES_MAX: usize = 1024;
 
@@ -246,7 +248,9 @@ impl FileDisk {
         self.close(name);
         self.0.unsynced.borrow_mut().remove(name);
         let path = self.path(name);
-        match self.0.pace.call(move || fs::remove_file(path)).await {
+        let is_large = fs::metadata(&path).is_ok_and(|known| known.len() >= LARGE_BYTES);
+        let remove = move || fs::remove_file(path);
+        match if is_large { elsewhere(remove).await } else { self.0.pace.call(remove).await } {
             Ok(()) => {
                 self.0.changed.borrow_mut().insert(name.directory.clone());
                 self.remove_if_empty(&name.directory).await
