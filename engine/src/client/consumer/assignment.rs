@@ -38,8 +38,8 @@ pub(super) struct Assigned {
     pub(super) lost: Option<Offset>,
     /// The leader epoch in which the position is known to be part of the log; NONE if in none yet.
     pub(super) validated: LeaderEpoch,
-    /// The follower to read from instead of the leader (KIP-392), and until when.
-    preferred: Option<(NodeId, Instant)>,
+    /// The follower to read from instead of the leader (KIP-392), the epoch of the leader that named it, and until when.
+    preferred: Option<(NodeId, LeaderEpoch, Instant)>,
     /// The group is asked where it has come to: no position is made up meanwhile.
     pub(super) waits_for_committed: bool,
     /// Nothing is fetched or returned until it is resumed.
@@ -48,10 +48,10 @@ pub(super) struct Assigned {
     pub(super) stuck: bool,
     /// The broker that was asked about its position and has not answered.
     pub(super) busy: Option<NodeId>,
-    /// No request for it before this time.
+    /// No request for it before this time, unless there is a leader of a later epoch than `failed_in`.
     pub(super) not_before: Instant,
-    /// Failures in a row.
-    pub(super) failures: u32,
+    /// The leader epoch that was known at the last failure.
+    pub(super) failed_in: LeaderEpoch,
     /// Counts assignments, seeks and questions: an answer to an older question is dropped.
     pub(super) generation: u64,
     fetched: Option<Fetched>,
@@ -69,7 +69,7 @@ impl Assigned {
             stuck: false,
             busy: None,
             not_before: now,
-            failures: 0,
+            failed_in: LeaderEpoch::NONE,
             generation,
             fetched: None,
         }
@@ -94,19 +94,21 @@ impl Assigned {
         self.position.is_none() && !self.stuck && !self.waits_for_committed
     }
 
-    /// The follower to read from now, if a leader named one and that is not too long ago.
-    pub(super) fn preferred_replica(&self, now: Instant) -> Option<NodeId> {
-        self.preferred.filter(|(_, until)| now < *until).map(|(broker, _)| broker)
+    /// The follower to read from now, if the leader of `epoch` named one and that is not too long ago. One that an
+    /// earlier leader named may be out of sync by now.
+    pub(super) fn preferred_replica(&self, epoch: LeaderEpoch, now: Instant) -> Option<NodeId> {
+        let (broker, named_in, until) = self.preferred?;
+        (named_in == epoch && now < until).then_some(broker)
     }
 
-    /// Reads from `broker` until `until`.
-    pub(super) fn prefer(&mut self, broker: NodeId, until: Instant) {
-        self.preferred = Some((broker, until));
+    /// Reads from `broker` until `until`, or until `epoch` ends.
+    pub(super) fn prefer(&mut self, broker: NodeId, epoch: LeaderEpoch, until: Instant) {
+        self.preferred = Some((broker, epoch, until));
     }
 
     /// Reads from the leader again. True if it read from `broker` before.
     pub(super) fn return_to_leader(&mut self, broker: NodeId) -> bool {
-        let left = self.preferred.is_some_and(|(preferred, _)| preferred == broker);
+        let left = self.preferred.is_some_and(|(preferred, ..)| preferred == broker);
         if left {
             self.preferred = None;
         }

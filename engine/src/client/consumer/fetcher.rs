@@ -6,7 +6,6 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use super::assignment::{Assigned, Position};
 use super::{ConsumerEvent, Shared, State, sooner};
-use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
 use crate::client::connection::{Call, CallError, Connection, ConnectionError, Reply};
 use crate::client::offsets;
@@ -223,8 +222,9 @@ impl<P: Platform> Shared<P> {
             for fetched in topic.partitions {
                 let partition = TopicPartition { topic: name.clone(), partition: fetched.partition };
                 let leader = fetched.current_leader.map(|leader| (partition.clone(), leader));
-                self.cluster.learn_leaders(leader.into_iter(), &response.node_endpoints);
                 self.take_partition(state, now, broker, &partition, fetched);
+                // Only now, so that a failure counts against the old leader and the new one is asked at once.
+                self.cluster.learn_leaders(leader.into_iter(), &response.node_endpoints);
                 answered.insert(partition);
             }
         }
@@ -252,13 +252,13 @@ impl<P: Platform> Shared<P> {
             return self.take_fetch_error(state, now, broker, partition, fetched.error);
         }
         if fetched.preferred_read_replica != NodeId::NONE {
-            return assigned.prefer(fetched.preferred_read_replica, now.after(self.config.metadata_max_age));
+            let until = now.after(self.config.metadata_max_age);
+            return assigned.prefer(fetched.preferred_read_replica, epoch, until);
         }
         let committed = self.config.read_committed.then(|| CommittedOnly::new(&fetched.aborted_transactions));
         if let Err(problem) = state.assignment.take_in(partition, fetched.records, committed) {
             self.take_fetch_error(state, now, broker, partition, problem.error_code());
         } else if let Some(assigned) = state.assignment.get_mut(partition) {
-            assigned.failures = 0;
             assigned.validated = epoch;
         }
     }
@@ -303,9 +303,9 @@ impl<P: Platform> Shared<P> {
         };
         if let Some(assigned) = state.assignment.get_mut(partition) {
             let from = assigned.lost.take();
-            assigned.failures = 0;
             assigned.validated = epoch;
-            assigned.position = Some(Position { offset: found.offset, leader_epoch: found.leader_epoch });
+            // No record was read before this offset. So, as in Kafka, a truncation goes unnoticed until one is.
+            assigned.position = Some(Position { offset: found.offset, leader_epoch: LeaderEpoch::NONE });
             state.events.push(ConsumerEvent::Reset { partition: partition.clone(), from, to: found.offset });
         }
     }
@@ -329,7 +329,6 @@ impl<P: Platform> Shared<P> {
             return;
         }
         let Some(assigned) = state.assignment.get_mut(partition) else { return };
-        assigned.failures = 0;
         assigned.validated = epoch;
         if let Some(position) = assigned.position
             && answer.end_offset < position.offset
@@ -343,11 +342,12 @@ impl<P: Platform> Shared<P> {
         }
     }
 
+    /// The wait does not grow with each failure: in Kafka only the requests for metadata become rarer.
     fn retry_later(&self, state: &mut State, now: Instant, partition: &TopicPartition) {
-        let backoff = Backoff { base: self.config.retry_backoff, max: self.config.retry_backoff_max };
+        let leader = self.cluster.metadata().leader(partition);
         if let Some(assigned) = state.assignment.get_mut(partition) {
-            assigned.not_before = now.after(backoff.after(assigned.failures, &mut state.rng));
-            assigned.failures = assigned.failures.saturating_add(1);
+            assigned.not_before = now.after(self.config.retry_backoff);
+            assigned.failed_in = leader.map_or(LeaderEpoch::NONE, |leader| leader.epoch);
         }
     }
 
@@ -359,6 +359,9 @@ impl<P: Platform> Shared<P> {
             state
                 .events
                 .extend(stranded.map(|(partition, lost)| ConsumerEvent::NoOffset { partition, lost }));
+        }
+        if !self.config.client_rack.is_empty() {
+            self.leave_unreachable_followers(state, now);
         }
         let Needs { questions, full, mut next } = self.needs(state, now);
         for ((purpose, broker), partitions) in questions {
@@ -387,6 +390,21 @@ impl<P: Platform> Shared<P> {
         next
     }
 
+    /// A follower that takes no connection is never sent a fetch, so no failed fetch leads back to the leader.
+    fn leave_unreachable_followers(&self, state: &mut State, now: Instant) {
+        let is_down = |broker: &NodeId| matches!(self.cluster.route(*broker), Some(Route::Backoff(..)));
+        let down: Vec<NodeId> = state.sessions.brokers().filter(is_down).collect();
+        for broker in down {
+            let partitions: Vec<_> =
+                state.assignment.iter().map(|(partition, _)| partition.clone()).collect();
+            for partition in partitions {
+                if leave_follower(state, &partition, broker) {
+                    self.retry_later(state, now, &partition);
+                }
+            }
+        }
+    }
+
     /// Looks at the partitions that have changed, and puts each into the fetch session where it belongs, if any.
     fn needs(&self, state: &mut State, now: Instant) -> Needs {
         let State { assignment, sessions, metadata_version, .. } = state;
@@ -403,8 +421,9 @@ impl<P: Platform> Shared<P> {
             let leader = metadata.leader(partition);
             let (leader, epoch) =
                 (leader.map(|it| it.broker), leader.map_or(LeaderEpoch::NONE, |it| it.epoch));
-            let follower =
-                assigned.preferred_replica(now).filter(|follower| metadata.endpoint(*follower).is_some());
+            let follower = assigned
+                .preferred_replica(epoch, now)
+                .filter(|follower| metadata.endpoint(*follower).is_some());
             let Some(purpose) = Purpose::next_of(assigned, epoch) else {
                 let is_full = assigned.has_records() && !assigned.paused;
                 needs.full.extend(follower.or(leader).filter(|_| is_full));
@@ -414,7 +433,9 @@ impl<P: Platform> Shared<P> {
             let offset = assigned.fetch_offset().filter(|_| purpose == Purpose::Fetch);
             match (offset.and(follower).or(leader), offset) {
                 (Some(broker), _) if assigned.busy == Some(broker) => {}
-                _ if assigned.not_before > now => sooner(&mut needs.next, assigned.not_before),
+                _ if assigned.not_before > now && epoch <= assigned.failed_in => {
+                    sooner(&mut needs.next, assigned.not_before);
+                }
                 (Some(broker), Some(fetch_offset)) => {
                     let fetch = FetchPartition {
                         partition: partition.partition,

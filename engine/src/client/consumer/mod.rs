@@ -6,8 +6,8 @@
 //! most one fetch under way a broker, and it names only the partitions that have changed (`sessions`).
 //!
 //! A leader may send it to a replica in its own rack (`client.rack`, KIP-392). It reads there until
-//! `metadata.max.age.ms` has passed or something goes wrong there, then asks the leader again; only the leader's word
-//! that a position is out of range resets it.
+//! `metadata.max.age.ms` has passed, the leader changes or something goes wrong there, then asks the leader again;
+//! only the leader's word that a position is out of range resets it.
 //!
 //! When a partition has a new leader, the position is checked against that leader's log before the next fetch
 //! (KIP-320), so that a log that was truncated and has grown again is noticed.
@@ -77,7 +77,6 @@ struct State {
     in_flight: Vec<InFlight>,
     events: Vec<ConsumerEvent>,
     turns: usize,
-    rng: Rng,
 }
 
 /// A consumer. Its methods may be called while no poll is under way; a poll may be dropped at any time.
@@ -133,7 +132,6 @@ impl<P: Platform> Consumer<P> {
             in_flight: Vec::new(),
             events: Vec::new(),
             turns: 0,
-            rng: rng.fork("retry"),
         };
         let group = Group::new(&cluster, &config, &rng, signal.clone());
         let shared = Rc::new(Shared { cluster, config, signal, state: RefCell::new(state) });

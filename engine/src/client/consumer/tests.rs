@@ -12,8 +12,8 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{
-    EpochEndOffset, FetchResponse, ListOffsetsResponse, ListedOffset, OffsetForLeaderEpochResponse,
-    OffsetSpec, PartitionEpochQuery, Request, Response,
+    EpochEndOffset, FetchResponse, LeaderIdAndEpoch, ListOffsetsResponse, ListedOffset,
+    OffsetForLeaderEpochResponse, OffsetSpec, PartitionEpochQuery, Request, Response,
 };
 use crate::offset::Offset;
 use crate::rng::Rng;
@@ -81,6 +81,20 @@ fn without_a_position_it_starts_where_the_setting_says() {
 }
 
 #[test]
+fn a_position_that_was_reset_has_no_epoch_until_a_record_is_read() {
+    for (setting, leader_epoch) in [("latest", LeaderEpoch::NONE), ("earliest", LeaderEpoch(3))] {
+        let cluster = TestCluster::new(&[1]);
+        cluster.broker(1, log_of_three);
+        let consumer = start(&cluster, &[("auto.offset.reset", setting)]);
+        let position = cluster.platform.run(async move {
+            consumer.poll(WAIT).await;
+            consumer.position(&partition())
+        });
+        assert_eq!(position, Some(Position { offset: Offset(13), leader_epoch }));
+    }
+}
+
+#[test]
 fn records_below_the_position_are_dropped() {
     let cluster = TestCluster::new(&[1]);
     cluster.broker(1, log_of_three);
@@ -128,6 +142,40 @@ fn a_poll_returns_no_more_records_than_the_setting_says() {
         cluster.seen(1).iter().filter_map(asked).map(|(offset, _)| offset.0).collect::<Vec<_>>(),
         [10, 13]
     );
+}
+
+#[test]
+fn a_new_leader_that_the_old_one_names_is_asked_at_once() {
+    for (epoch, read) in [(7, vec![10, 11, 12]), (0, vec![])] {
+        let cluster = TestCluster::new(&[1]);
+        cluster.broker(1, move |request| {
+            let refusal = fetched(request, ErrorCode::NotLeaderOrFollower, &Bytes::new());
+            let Response::Fetch(mut response) = refusal else { panic!("an answer to a fetch") };
+            let named = LeaderIdAndEpoch { leader: NodeId(2), epoch: LeaderEpoch(epoch) };
+            response.topics[0].partitions[0].current_leader = Some(named);
+            response.into()
+        });
+        cluster.broker(2, log_of_three);
+        let consumer = start(&cluster, &[]);
+        let records = cluster.platform.run(async move {
+            consumer.seek(&partition(), Offset(10));
+            consumer.poll(Duration::from_millis(50)).await
+        });
+        assert_eq!(offsets(&records), read);
+        assert_eq!(cluster.seen(1).iter().filter_map(asked).count(), 1);
+    }
+}
+
+#[test]
+fn the_wait_after_a_failure_does_not_grow() {
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, |request| fetched(request, ErrorCode::UnknownLeaderEpoch, &Bytes::new()).into());
+    let consumer = start(&cluster, &[]);
+    cluster.platform.run(async move {
+        consumer.seek(&partition(), Offset(10));
+        consumer.poll(Duration::from_millis(950)).await;
+    });
+    assert_eq!(cluster.seen(1).iter().filter_map(asked).count(), 10);
 }
 
 #[test]
@@ -364,6 +412,33 @@ fn out_of_range_at_a_follower_is_no_reason_to_reset() {
 }
 
 #[test]
+fn a_follower_that_cannot_be_reached_is_left() {
+    for is_up in [false, true] {
+        let cluster = TestCluster::new(&[1]);
+        let mut sent = false;
+        cluster.broker(1, move |request| {
+            if std::mem::replace(&mut sent, true) {
+                log_of_three(request)
+            } else {
+                sends_to_broker_2(request)
+            }
+        });
+        if is_up {
+            cluster.broker(2, log_of_three);
+        } else {
+            cluster.unreachable_broker(2);
+        }
+        let consumer = start(&cluster, &[("client.rack", "b")]);
+        let records = cluster.platform.run(async move {
+            consumer.seek(&partition(), Offset(10));
+            consumer.poll(WAIT).await
+        });
+        assert_eq!(offsets(&records), [10, 11, 12]);
+        assert_eq!(cluster.seen(2).iter().any(|request| asked(request).is_some()), is_up);
+    }
+}
+
+#[test]
 fn the_leader_is_asked_again_when_the_choice_is_old() {
     let cluster = TestCluster::new(&[1]);
     cluster.broker(1, sends_to_broker_2);
@@ -379,6 +454,29 @@ fn the_leader_is_asked_again_when_the_choice_is_old() {
     let fetches = |broker| cluster.seen(broker).iter().filter_map(asked).count();
     assert_eq!(fetches(1), 2);
     assert!(fetches(2) >= 4, "{}", fetches(2));
+}
+
+#[test]
+fn a_follower_is_left_when_the_leader_that_named_it_is_replaced() {
+    for (leader, epoch, read) in [(3, 1, vec![10, 11, 12]), (1, 0, vec![])] {
+        let cluster = TestCluster::new(&[1]);
+        cluster.broker(1, sends_to_broker_2);
+        cluster.broker(2, |request| {
+            Answer::After(Duration::from_millis(400), fetched(request, ErrorCode::None, &Bytes::new()))
+        });
+        cluster.broker(3, log_of_three);
+        let consumer = start(&cluster, &[("client.rack", "b")]);
+        let moving = cluster.clone();
+        let records = cluster.platform.run(async move {
+            consumer.seek(&partition(), Offset(10));
+            consumer.poll(Duration::from_millis(500)).await;
+            moving.lead(0, leader, epoch);
+            consumer.shared.cluster.request_update();
+            consumer.poll(WAIT).await
+        });
+        assert_eq!(offsets(&records), read);
+        assert_eq!(cluster.seen(1).iter().filter_map(asked).count(), 1);
+    }
 }
 
 #[test]
