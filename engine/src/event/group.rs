@@ -18,7 +18,7 @@ pub enum RebalanceReason {
     MemberJoined,
     /// A member wants something else than before, or the leader wants a new assignment.
     MemberChanged,
-    /// Somebody left or was taken out.
+    /// Somebody left or was taken out, or has to go because the group is too large.
     MemberLeft,
     /// The leader's assignment could not be stored.
     AssignmentNotStored,

@@ -47,6 +47,8 @@ pub(super) fn failed(mut response: Response, error: ErrorCode) -> Response {
         Response::ConsumerGroupHeartbeat(heartbeat) => {
             *heartbeat = ConsumerGroupHeartbeatResponse::refused(error, error.name());
         }
+        // That the group rebalances is not told either.
+        Response::Heartbeat(heartbeat) => heartbeat.error = error,
         Response::JoinGroup(join) => fail(&mut join.error),
         Response::LeaveGroup(leave) => {
             fail(&mut leave.error);

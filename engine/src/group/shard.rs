@@ -146,6 +146,15 @@ impl Shard {
         self.next_check = Some(now.mono.after(self.config.offsets_retention_check_interval));
     }
 
+    /// Follows [`Shard::start`]: groups that have more members than `group.max.size` allows by now rebalance.
+    pub(crate) fn shrink_groups(&mut self, now: Now, out: &mut Outcome) {
+        let large = self.groups.iter().filter(|(_, group)| group.member_ids().count() > self.config.max_size);
+        let names: Vec<String> = large.map(|(name, _)| name.clone()).collect();
+        for name in &names {
+            self.with_group(now, name, out, ClassicGroup::shrink);
+        }
+    }
+
     /// What a coordinator that has read the log tells of each group.
     pub fn loaded(&self) -> impl Iterator<Item = Event> {
         self.stored.groups().iter().map(|(name, group)| group.loaded(name))
@@ -211,34 +220,40 @@ impl Shard {
         }
     }
 
-    /// A member is alive.
+    /// A member is alive. Its session is renewed at once, but the answer waits for what was written before, as in Kafka.
+    /// So a member does not give up its partitions for a rebalance while the log is stuck and could store no assignment.
     pub fn heartbeat(&mut self, now: Now, caller: &Caller, request: &HeartbeatRequest, out: &mut Outcome) {
         let name = &request.group_id;
         let known = self.with_living_group(now, name, out, |group, turn| group.heartbeat(turn, request));
         let unknown = if name.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId };
         let response = HeartbeatResponse { error: known.unwrap_or(unknown) };
-        out.answers.push((caller.ticket, response.into()));
+        if matches!(response.error, ErrorCode::None | ErrorCode::RebalanceInProgress) {
+            Shard::answer_when_stored(out, Vec::new(), caller.ticket, response);
+        } else {
+            out.answers.push((caller.ticket, response.into()));
+        }
     }
 
-    /// Members leave.
+    /// Members leave. The answer waits for what was written before, which may say that the group is empty now.
     pub fn leave(&mut self, now: Now, caller: &Caller, request: &LeaveGroupRequest, out: &mut Outcome) {
         let name = &request.group_id;
         if self.consumer_group(name).is_some() {
             return self.remove_consumers(caller, request, out);
         }
-        let known = self.with_group(now, name, out, |group, turn| group.leave(turn, request));
+        if let Some(response) = self.with_group(now, name, out, |group, turn| group.leave(turn, request)) {
+            return Shard::answer_when_stored(out, Vec::new(), caller.ticket, response);
+        }
         let unknown = if name.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId };
-        let response = known.unwrap_or_else(|| {
-            if name.is_empty() || caller.api_version < MEMBERS_LEAVE {
-                return LeaveGroupResponse { error: unknown, members: Vec::new() };
-            }
+        let response = if name.is_empty() || caller.api_version < MEMBERS_LEAVE {
+            LeaveGroupResponse { error: unknown, members: Vec::new() }
+        } else {
             let left = |leaving: &LeavingMember| LeftMember {
                 member_id: leaving.member_id.clone(),
                 group_instance_id: leaving.group_instance_id.clone(),
                 error: unknown,
             };
             LeaveGroupResponse { error: ErrorCode::None, members: request.members.iter().map(left).collect() }
-        });
+        };
         out.answers.push((caller.ticket, response.into()));
     }
 

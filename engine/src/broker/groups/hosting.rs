@@ -67,10 +67,11 @@ impl hosting::Shard for Shard {
         Ok(())
     }
 
-    fn start(&mut self, now: Now, partition: TopicPartition, _: &mut Outcome, effects: &mut Effects) {
+    fn start(&mut self, now: Now, partition: TopicPartition, out: &mut Outcome, effects: &mut Effects) {
         Shard::start(self, now);
         self.loaded().for_each(|group| effects.note(group));
         effects.note(Event::GroupsLoaded { partition, groups: self.stored().groups().len() });
+        self.shrink_groups(now, out);
     }
 
     fn committed(&mut self, now: Now, then: Then, out: &mut Outcome) {

@@ -247,10 +247,7 @@ impl Broker {
                 decide(shard, now, caller, request, &topics, &mut out);
                 self.carry_out(now, index, out, effects);
             }
-            Err(error) => {
-                let response = refusal(&request, error, "not here");
-                self.answer_group(caller.ticket, response.expect("every API of groups has room"), effects);
-            }
+            Err(error) => self.answer_group(caller.ticket, without_shard(&request, error), effects),
         }
     }
 
@@ -372,6 +369,16 @@ impl Broker {
     }
 }
 
+/// The answer to a request that no shard can take. As in Kafka, a heartbeat of the classic protocol succeeds while the log is
+/// being read: clients do not expect that error there, and all sessions begin anew afterwards.
+fn without_shard(request: &Request, error: ErrorCode) -> Response {
+    let error = match (request, error) {
+        (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
+        _ => error,
+    };
+    refusal(request, error, "not here").expect("every API of groups has room")
+}
+
 fn nothing_fetched() -> Response {
     OffsetFetchResponse { groups: Vec::new() }.into()
 }
@@ -465,5 +472,31 @@ impl Topics for KnownTopics<'_> {
 
     fn names(&self) -> Vec<TopicName> {
         self.0.topics().keys().cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::{HeartbeatRequest, LeaveGroupRequest};
+
+    #[test]
+    fn only_a_heartbeat_succeeds_while_the_log_is_being_read() {
+        let told = |request: &Request, error| match without_shard(request, error) {
+            Response::Heartbeat(response) => response.error,
+            Response::LeaveGroup(response) => response.error,
+            other => panic!("{other:?} answers neither"),
+        };
+        let heartbeat = Request::from(HeartbeatRequest {
+            group_id: "g".to_owned(),
+            generation: 1,
+            member_id: "m".to_owned(),
+            group_instance_id: None,
+        });
+        let leave = Request::from(LeaveGroupRequest { group_id: "g".to_owned(), members: Vec::new() });
+        let loading = ErrorCode::CoordinatorLoadInProgress;
+        assert_eq!(told(&heartbeat, loading), ErrorCode::None);
+        assert_eq!(told(&heartbeat, ErrorCode::NotCoordinator), ErrorCode::NotCoordinator);
+        assert_eq!(told(&leave, loading), loading);
     }
 }

@@ -19,6 +19,11 @@ impl ClassicGroup {
         }
     }
 
+    /// It has too many members. All of them join again, so that they can commit first, and the last ones are refused.
+    pub(in crate::group) fn shrink(&mut self, turn: &mut Turn<'_>) {
+        self.rebalance_or_complete(turn, RebalanceReason::MemberLeft);
+    }
+
     pub(super) fn prepare_rebalance(&mut self, turn: &mut Turn<'_>, why: RebalanceReason) {
         turn.note(Event::GroupRebalanceBegan { group: self.id.clone(), epoch: self.generation, why });
         if self.state == GroupState::CompletingRebalance {

@@ -209,6 +209,26 @@ fn an_assignment_that_cannot_be_stored_is_nobodys() {
 }
 
 #[test]
+fn a_member_does_not_hear_of_a_rebalance_while_the_log_commits_nothing() {
+    let mut bench = Bench::new(&[]);
+    let ids = bench.stable(1);
+    bench.commits = false;
+    bench.commit(&ids[0], 1, 5);
+    bench.fail_next(ErrorCode::RequestTimedOut);
+    bench.join_new();
+    for _ in 0..3 {
+        let ticket = bench.send_heartbeat(&ids[0], None, 1);
+        bench.advance(SESSION / 2);
+        bench.fail_next(ErrorCode::RequestTimedOut);
+        assert_eq!(bench.heartbeat_error(ticket), ErrorCode::CoordinatorNotAvailable);
+    }
+    assert_eq!(bench.heartbeat("stranger", None, 1), ErrorCode::UnknownMemberId, "a refusal does not wait");
+    let ticket = bench.send_heartbeat(&ids[0], None, 1);
+    bench.commit_next();
+    assert_eq!(bench.heartbeat_error(ticket), ErrorCode::RebalanceInProgress, "its session was renewed");
+}
+
+#[test]
 fn a_new_coordinator_knows_the_group_and_gives_its_members_a_session() {
     let mut bench = Bench::new(&[]);
     let ids = bench.stable(2);
@@ -220,6 +240,21 @@ fn a_new_coordinator_knows_the_group_and_gives_its_members_a_session() {
     assert_eq!(bench.synced(ticket).assignment, "all");
     bench.advance(SESSION / 2);
     assert_eq!(bench.heartbeat(&ids[1], None, 1), ErrorCode::UnknownMemberId);
+}
+
+#[test]
+fn a_new_coordinator_with_a_lower_maximum_makes_the_group_smaller() {
+    let mut bench = Bench::new(&[("group.max.size", "2")]);
+    let ids = bench.stable(2);
+    bench.fail_over();
+    assert_eq!(bench.state(), Some(GroupState::Stable), "it is full, but not too large");
+    bench.config = config(&[("group.max.size", "1")]);
+    bench.fail_over();
+    assert_eq!(bench.heartbeat(&ids[0], None, 1), ErrorCode::RebalanceInProgress);
+    let first = bench.join(9, &joining(&ids[0], None));
+    let last = bench.join(9, &joining(&ids[1], None));
+    assert_eq!(bench.joined(last).error, ErrorCode::GroupMaxSizeReached);
+    assert_eq!(bench.joined(first).members.len(), 1);
 }
 
 #[test]

@@ -206,6 +206,7 @@ impl Bench {
             self.replayed.replay(record);
         }
         self.shard.start(self.now);
+        self.shard.shrink_groups(self.now, &mut out);
         self.carry_out(out);
         let members = self.shard.groups().get(GROUP).into_iter().flat_map(super::ClassicGroup::member_ids);
         self.told = members.map(str::to_owned).collect();
@@ -259,6 +260,11 @@ impl Bench {
     }
 
     fn heartbeat(&mut self, member: &str, instance: Option<&str>, generation: i32) -> ErrorCode {
+        let ticket = self.send_heartbeat(member, instance, generation);
+        self.heartbeat_error(ticket)
+    }
+
+    fn send_heartbeat(&mut self, member: &str, instance: Option<&str>, generation: i32) -> Ticket {
         let request = HeartbeatRequest {
             group_id: GROUP.to_owned(),
             generation,
@@ -267,7 +273,11 @@ impl Bench {
         };
         let caller = self.caller(4);
         self.decide(|shard, now, out| shard.heartbeat(now, &caller, &request, out));
-        match self.answers.remove(&caller.ticket) {
+        caller.ticket
+    }
+
+    fn heartbeat_error(&mut self, ticket: Ticket) -> ErrorCode {
+        match self.answers.remove(&ticket) {
             Some(Response::Heartbeat(response)) => response.error,
             other => panic!("an answer to Heartbeat, not {other:?}"),
         }

@@ -94,6 +94,7 @@ fn a_new_id_that_cannot_be_stored_is_taken_back() {
     assert!(!bench.answers.contains_key(&ticket), "it is not stored yet");
     bench.fail_next(ErrorCode::RequestTimedOut);
     assert_eq!(bench.joined(ticket).error, ErrorCode::CoordinatorNotAvailable);
+    bench.commits = true;
     assert_eq!(bench.heartbeat(&old, Some("b"), 1), ErrorCode::None);
 }
 

@@ -33,6 +33,15 @@ impl Classic {
         self.desk.durable().exists || !self.group.is_idle() || self.group.generation > 0
     }
 
+    /// Answers at once, or when everything that was written before is committed.
+    fn tell(&mut self, ticket: u64, error: ErrorCode, waits: bool) {
+        if waits {
+            self.desk.write(Vec::new(), Promise::Answer(ticket, Answer::Told(error)));
+        } else {
+            self.desk.answer(ticket, Answer::Told(error));
+        }
+    }
+
     fn commit(&mut self, ticket: u64, request: &Request) {
         let Request::Commit { id, epoch, topic, offset } = request else { return };
         match self.commits(id, *epoch) {
@@ -91,11 +100,13 @@ impl Model for Classic {
             }
             Request::Heartbeat { id, instance, generation } => {
                 let error = self.heartbeat(id, instance.as_deref(), *generation);
-                self.desk.answer(ticket, Answer::Told(error));
+                let waits = matches!(error, ErrorCode::None | ErrorCode::RebalanceInProgress);
+                self.tell(ticket, error, waits);
             }
             Request::Leave { id, instance } => {
+                let waits = self.exists();
                 let error = self.leave(id, instance.as_deref());
-                self.desk.answer(ticket, Answer::Told(error));
+                self.tell(ticket, error, waits);
             }
             Request::Commit { .. } => self.commit(ticket, request),
             Request::Fetch => {
