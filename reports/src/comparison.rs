@@ -298,6 +298,12 @@ fn is_of_choice(artifact: &RunArtifact, measure: &Measure, variant: &Variant) ->
         if name == "consumer_byte_rate" {
             return true;
         }
+        // A feature of the cluster is chosen by the protocol that lacks it.
+        let value = match name {
+            "transaction.version" => "transactions-without-epochs",
+            "eligible.leader.replicas.version" => "no-eligible-leader-replicas",
+            _ => value,
+        };
         // A commit mode is no setting of Kafka: the axis has it.
         rows.any(|setting| setting.variant.is_some()) || variant.axes.iter().any(|axis| axis.value == value)
     })

@@ -108,7 +108,8 @@ pub const WORDS: &[Word] = &[
         also: &["cooperative", "eager", "cooperative-sticky"],
         meaning: "A rebalance in which members keep the partitions that stay theirs and give up only those \
                   that move. In an eager rebalance all members give up all partitions first, so that all \
-                  work stops.",
+                  work stops. A cooperative member reads on, but cannot commit while it waits for the rebalance: \
+                  if it closes then, those records are processed again.",
         kafka: "`partition.assignment.strategy`, KIP-429",
     },
     Word {
@@ -385,7 +386,7 @@ pub const WORDS: &[Word] = &[
         also: &[],
         meaning: "Only records that were sent and acknowledged while no fault was active and the cluster had recovered \
                   from the last one: writes went on, every replica was in sync again, and the client had caught up with \
-                  what waited for its turn meanwhile.",
+                  what waited for its turn or for an answer meanwhile.",
         kafka: "",
     },
     Word {

@@ -79,7 +79,7 @@ const ROWS: &[Row] = &[
         best: Best::Lowest,
     },
     Row {
-        name: "longest time a reader got nothing",
+        name: "longest wait for a readable record",
         value: |figures| {
             figures.longest_read_outage.as_ref().map(|outage| outage.end_ns.saturating_sub(outage.start_ns))
         },

@@ -71,6 +71,15 @@ fn what_a_setting_of_all_variants_allows_is_nothing_to_choose_by() {
     assert_eq!(word_if_allowed_by(&mut artifact, "unclean.leader.election.enable=true"), "ALLOWED");
     let axis = artifact.variants[last].label.clone();
     assert_eq!(word_if_allowed_by(&mut artifact, &axis), "ANSWER");
+    for (feature, protocol) in [
+        ("transaction.version=1", "transactions-without-epochs"),
+        ("eligible.leader.replicas.version=0", "no-eligible-leader-replicas"),
+    ] {
+        assert_eq!(word_if_allowed_by(&mut artifact, feature), "ALLOWED", "no axis chooses it");
+        let axis = AxisValue { axis: "protocol".to_owned(), value: protocol.to_owned(), of_faults: false };
+        artifact.variants[last].axes.push(axis);
+        assert_eq!(word_if_allowed_by(&mut artifact, feature), "ANSWER");
+    }
 }
 
 /// Variants that all hold. Each seed's p50 lies at most so many milliseconds from the middle. All of it is doubled for the p99.

@@ -78,6 +78,7 @@ impl Checker for Recovers {
             unrest.is_some_and(|unrest| violation.text.ends_with(&unrest))
         });
         run.quorum_lost()
+            .or_else(|| run.fenced_again_and_again(run.end))
             .or_else(|| run.rot_in_the_way(violation))
             .or_else(|| run.voter_cannot_start(violation))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.

@@ -275,7 +275,7 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         )
     }));
     if artifact.variants.iter().any(|variant| variant.figures.longest_read_outage.is_some()) {
-        rows.push(plain("longest time a reader got nothing", &|variant| {
+        rows.push(plain("longest wait for a readable record", &|variant| {
             variant.figures.longest_read_outage.as_ref().map_or_else(
                 || "–".to_owned(),
                 |outage| {

@@ -58,7 +58,9 @@ impl Checker for RebalanceEnds {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Overdue(group, due) = &violation.case else { return None };
         let log = run.log_of_group(group);
-        run.quorum_lost_by(*due).or_else(|| run.awaits_operator(|partition| *partition == log, *due))
+        run.quorum_lost_by(*due)
+            .or_else(|| run.fenced_again_and_again(*due))
+            .or_else(|| run.awaits_operator(|partition| *partition == log, *due))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

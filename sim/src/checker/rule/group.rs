@@ -247,9 +247,7 @@ pub(in crate::checker) fn waits_at_a_hanging_transaction(
         let mut commits = group.view.into_iter().flat_map(|view| &view.commits);
         let last = commits.rfind(|commit| commit.partition == *name && commit.at <= at);
         let position = last.map_or(Offset::ZERO, |commit| commit.offset);
-        // Compaction may have left a gap before it, and a fetch that brings nothing moves no position.
-        let mut log = run.history.final_reads.get(name).into_iter().flatten();
-        let next = log.find(|(offset, _)| position <= *offset).map_or(position, |(offset, _)| *offset);
+        let next = run.history.behind_gap(name, position);
         (begins <= next).then(|| transaction::hangs(run, name, begins))?
     };
     let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name, run.view).at(at) > 0);

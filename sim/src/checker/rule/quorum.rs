@@ -104,6 +104,23 @@ impl FinishedRun<'_> {
         })
     }
 
+    /// Excuses that the cluster has not come to rest at a time: sessions end between two heartbeats, and it has not had its time to
+    /// recover since a broker was fenced.
+    pub(in crate::checker) fn fenced_again_and_again(&self, at: Instant) -> Option<Excuse> {
+        if !self.plan.sessions_are_too_short() {
+            return None;
+        }
+        let mut earlier = self.view.happenings.iter().filter(|it| it.at <= at);
+        let last = earlier.rfind(|it| matches!(it.what, What::Event(Event::BrokerFenced { .. })))?;
+        let session = self.plan.cluster.config.broker_session_timeout.as_millis();
+        (at.since(last.at) < self.plan.recovery_time()).then(|| {
+            Excuse::new(
+                format!("broker.session.timeout.ms={session}"),
+                "The session of a broker ends before its next heartbeat (broker.heartbeat.interval.ms). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",
+            )
+        })
+    }
+
     /// Most controllers, or the only one, have lost their disks.
     fn disks_lost_by(&self, at: Instant) -> Option<Excuse> {
         let replacements = self.faults.iter().filter(|fault| {
@@ -275,6 +292,24 @@ mod tests {
         assert_eq!(allowed(400, 10, Some(9), 600), None, "there was time to recover");
         assert_eq!(allowed(400, 2, None, 600), None, "a controller had time to let it in");
         assert_eq!(allowed(500, 10, None, 600), None, "the setting does not explain the elections");
+    }
+
+    #[test]
+    fn a_session_shorter_than_a_heartbeat_excuses_only_while_brokers_are_fenced() {
+        let allowed = |session: u64, is_fenced: bool, second: u64| {
+            let mut sample = Sample::new();
+            sample.plan.cluster.config.broker_session_timeout = Duration::from_millis(session);
+            sample.plan.cluster.config.broker_heartbeat_interval = Duration::from_secs(2);
+            if is_fenced {
+                sample.event(100, Event::BrokerFenced { broker: NodeId(2) });
+            }
+            let at = Instant::START.after(Duration::from_secs(second));
+            sample.finished().fenced_again_and_again(at).map(|excuse| excuse.setting)
+        };
+        assert_eq!(allowed(1000, true, 2).as_deref(), Some("broker.session.timeout.ms=1000"));
+        assert_eq!(allowed(1000, true, 600), None, "there was time to recover");
+        assert_eq!(allowed(1000, false, 2), None, "nobody was fenced");
+        assert_eq!(allowed(9000, true, 2), None, "the setting does not explain it");
     }
 
     /// Three voters. A fault strikes the disk of the first, and then this happens to it.

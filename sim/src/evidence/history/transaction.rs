@@ -83,6 +83,13 @@ impl History {
         self.committed_read.as_ref().is_some_and(|read| !read.stable.is_empty())
     }
 
+    /// Where the next record is for a reader at `position`, as the final read found it; `position` if it found none. Compaction may
+    /// have left a gap before an open transaction, and a fetch that brings nothing moves no position.
+    pub(crate) fn behind_gap(&self, partition: &TopicPartition, position: Offset) -> Offset {
+        let mut log = self.final_reads.get(partition).into_iter().flatten();
+        log.find(|(offset, _)| position <= *offset).map_or(position, |(offset, _)| *offset)
+    }
+
     /// What somebody finds in a partition who reads it when all is over. A reader of committed records cannot be asked to have read
     /// one that was aborted: if it shows by then, its marker was lost, which is a matter of `transactions-atomic`.
     #[must_use]
@@ -102,5 +109,24 @@ impl History {
             }
         };
         all.filter(counts).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checker::sample::Sample;
+
+    #[test]
+    fn a_reader_is_behind_a_gap_only_if_the_final_read_found_a_later_record() {
+        let mut sample = Sample::new();
+        sample
+            .history
+            .final_reads
+            .insert(sample.partition.clone(), vec![(Offset(2), None), (Offset(7), None)]);
+        let next = |position: i64| sample.history.behind_gap(&sample.partition, Offset(position)).0;
+        assert_eq!(next(3), 7);
+        assert_eq!(next(2), 2, "there is a record");
+        assert_eq!(next(8), 8, "the final read got no further");
     }
 }

@@ -5,6 +5,9 @@
 //! records that had to wait for their turn were held up by the fault, also those that were due when it was long over. That ends with
 //! the first record that the client could send when it was due: then it has caught up. A client that was behind all the time has too
 //! much to do, whatever happens: only what it sent while the fault lasted counts.
+//!
+//! One client may also wait for longer than the cluster and the other clients, as when its request went to a broker that lost its
+//! power. What it sends before it has the answers to all that it sent during the fault was held up, too.
 
 use std::time::Duration;
 
@@ -25,6 +28,8 @@ pub(super) struct Turns<'a> {
     faults: &'a [Span],
     /// Those that held up the last send.
     hit: Vec<bool>,
+    /// For each fault, when the client had the answers to all that it had sent while the fault was felt.
+    answered: Vec<Instant>,
     /// The last send: its client, and when that was called.
     last: Option<(u32, Instant)>,
     /// When that client was on time last.
@@ -33,7 +38,8 @@ pub(super) struct Turns<'a> {
 
 impl<'a> Turns<'a> {
     pub(super) fn new(faults: &'a [Span]) -> Turns<'a> {
-        Turns { faults, hit: vec![false; faults.len()], last: None, on_time: None }
+        let answered = vec![Instant::START; faults.len()];
+        Turns { faults, hit: vec![false; faults.len()], answered, last: None, on_time: None }
     }
 
     /// For each fault, whether it held up this send, which is the next one of its client. `end` is that of the run.
@@ -44,6 +50,7 @@ impl<'a> Turns<'a> {
         let before = self.last.replace((client, send.invoked));
         if before.is_none_or(|(last, _)| last != client) {
             self.on_time = None;
+            self.answered.fill(Instant::START);
         }
         if !is_late {
             self.on_time = Some(send.invoked);
@@ -52,9 +59,14 @@ impl<'a> Turns<'a> {
         // What the client did between the two calls, if this one had to wait for it.
         let busy = before.filter(|(last, _)| is_late && *last == client);
         let busy = busy.map(|(_, called)| Span { start: called.min(send.invoked), end: send.invoked });
-        for (hit, felt) in self.hit.iter_mut().zip(self.faults) {
+        for ((hit, answered), felt) in self.hit.iter_mut().zip(&mut self.answered).zip(self.faults) {
             let kept_up = on_time.is_some_and(|at| at.after(LATELY) >= felt.start);
-            *hit = own.overlaps(felt) || busy.is_some_and(|busy| kept_up && *hit || busy.overlaps(felt));
+            let is_felt = own.overlaps(felt);
+            let is_queued = kept_up && (felt.start..*answered).contains(&send.intended);
+            if let Some(at) = send.completed.filter(|_| is_felt) {
+                *answered = at.max(*answered);
+            }
+            *hit = is_felt || is_queued || busy.is_some_and(|busy| kept_up && *hit || busy.overlaps(felt));
         }
         &self.hit
     }
@@ -93,6 +105,18 @@ mod tests {
     }
 
     #[test]
+    fn what_a_client_sends_while_it_still_waits_for_an_answer_from_the_fault_was_held_up_by_it() {
+        let sends = [
+            (9_000, 9_000, 25_000),
+            (9_500, 9_500, 9_510),
+            (22_000, 22_000, 25_100),
+            (25_050, 25_050, 25_110),
+        ];
+        assert_eq!(hit(&sends), [true, false, true, false]);
+        assert_eq!(hit(&[(15_000, 15_000, 20_100), sends[2]]), [true, false], "it had its answers");
+    }
+
+    #[test]
     fn who_was_never_on_time_is_not_held_up_by_a_fault_that_is_over() {
         let late = |due: u64| (due, due + 5_000, due + 5_010);
         assert_eq!(hit(&[late(1_000), late(12_000), late(19_000), late(21_000)]), [false, true, true, false]);
@@ -120,5 +144,7 @@ mod tests {
         assert_eq!(hit(&sends), [true, true]);
         sends[1].record.producer = 1;
         assert_eq!(hit(&sends), [true, false]);
+        (sends[0].completed, sends[1].invoked) = (Some(millis(25_000)), millis(21_000));
+        assert_eq!(hit(&sends), [true, false], "nor for its answers");
     }
 }

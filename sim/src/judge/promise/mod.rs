@@ -79,6 +79,7 @@
 //! | | a node is missed that cannot start, because rot, or flushes that lied or failed, have spoiled the files of its controller | allowed: that fault of the disk |
 //! | | most controllers lost their disks | allowed: `controllers` |
 //! | | a broker cannot register again, because controllers depose every idle leader | allowed: `controller.quorum.fetch.timeout.ms` |
+//! | | brokers are fenced between two heartbeats | allowed: `broker.session.timeout.ms`, also where groups stand still or rebalance without end |
 //! | | writes have heaped up and still get through | undecided: raise `settle` |
 //! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |

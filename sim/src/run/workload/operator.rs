@@ -318,8 +318,16 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
         let is_behind = |(partition, stable): (&TopicPartition, &Offset)| {
             stable.0 > 0 && committed.position(partition).is_none_or(|position| position.offset < *stable)
         };
+        let is_at_a_gap = |(partition, stable): (&TopicPartition, &Offset)| {
+            let position = committed.position(partition);
+            position.is_some_and(|at| load.history.borrow().behind_gap(partition, at.offset) >= *stable)
+        };
         while read.stable.iter().any(is_behind) {
-            for record in committed.poll(POLL).await {
+            let records = committed.poll(POLL).await;
+            if records.is_empty() && read.stable.iter().all(|end| !is_behind(end) || is_at_a_gap(end)) {
+                break;
+            }
+            for record in records {
                 let id = load.history.borrow_mut().recognise(&record);
                 read.records.entry(record.partition).or_default().insert(record.offset, id);
             }

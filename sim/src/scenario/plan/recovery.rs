@@ -56,6 +56,11 @@ impl Plan {
         self.cluster.controllers > 1 && self.cluster.config.quorum.fetch_timeout < Duration::from_millis(500)
     }
 
+    /// Whether the session of a broker ends before its next heartbeat.
+    pub(crate) fn sessions_are_too_short(&self) -> bool {
+        self.cluster.config.broker_session_timeout <= self.cluster.config.broker_heartbeat_interval
+    }
+
     /// How long a transaction may stay open that nobody ends: its coordinator aborts it after its timeout, and looks for such
     /// from time to time. A marker that went to a leader which died is sent again when that request has timed out.
     #[must_use]

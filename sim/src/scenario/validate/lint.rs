@@ -61,7 +61,7 @@ fn never_flushed(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], plan: &Plan, m
 fn fenced_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     let config = &plan.cluster.config;
     let (session, interval) = (config.broker_session_timeout, config.broker_heartbeat_interval);
-    if session > interval {
+    if !plan.sessions_are_too_short() {
         return;
     }
     let message =
