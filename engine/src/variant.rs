@@ -141,7 +141,8 @@ pub enum ControllerChange {
     /// When the old one has refused them, or has been silent for `controller.socket.timeout.ms`.
     #[default]
     AfterFailure,
-    /// When it hears of the new one. Controllers also take turns to stand for election, so that their votes do not split.
+    /// When it hears of the new one. Controllers also take turns to stand for election, so that their votes do not split. And
+    /// they take a broker back as soon as it has stopped in order, where Kafka's wait for the end of its session.
     AtOnce,
 }
 

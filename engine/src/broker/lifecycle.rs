@@ -8,6 +8,7 @@
 use super::{Broker, Call};
 use crate::epoch::BrokerEpoch;
 use crate::error::ErrorCode;
+use crate::id::NodeId;
 use crate::machine::{CallError, Effects, Wakeup};
 use crate::message::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
@@ -15,6 +16,7 @@ use crate::message::{
 };
 use crate::offset::Offset;
 use crate::time::{Duration, Instant, Now};
+use crate::variant::ControllerChange;
 
 /// How long to wait before a registration is tried again.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(100);
@@ -32,6 +34,8 @@ pub(super) struct Lifecycle {
     /// There is something to say that a heartbeat under way does not say: another follows at its answer.
     unsaid: bool,
     in_flight: bool,
+    /// The controller that has neither answered nor refused heartbeats, and since when.
+    unanswered: Option<(NodeId, Instant)>,
     next: Instant,
 }
 
@@ -44,6 +48,7 @@ impl Default for Lifecycle {
             storage_failed: false,
             unsaid: false,
             in_flight: false,
+            unanswered: None,
             next: Instant::START,
         }
     }
@@ -74,6 +79,16 @@ impl Lifecycle {
         self.next = now;
     }
 
+    /// When a broker that gives up a silent controller `now` sends a heartbeat to another one. Kafka's waits one interval for an
+    /// answer, chooses a controller, and waits one more interval. So a short session may end at the new controller before that.
+    fn after_silence(since: Instant, now: Instant, interval: Duration) -> Instant {
+        let mut timeout = since.after(interval);
+        while timeout < now && !interval.is_zero() {
+            timeout = timeout.after(interval * 2);
+        }
+        timeout.after(interval)
+    }
+
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
         (!self.in_flight).then_some((self.next, Wakeup::Heartbeat))
     }
@@ -83,6 +98,14 @@ impl Broker {
     /// Sends the registration or heartbeat that is due.
     pub(super) fn live(&mut self, now: Now, effects: &mut Effects) {
         if self.lifecycle.in_flight || now.mono < self.lifecycle.next {
+            return;
+        }
+        let controller = self.controller().0;
+        if let Some((_, since)) = self.lifecycle.unanswered.take_if(|(silent, _)| *silent != controller)
+            && self.settings.variant.controller_change == ControllerChange::AfterFailure
+        {
+            let interval = self.settings.config.broker_heartbeat_interval;
+            self.lifecycle.next = Lifecycle::after_silence(since, now.mono, interval);
             return;
         }
         self.lifecycle.in_flight = true;
@@ -101,6 +124,7 @@ impl Broker {
             }
             Some(broker_epoch) => {
                 self.lifecycle.unsaid = false;
+                self.lifecycle.unanswered.get_or_insert((controller, now.mono));
                 let request = BrokerHeartbeatRequest {
                     broker: self.settings.node,
                     broker_epoch,
@@ -147,6 +171,13 @@ impl Broker {
         self.lifecycle.in_flight = false;
         let interval = self.settings.config.broker_heartbeat_interval;
         self.lifecycle.next = now.mono.after(interval);
+        let controller = self.controller().0;
+        self.lifecycle.unanswered.take_if(|(asked, _)| match outcome {
+            Err(CallError::TimedOut) => false,
+            // The broker itself closes the connection to a controller that it has given up.
+            Err(CallError::Disconnected) => *asked == controller,
+            _ => true,
+        });
         match outcome {
             // The answer to what is no longer the whole news.
             Ok(Response::BrokerHeartbeat(BrokerHeartbeatResponse { error: ErrorCode::None, .. }))
@@ -182,12 +213,10 @@ impl Broker {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::broker::BrokerSettings;
     use crate::config::{BrokerConfig, Properties};
-    use crate::id::{Endpoint, IncarnationId, NodeId};
+    use crate::id::{Endpoint, IncarnationId};
     use crate::machine::{CallToken, Effect, Input, Machine as _};
     use crate::message::Request;
     use crate::time::Timestamp;
@@ -201,7 +230,7 @@ mod tests {
             endpoint: endpoint(1),
             rack: None,
             incarnation: IncarnationId(uuid::Uuid::from_u128(7)),
-            voters: BTreeMap::from([(NodeId(100), endpoint(100))]),
+            voters: [100, 101].map(|id| (NodeId(id), endpoint(id))).into(),
             config: BrokerConfig::from_properties(&Properties::new()).expect("defaults are valid"),
             variant: ProtocolVariant::default(),
         };
@@ -244,5 +273,29 @@ mod tests {
         let sent = heartbeats(&mut broker, at(2), answer);
         let [(_, second)] = &sent[..] else { panic!("another heartbeat at once, not {sent:?}") };
         assert!(second.want_fence);
+    }
+
+    #[test]
+    fn the_successor_of_a_silent_controller_gets_a_heartbeat_as_late_as_in_kafka() {
+        use CallError::{Disconnected, TimedOut, Unreachable};
+        use ControllerChange::{AfterFailure, AtOnce};
+        for (change, failed, error, next) in [
+            (AfterFailure, 1500, Disconnected, 4000),
+            (AfterFailure, 2000, TimedOut, 8000),
+            (AfterFailure, 1500, Unreachable, 1600),
+            (AtOnce, 1500, Disconnected, 1600),
+        ] {
+            let mut broker = broker();
+            broker.settings.variant.controller_change = change;
+            broker.lifecycle.broker_epoch = Some(BrokerEpoch(3));
+            let token = heartbeats(&mut broker, at(0), Input::Tick)[0].0;
+            broker.doubt_controller(None, &mut Effects::default());
+            heartbeats(&mut broker, at(failed), Input::Reply { token, outcome: Err(error) });
+            let mut ticks = (failed..10_000).step_by(100);
+            assert_eq!(
+                ticks.find(|millis| !heartbeats(&mut broker, at(*millis), Input::Tick).is_empty()),
+                Some(next)
+            );
+        }
     }
 }

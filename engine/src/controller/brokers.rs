@@ -11,10 +11,10 @@ use crate::message::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
     UnregisterBrokerResponse,
 };
-use crate::metadata::MetadataRecord;
+use crate::metadata::{BrokerImage, MetadataRecord};
 use crate::offset::Offset;
 use crate::time::{Duration, Instant, Now};
-use crate::variant::LastResort;
+use crate::variant::{ControllerChange, LastResort};
 
 /// How often sessions are looked at in the length of one (Kafka's `QuorumController`).
 const SESSION_CHECKS: u32 = 8;
@@ -25,6 +25,8 @@ const SESSION_CHECKS: u32 = 8;
 pub(super) struct Contact {
     /// When it was last heard of.
     last: Instant,
+    /// When its last heartbeat came, if this controller has had one.
+    heartbeat: Option<Instant>,
     /// The metadata offset it said it has applied.
     applied: Offset,
     /// It has registered and will soon say what it has.
@@ -43,6 +45,7 @@ impl Contact {
     pub(super) fn new(last: Instant) -> Contact {
         Contact {
             last,
+            heartbeat: None,
             applied: Offset::NONE,
             coming: true,
             has_old_disk: false,
@@ -62,8 +65,8 @@ enum Next {
 }
 
 impl Controller {
-    /// Accepts a broker that is unknown, fenced, on its way out or the same boot again. Another boot of a broker
-    /// whose session still lives must wait for its end: two processes may claim one id.
+    /// Accepts a broker that is unknown or the same boot again. Another boot of a broker whose session still lives
+    /// must wait for its end: two processes may claim one id.
     ///
     /// A boot that cannot name the epoch of the one before as having stopped cleanly may have lost what that one
     /// acknowledged (KIP-966): it is not eligible anywhere.
@@ -91,7 +94,7 @@ impl Controller {
                 let broker_epoch = known.epoch;
                 return Decision::reply(BrokerRegistrationResponse { error: ErrorCode::None, broker_epoch });
             }
-            if known.is_active() {
+            if self.has_session(now, request.broker, known) {
                 return refuse(ErrorCode::DuplicateBrokerRegistration);
             }
             let stopped_cleanly = request.previous_broker_epoch == known.epoch;
@@ -111,6 +114,19 @@ impl Controller {
         let broker_epoch = BrokerEpoch(self.quorum.end_offset().0);
         let response = BrokerRegistrationResponse { error: ErrorCode::None, broker_epoch }.into();
         Decision { records, response }
+    }
+
+    /// Whether the registered boot of a broker still keeps the next one out. In Kafka only time ends a session: a broker
+    /// that has stopped in order stays away as long as one that has crashed.
+    fn has_session(&self, now: Now, broker: NodeId, known: &BrokerImage) -> bool {
+        let timeout = self.settings.config.broker_session_timeout;
+        let heartbeat = self.contacts.get(&broker).and_then(|contact| contact.heartbeat);
+        match self.settings.variant.controller_change {
+            ControllerChange::AfterFailure => {
+                !known.fenced || heartbeat.is_some_and(|at| now.mono < at.after(timeout))
+            }
+            ControllerChange::AtOnce => known.is_active(),
+        }
     }
 
     /// Forgets a broker. Its partitions stay assigned to it, as in Kafka: whoever removes it for good moves them first.
@@ -147,6 +163,7 @@ impl Controller {
         let (epoch, fenced, leaving) = (known.epoch, known.fenced, known.in_controlled_shutdown);
         let contact = self.contacts.entry(request.broker).or_insert_with(|| Contact::new(now.mono));
         (contact.last, contact.applied) = (now.mono, request.current_metadata_offset);
+        contact.heartbeat = Some(now.mono);
         contact.disk_failed = request.want_fence;
         contact.coming &= !request.want_fence && request.current_metadata_offset < Offset(epoch.0);
         self.log_ends.told(request.broker, &request.log_ends);

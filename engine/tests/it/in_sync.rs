@@ -21,6 +21,8 @@ fn all_partitions_of_followers_that_come_back_are_in_sync_after_a_few_requests()
         cluster.advance(Duration::from_secs(5));
     }
     assert_eq!(cluster.isr(), [1]);
+    // Until their sessions have ended they could not register.
+    cluster.advance(Duration::from_secs(8));
     let before = cluster.sent(ApiKey::AlterPartition);
     cluster.start(2);
     cluster.start(3);

@@ -34,6 +34,33 @@ fn a_broker_whose_disk_has_failed_leaves_no_mark_of_a_clean_stop() {
     }
 }
 
+/// Kafka 4.4 refuses its registration that long. A new controller has had no heartbeat from a fenced broker.
+#[test]
+fn a_broker_that_has_stopped_in_order_waits_for_the_end_of_its_session_as_in_kafka() {
+    let (safe, served) = (ProtocolVariant::SAFE, ProtocolVariant::SERVED);
+    for (variant, is_new_controller, waits) in
+        [(safe, false, true), (safe, true, false), (served, false, false)]
+    {
+        let mut cluster = MiniCluster::new(1, 1, &[], variant);
+        cluster.start(CONTROLLER);
+        cluster.start(1);
+        cluster.advance(Duration::from_secs(1));
+        let before = cluster.broker_epoch(1);
+        cluster.stop(1);
+        cluster.advance(Duration::from_secs(1));
+        assert!(cluster.transcript.contains("1> stopped"), "{}", cluster.transcript);
+        if is_new_controller {
+            cluster.crash(CONTROLLER);
+            cluster.start(CONTROLLER);
+        }
+        cluster.start(1);
+        cluster.advance(Duration::from_secs(7));
+        assert_eq!(cluster.broker_epoch(1) == before, waits, "{}", cluster.transcript);
+        cluster.advance(Duration::from_secs(2));
+        assert_ne!(cluster.broker_epoch(1), before, "{}", cluster.transcript);
+    }
+}
+
 /// A file for each log would be two syncs for each, every minute and at every stop.
 #[test]
 fn recovery_points_are_noted_in_one_file_for_all_logs_while_a_broker_runs_and_when_it_stops() {

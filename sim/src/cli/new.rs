@@ -14,6 +14,9 @@ use crate::scenario::{self, Diagnostic, Diagnostics, codes};
 
 /// The most replicas that a trial gives its topic: each has a broker of its own.
 const COPIES_MAX: u8 = 9;
+/// The time of each broker in the rolling restart of `new.toml`, and the most that it is stretched to.
+const RESTART_SECONDS: u64 = 12;
+const RESTART_SECONDS_MAX: u64 = 120;
 
 /// What `trial` calls its scenario.
 pub(super) const TRIAL: &str = "trial";
@@ -158,7 +161,9 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
     let of_offsets = copies(settings, "offsets.topic.replication.factor")?;
     let copies = copies(settings, "default.replication.factor")?;
     text = text.replace("replication = 3", &format!("replication = {copies}"));
-    text = text.replace("brokers = 3", &format!("brokers = {}", copies.max(of_offsets).max(3)));
+    let brokers = copies.max(of_offsets).max(3);
+    text = text.replace("brokers = 3", &format!("brokers = {brokers}"));
+    text = with_time_to_restart(&text, brokers, restart_seconds(settings)?);
     Ok(text.replace(
         "#commit\n",
         if commits_itself(settings)? {
@@ -167,6 +172,27 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
             ""
         },
     ))
+}
+
+/// How long it takes until a broker that is restarted is in sync again: it stops with its second heartbeat, and is let back in when
+/// its session is over. Never less than with the defaults.
+fn restart_seconds(settings: &Settings) -> Result<u64, String> {
+    let Some(file) = &settings.broker else { return Ok(RESTART_SECONDS) };
+    let millis = |name, default: u32| -> Result<u64, String> {
+        Ok(value_in(file, name)?.and_then(|value| value.trim().parse().ok()).unwrap_or(default).into())
+    };
+    let away = millis("broker.heartbeat.interval.ms", 2_000)? + millis("broker.session.timeout.ms", 9_000)?;
+    Ok((away.div_ceil(1000) + 1).clamp(RESTART_SECONDS, RESTART_SECONDS_MAX))
+}
+
+/// Gives each broker so many seconds in the rolling restart, and moves what follows: an operator waits for one before the next.
+fn with_time_to_restart(text: &str, brokers: u8, each: u64) -> String {
+    let more = u64::from(brokers) * each - 3 * RESTART_SECONDS;
+    let mut text = text.replace(&format!("stagger = \"{RESTART_SECONDS}s"), &format!("stagger = \"{each}s"));
+    for (before, seconds) in [("duration = \"", 110), ("at = \"", 100), ("at = \"", 80), ("time >= ", 63)] {
+        text = text.replace(&format!("{before}{seconds}s"), &format!("{before}{}s", seconds + more));
+    }
+    text
 }
 
 /// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.

@@ -425,9 +425,13 @@ fn disks_that_are_replaced_too_fast_are_no_matter_of_the_replication_factor() {
 
 #[test]
 fn brokers_that_are_back_within_their_session_wait_for_it_and_not_for_each_other() {
-    let setting = |changes| setting_of_outage(&judged("two-down-for-a-moment.toml", changes, &[1, 2]));
+    let setting =
+        |changes: &[(&str, &str)]| setting_of_outage(&judged("two-down-for-a-moment.toml", changes, &[1, 2]));
     assert_eq!(setting(&[]), "broker.session.timeout.ms=9000");
     assert_eq!(setting(&[("\"6s\"", "\"20s\"")]), "min.insync.replicas=2");
+    let in_order = ("\"crash\"", "\"restart\"\nstagger = \"2s\"");
+    assert_eq!(setting(&[in_order, ("\"6s\"", "\"1s\"")]), "broker.session.timeout.ms=9000");
+    assert_eq!(setting(&[in_order, ("\"6s\"", "\"20s\"")]), "min.insync.replicas=2");
 }
 
 #[test]

@@ -48,7 +48,8 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
     let session = plan.cluster.config.broker_session_timeout;
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
-    if is_one_session && waited_to_register(run, &steps, outage, awaited.least.1) {
+    let was_refused = is_one_session && waited_to_register(run, &steps, outage, awaited.least.1);
+    if was_refused || kept_out(&run.view, partition, outage, session) {
         return Some(format!("broker.session.timeout.ms={}", session.as_millis()));
     }
     if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
@@ -148,6 +149,24 @@ fn waited_to_register(run: &RunOutcome, steps: &[Step<'_>], outage: Span, least:
     // If enough others went on, nobody waited for them.
     let down_at_once = !too_few(&run.view, before.isr, least.min(before.isr.len()), outage).is_zero();
     down_at_once && !some_down(fenced.at, outage.end)
+}
+
+/// Whether the outage ended with the return of a replica that had stopped in order and was running again for most of it: the
+/// controller refused it until its old session was over.
+fn kept_out(view: &ClusterView, partition: &TopicPartition, outage: Span, session: Duration) -> bool {
+    let Some(state) = view.partitions.get(partition) else { return false };
+    let before_the_end = || view.happenings.iter().rev().skip_while(|it| it.at > outage.end);
+    state.replicas.keys().any(|replica| {
+        let is_registered = |what: &What| matches!(what, What::Event(Event::BrokerRegistered { broker, .. }) if broker == replica);
+        let last = |wanted: fn(&What) -> bool| before_the_end().find(|it| it.node == Some(*replica) && wanted(&it.what));
+        let registered = before_the_end().find(|it| is_registered(&it.what));
+        let (stopped, started) = (last(|what| matches!(what, What::Stopped)), last(|what| matches!(what, What::Started)));
+        let (Some(stopped), Some(started), Some(registered)) = (stopped, started, registered) else { return false };
+        let waits_from = started.at.max(outage.start);
+        (stopped.at..=stopped.at.after(session + HEARD_WITHIN)).contains(&registered.at)
+            && registered.at >= waits_from.after(outage.length() / 2)
+            && registered.at.after(REJOINS_WITHIN) >= outage.end
+    })
 }
 
 /// What is missing if too few machines ran for most of the time.

@@ -128,6 +128,19 @@ fn files_that_have_changed_places_get_no_verdict() {
 }
 
 #[test]
+fn the_rolling_restart_waits_for_each_broker_whatever_its_session() {
+    let folder = folder("session");
+    fs::write(folder.join("b.properties"), "broker.session.timeout.ms=18000\ndefault.replication.factor=4\n")
+        .expect("written");
+    good(&folder, &["new", "slow", "--broker", "b.properties"]);
+    let written = fs::read_to_string(folder.join("slow.toml")).expect("written");
+    for line in ["stagger = \"21s\"", "time >= 111s", "at = \"128s\"", "at = \"148s\"", "duration = \"158s\""]
+    {
+        assert!(written.contains(line), "{line}: {written}");
+    }
+}
+
+#[test]
 fn an_included_file_may_have_a_byte_order_mark() {
     let folder = folder("marked");
     fs::write(folder.join("part.toml"), "\u{feff}# From Windows\r\n[cluster]\r\nbrokers = 5\r\n")

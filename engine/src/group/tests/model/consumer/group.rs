@@ -278,7 +278,7 @@ impl Consumer {
     pub(super) fn remove(&mut self, ticket: u64, instance: &str) {
         let mut group = self.desk.durable().clone();
         let answer = |error| Answer::Told(error);
-        if group.epoch == 0 {
+        if !self.exists() {
             return self.desk.answer(ticket, answer(ErrorCode::UnknownMemberId));
         }
         match group.owner(instance).cloned() {
