@@ -62,7 +62,7 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
             self.changed.clear();
         }
         let number = self.background.begun + 1;
-        if !matches!(op, DiskOp::Sync { .. }) {
+        if !matches!(op, DiskOp::Sync { .. } | DiskOp::Read { .. } | DiskOp::ReadToSend { .. }) {
             self.changed.insert(file.name.clone(), number);
         }
         if let DiskOp::Rename { to, .. } = &op {
@@ -219,7 +219,7 @@ mod tests {
     fn passes((later, later_is_back): &(DiskOp, bool), (earlier, earlier_is_back): &(DiskOp, bool)) -> bool {
         let (DiskOp::Append { file, .. } | DiskOp::Read { file, .. }) = later else { return false };
         let is_unchanged = match earlier {
-            DiskOp::Sync { .. } => true,
+            DiskOp::Sync { .. } | DiskOp::Read { .. } => true,
             DiskOp::Rename { file: from, to } => from != file && *to != file.name,
             other => other.file().is_some_and(|changed| changed != file),
         };

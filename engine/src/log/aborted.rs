@@ -148,8 +148,12 @@ impl PartitionLog {
 
     /// Makes the notes of the active segment durable, if it has any.
     pub(super) fn sync_aborted(&self, io: &mut LogIo) {
-        let base = self.active().base;
-        if self.aborted.0.last().is_some_and(|last| last.file == base) {
+        self.sync_aborted_of(self.active().base, io);
+    }
+
+    /// Likewise, of the segment that begins at `base`.
+    pub(super) fn sync_aborted_of(&self, base: Offset, io: &mut LogIo) {
+        if self.aborted.0.iter().rfind(|it| it.file <= base).is_some_and(|last| last.file == base) {
             io.push(DiskOp::Sync { file: self.aborted_file(base) }, LogCompletion::Housekeeping);
         }
     }

@@ -15,7 +15,7 @@
 //! truth: whatever else is missing or damaged is built anew from them.
 //!
 //! In memory are the sparse indexes (an entry for every `index.interval.bytes`) and the exact places of the last few
-//! batches. A closed segment is synced, as Kafka does it, but by the queue of its directory: appends wait for it.
+//! batches. A closed segment is synced, as Kafka does it, in the background: appends do not wait for it.
 //!
 //! Only [`PartitionLog::recover`] is asynchronous: it runs at boot, before anything is promised to anybody.
 //!

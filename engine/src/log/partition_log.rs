@@ -399,6 +399,7 @@ impl PartitionLog {
     /// gigabyte that takes seconds. A power loss meanwhile may leave the new segment without the end of the old one, and recovery
     /// ends the log at that gap.
     pub(super) fn roll(&mut self, io: &mut LogIo) {
+        self.sync_cut(io);
         io.in_background(|io| {
             self.active_mut().write_indexes(io);
             self.sync(io);
@@ -447,12 +448,21 @@ impl PartitionLog {
         }
     }
 
+    /// Syncs the log if a cut is not durable yet. Appends have to wait for this: after a power loss the records that were cut could
+    /// be back in front of a newer segment, and recovery cannot tell.
+    pub(super) fn sync_cut(&mut self, io: &mut LogIo) {
+        if self.cut_unsynced.is_some() {
+            self.sync(io);
+        }
+    }
+
     /// Begins a sync that appends do not wait for (`flush.ms`). False if an earlier one is still under way: they would pile up
     /// on a slow disk.
     pub(crate) fn sync_in_background(&mut self, io: &mut LogIo) -> bool {
         let is_syncing =
             self.synced_in == Some(self.generation) && self.progress.durable() < self.unflushed_from;
         if !is_syncing {
+            self.sync_cut(io);
             io.in_background(|io| self.sync(io));
         }
         !is_syncing

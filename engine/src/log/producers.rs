@@ -2,8 +2,9 @@
 //!
 //! A snapshot is taken when a segment begins, and with a clean shutdown. Its name is the offset up to which it
 //! counts, so the snapshot at the base of the oldest segment holds what deleted segments said. Reading a log back
-//! starts with the latest one and takes in every batch behind it: nothing after a clean shutdown, at most the active
-//! segment otherwise. Older ones are read only to find aborted transactions that their index has lost.
+//! starts with the latest one and takes in every batch behind it: nothing after a clean shutdown, otherwise the active
+//! segment and those that were not synced yet. Older ones are read only to find aborted transactions that their index
+//! has lost.
 
 use super::io::{LogCompletion, LogIo};
 use super::partition_log::PartitionLog;

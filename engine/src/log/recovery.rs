@@ -132,9 +132,13 @@ impl PartitionLog {
         }
         let noted = owner.and_then(|topic| points.of(&log.partition, topic));
         let mut notes = log.read_notes(disk, start, shutdown, noted).await?;
+        let mut cut = None;
+        if log.has_lost_first_segment(disk, &files, &notes).await? {
+            let bytes = log.set_segments_aside(disk, &std::mem::take(&mut files)).await?;
+            cut = Some(RecoveryCut { at: start, bytes, reason: GAP_BETWEEN_SEGMENTS });
+        }
         let base = files.first().map_or(start, |(base, _)| *base);
         log = PartitionLog::starting_at(log.partition, settings, base);
-        let mut cut = None;
         if !files.is_empty() {
             cut = loop {
                 if let Reading::Done(cut) = log.read_segments(disk, &files, &notes).await? {
@@ -258,6 +262,23 @@ impl PartitionLog {
             gaps_before,
             compacted_before,
         })
+    }
+
+    /// Whether a power loss took the first segment before it was synced, and left a later one. The log must then end at that gap,
+    /// too: if it began behind it, it would count as in sync without its first records. The first segment had been synced if there
+    /// is a recovery point behind the start, or a snapshot behind the segment. Then somebody has deleted it.
+    async fn has_lost_first_segment<D: Disk>(
+        &self,
+        disk: &D,
+        files: &[(Offset, u64)],
+        notes: &Notes,
+    ) -> Result<bool, DiskError> {
+        match files.first() {
+            Some((base, _)) if *base > notes.start && notes.scan_from <= notes.start => {
+                Ok(read_file(disk, &self.snapshot_file(*base)).await?.is_none())
+            }
+            _ => Ok(false),
+        }
     }
 
     /// Reads the segments in order into the log; cuts at the first thing that is wrong.
@@ -408,6 +429,17 @@ impl PartitionLog {
                 segment.sync_indexes(&mut io);
             }
             known.extend([offsets, times]);
+        }
+        // The snapshot is the last step of a roll. Without it the indexes may be in the page cache only, and nobody else syncs them.
+        let rolled = self.snapshots.last().copied().unwrap_or(Offset::ZERO);
+        for segment in self.segments.iter().take(closed).filter(|segment| segment.end > rolled) {
+            segment.sync_indexes(&mut io);
+            self.sync_aborted_of(segment.base, &mut io);
+        }
+        if closed > 0 && self.active().base > rolled {
+            // Retention may take the closed segments, and with them all that is known of their producers.
+            self.sync_aborted(&mut io);
+            self.snapshot_producers(&mut io);
         }
         for (name, _) in disk.list(&self.directory).await? {
             let file = FileName::new(&self.directory, &name);

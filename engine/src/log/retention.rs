@@ -33,6 +33,10 @@ impl PartitionLog {
         }
         let count = self.deletable(now, high_watermark.min(self.progress.submitted()));
         let end = count.checked_sub(1).and_then(|last| self.segments.get(last))?.end;
+        if count == self.segments.len() {
+            // The roll would do this in the background.
+            self.sync_cut(io);
+        }
         io.in_background(|io| self.delete_oldest(count, end, io)).then_some(end)
     }
 

@@ -230,7 +230,7 @@ pub type DiskOutcome = Result<DiskDone, DiskError>;
 pub struct DiskToken(pub u64);
 
 /// A disk. The caller keeps the order within a directory: it starts an operation when the one before it ended. Only an append or a
-/// read may run beside one other operation: a sync, or an operation on another file.
+/// read may run beside one other operation: a sync, a read, or an operation on another file.
 pub trait Disk: Clone + 'static {
     /// Performs one operation.
     fn execute(&self, op: DiskOp) -> impl Future<Output = DiskOutcome>;

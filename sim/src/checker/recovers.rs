@@ -27,6 +27,9 @@ use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{GroupView, Phase, What};
 use crate::scenario::Guarantee;
 
+/// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
+const SYNCS_TO_ROLL: i64 = 4;
+
 /// The checker.
 #[derive(Debug, Default)]
 pub struct Recovers;
@@ -166,7 +169,7 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
     Some(state)
 }
 
-/// How long the syncs take that `flush.messages` has heaped up on the busiest disk when the load is over.
+/// How long the syncs take that `flush.messages` and `segment.ms` have heaped up on the busiest disk when the load is over.
 fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
     for (partition, state) in &run.view.partitions {
@@ -175,13 +178,16 @@ fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
         };
         let Some((_, leader)) = state.legitimate_leader() else { continue };
         let by_count = leader.end().0 / topic.config.log.flush_messages.max(1);
-        let own = by_count.min(i64::try_from(leader.log.len()).unwrap_or(i64::MAX));
+        let batches = i64::try_from(leader.log.len()).unwrap_or(i64::MAX);
+        let flushes = if run.plan.protocol.flushes == Flushes::Shared { 0 } else { by_count.min(batches) };
+        let millis = i64::try_from(run.plan.run.duration.as_millis()).unwrap_or(i64::MAX);
+        let rolls = (millis / topic.config.log.segment_millis.max(1)).min(leader.end().0);
+        let own = flushes + rolls * SYNCS_TO_ROLL;
         state.replicas.keys().for_each(|broker| *syncs.entry(*broker).or_default() += own);
     }
     let most = u32::try_from(syncs.into_values().max().unwrap_or(0)).unwrap_or(u32::MAX);
     let work = run.plan.cluster.disk.fsync.at(0.5).saturating_mul(most);
-    let left = work.saturating_sub(run.plan.run.duration);
-    if run.plan.protocol.flushes == Flushes::Shared { Duration::ZERO } else { left }
+    work.saturating_sub(run.plan.run.duration)
 }
 
 /// Whether all sends without an outcome are of clients that send more than their quota.

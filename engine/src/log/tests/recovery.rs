@@ -79,6 +79,21 @@ fn after_a_crash_the_epochs_are_synced_before_the_batches_that_they_vouch_for() 
 }
 
 #[test]
+fn a_log_whose_first_segment_was_never_synced_does_not_begin_with_the_second() {
+    let bench = Bench::with_three_segments();
+    bench.disk.remove(DIRECTORY, SEGMENTS[0]);
+    let (log, cut) = recover(&bench.disk.fork(), bench.settings);
+    assert_eq!((log.start_offset(), log.lacks_start(), cut), (Offset(4), true, None), "it was synced");
+
+    for snapshot in &bench.log.snapshots {
+        bench.disk.remove(DIRECTORY, &bench.log.snapshot_file(*snapshot).name);
+    }
+    let (log, cut) = recovers_for_good(&bench.disk, bench.settings);
+    assert_eq!((log.start_offset(), log.end_offset(), log.lacks_start()), (Offset(0), Offset(0), false));
+    assert_eq!(cut.map(|cut| cut.at), Some(Offset(0)));
+}
+
+#[test]
 fn a_recovered_log_goes_on_where_it_ended() {
     let mut bench = Bench::with_three_segments();
     bench.log = bench.recover().0;
@@ -86,6 +101,34 @@ fn a_recovered_log_goes_on_where_it_ended() {
     bench.perform_all();
     assert_eq!(id.base, Offset(12));
     assert_eq!(bench.recover().0.end_offset(), Offset(13));
+}
+
+#[test]
+fn after_a_crash_during_a_roll_the_indexes_of_the_closed_segment_are_synced() {
+    let (mut bench, producer) = (Bench::new(1), crate::id::ProducerId(1));
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(Timestamp(1), None, None, &[]);
+    builder.set_producer(producer, 0, 0);
+    builder.set_transactional();
+    let abort =
+        crate::record::EndMarker { commit: false, coordinator_epoch: 0 }.batch(producer, 0, Timestamp(1));
+    for batch in [RecordBatch::parse(builder.build()).expect("built"), abort, batch(1, 1)] {
+        bench.log.append_as_leader(batch, LeaderEpoch(0), &mut bench.io);
+    }
+    bench.perform_all();
+    let synced_indexes = || -> Vec<String> {
+        let disk = Watched(bench.disk.clone(), Rc::default());
+        block_on(PartitionLog::recover(&disk, partition(), bench.settings, Shutdown::Unclean))
+            .expect("nothing fails");
+        disk.1.take().into_iter().filter(|name| name.ends_with("index")).collect()
+    };
+    assert!(synced_indexes().is_empty(), "every roll was finished");
+    bench.disk.remove(DIRECTORY, "00000000000000000002.snapshot");
+    assert_eq!(
+        synced_indexes(),
+        ["index", "timeindex", "txnindex"].map(|kind| format!("00000000000000000001.{kind}"))
+    );
+    assert!(synced_indexes().is_empty(), "a new snapshot has finished it");
 }
 
 #[test]

@@ -129,6 +129,29 @@ fn a_segment_that_was_cut_is_synced_before_the_next_begins() {
 }
 
 #[test]
+fn appends_wait_for_the_first_sync_after_a_cut_and_for_no_other() {
+    let reasons: [fn(&mut Bench); 3] = [
+        |bench| assert_eq!(bench.append(9, 7, 2).base, bench.log.active().base),
+        |bench| assert!(bench.log.sync_in_background(&mut bench.io)),
+        |bench| assert!(bench.log.enforce_retention(Timestamp(1 << 50), Offset(12), &mut bench.io).is_some()),
+    ];
+    for reason in reasons {
+        for is_cut in [true, false] {
+            let mut bench = bench();
+            if is_cut {
+                bench.truncate(2);
+                bench.perform_all();
+            }
+            reason(&mut bench);
+            let mut operations = bench.io.into_operations();
+            let waits = operations
+                .any(|(op, _, is_in_background)| !is_in_background && matches!(op, DiskOp::Sync { .. }));
+            assert_eq!(waits, is_cut);
+        }
+    }
+}
+
+#[test]
 fn a_cut_below_the_higher_of_two_points_is_noted() {
     let mut bench = bench();
     bench.log.checkpoint_recovery_point(&mut bench.io);
