@@ -318,7 +318,10 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
         return Some(Reason::NoCoordinator);
     }
     let interval = group.table.config.membership.as_ref().map(|member| member.max_poll_interval)?;
-    if until.since(from) > interval
+    // What waits for another task keeps no member from its next poll.
+    let works_aside = group.table.group.as_ref().is_some_and(|group| group.commit == Commit::AutoAsync);
+    if !works_aside
+        && until.since(from) > interval
         && group.lives.iter().any(|life| has_slow_poll(life, run, interval, (from, until)))
     {
         return Some(Reason::SlowPoll);
@@ -591,6 +594,19 @@ mod tests {
         let excuse =
             sample.sample.allows(&GroupsProgress, &finding.violations[0]).expect("a setting allows it");
         assert_eq!(excuse.setting, "max.poll.interval.ms=3000, max.poll.records=500");
+    }
+
+    #[test]
+    fn work_in_another_task_makes_no_poll_slow() {
+        let is_blamed = |commit: Commit| {
+            let mut sample = sample();
+            sample.sample.plan.consumers[0].group.as_mut().expect("a group").commit = commit;
+            let life = sample.life("billing-0", "a");
+            sample.owns(life, 0, 1, (0, None));
+            sample.works(life, 0, (2_000, 9_000));
+            sample.finish(GroupsProgress).violations.iter().any(|it| it.text.contains("max.poll.interval.ms"))
+        };
+        assert_eq!((is_blamed(Commit::Auto), is_blamed(Commit::AutoAsync)), (true, false));
     }
 
     #[test]

@@ -164,6 +164,26 @@ mod tests {
     }
 
     #[test]
+    fn of_changes_that_are_told_at_once_the_last_one_counts() {
+        let violated = |changes: &[&str]| {
+            let mut sample = GroupSample::new();
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            for change in changes {
+                if *change == "in" {
+                    sample.joined(19, "a", None);
+                } else {
+                    sample.expelled(19, "a");
+                }
+            }
+            sample.owns(other, 0, 2, (20, None));
+            sample.owns(one, 0, 1, (21, Some(60)));
+            sample.finish(SingleOwnerPerGeneration).violated()
+        };
+        assert_eq!([violated(&["in", "out"]), violated(&["out", "in", "out"])], [0, 0]);
+        assert_eq!([violated(&["out", "in"]), violated(&["in", "out", "in"])], [1, 1], "it is a member");
+    }
+
+    #[test]
     fn a_later_epoch_without_a_member_shows_that_it_has_left() {
         let violated = |changes: &[(&str, &str)], epoch: i32, members: &[&str]| {
             let mut sample = GroupSample::with(changes);

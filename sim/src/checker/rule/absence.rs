@@ -38,7 +38,7 @@ impl FinishedRun<'_> {
                 // It hears of a rebalance with its next heartbeat, whose answer takes a while, too.
                 let unaware = config.heartbeat_interval.saturating_mul(2);
                 longest_batch(&group, old, rebalance) + unaware >= interval
-                    || self.was_hindered(&group, old, rebalance, unaware)
+                    || self.was_hindered(&group, old, rebalance)
             }),
         };
         // Who reads what it was never assigned has no epoch.
@@ -58,7 +58,6 @@ impl FinishedRun<'_> {
         group: &Group<'_>,
         owner: &Interval<'_>,
         (from, until): (Instant, Instant),
-        usual: Duration,
     ) -> bool {
         let lately = |at: Instant| from.since(at) < group.table.config.request_timeout;
         let log = self.log_of_group(group.id);
@@ -69,16 +68,9 @@ impl FinishedRun<'_> {
         let moved = loads.next().and(last).map(|load| load.at);
 
         let mut needed: Vec<NodeId> = last.and_then(|load| load.node).into_iter().collect();
-        // It commits before it joins, and that waits for the copies of the log. How long auto-commit took is not known.
-        let commit = group.table.group.as_ref().map(|group| group.commit);
-        let mut waits = owner
-            .life
-            .commits
-            .iter()
-            .map(|one| one.answered.unwrap_or(until).min(until).since(one.sent.max(from)));
-        if matches!(commit, Some(Commit::Auto | Commit::AutoAsync)) || waits.any(|wait| wait > usual) {
-            needed.extend(self.holders(&log));
-        }
+        // The heartbeat that tells it of the rebalance waits until the copies of the log have what any group wrote
+        // before, and so does the commit before it joins.
+        needed.extend(self.holders(&log));
 
         self.faults.iter().any(|fault| {
             let Some(began) = fault.began.filter(|began| *began < until) else { return false };
@@ -183,15 +175,9 @@ mod tests {
             verdict(&sample)
         };
         let by_hand = Commit::AfterProcessing;
-        let waits = |sample: &mut GroupSample| sample.commits(0, 0, 1, (1_100, None));
         assert_eq!(struck(1, by_hand, |_| {}), ALLOWED);
-        assert_eq!(struck(2, by_hand, |_| {}), "Broken", "nothing waited for the copy");
-        assert_eq!([struck(2, by_hand, waits), struck(2, Commit::Auto, |_| {})], [ALLOWED; 2]);
-        assert_eq!(
-            [struck(4, by_hand, waits), struck(4, Commit::Auto, |_| {})],
-            ["Broken"; 2],
-            "it has no copy"
-        );
+        assert_eq!(struck(2, Commit::Never, |_| {}), ALLOWED, "its heartbeats wait for the copy");
+        assert_eq!(struck(4, Commit::Auto, |_| {}), "Broken", "it has no copy");
         assert_eq!(struck(4, by_hand, |sample| sample.becomes_coordinator(500, 2)), ALLOWED);
         assert_eq!(
             struck(4, by_hand, |sample| sample.becomes_coordinator(5_000, 2)),

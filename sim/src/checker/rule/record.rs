@@ -76,6 +76,38 @@ fn acknowledged_and_gone(
     }
     let epoch = run.epoch_of_batch(partition, offset, given);
     run.too_many_copies_lost(partition, offset, Some(epoch))
+        .or_else(|| below_an_older_start(run, partition, offset, epoch))
+}
+
+/// Whether what epoch `own` wrote at an offset lies below the start of a later leader, which had deleted an older record there that
+/// the others gave up. A follower asks only for what comes behind its log, so it gets in sync without the new record.
+fn below_an_older_start(
+    run: &FinishedRun<'_>,
+    wanted: &TopicPartition,
+    offset: Offset,
+    own: LeaderEpoch,
+) -> Option<Excuse> {
+    let state = run.partition(wanted)?;
+    let happenings = || run.view.happenings.iter();
+    let later_leaders = happenings().filter(|it| {
+        matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > own)
+    });
+    let mut kept = later_leaders.filter_map(|led| Some((led.at, state.held(led.node?, offset, led.at)?)));
+    let (_, had) = kept.find(|(led, had)| {
+        // If it followed while it still had the older record, it should have cut that.
+        let followed = state.appends.iter().find(|it| it.broker == had.broker && it.batch.epoch >= own);
+        let time = had.at..followed.map_or(*led, |it| it.at.min(*led));
+        let deleted = happenings().filter(|it| it.node == Some(had.broker) && time.contains(&it.at)).find(|it| {
+            matches!(&it.what, What::Event(Event::LogStart { partition, log_start }) if partition == wanted && *log_start > offset)
+        });
+        // If the new record had been deleted by then, that deletion has to answer for it.
+        had.batch.epoch < own && deleted.is_some_and(|it| !state.was_replaced(offset, had.batch.epoch, it.at))
+    })?;
+    let old = had.batch.epoch;
+    let given_up = run.unclean_between(wanted, old, own).then(unclean);
+    let given_up = given_up.or_else(|| run.too_many_copies_lost(wanted, offset, Some(old)))?;
+    let so = "Its offset was used again. A replica whose log already began behind it never copied the new record, and led later.";
+    Some(Excuse::new(given_up.setting, format!("{} {so}", given_up.sentence)))
 }
 
 /// Whether a record may have been acknowledged with the place of an older one: a coordinator that has lost the newest epochs of a
@@ -449,6 +481,47 @@ mod tests {
             "Broken",
             "it followed and did not cut"
         );
+    }
+
+    #[test]
+    fn a_record_may_lie_below_the_start_of_a_leader_that_deleted_what_was_lost_there() {
+        fn delete(sample: &mut Sample, broker: i32) {
+            let partition = sample.partition.clone();
+            sample.event(broker, Event::LogStart { partition, log_start: Offset(1) });
+        }
+        // Brokers 2 and 3 give a record up and commit another in its place. Broker 1 keeps the first, and leads again.
+        let verdict = |loses_it: fn(&mut Sample), then: fn(&mut Sample)| {
+            let mut sample = led();
+            ALL.iter().for_each(|broker| sample.append(*broker, 0, 0, 0, *broker == 1));
+            loses_it(&mut sample);
+            sample.elect(2, 1, &[2, 3]);
+            let sent = sample.tick();
+            [2, 3].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 2));
+            sample.acknowledge(2, 0, 1, Acks::All, &[2, 3]);
+            sample.acked(0, 0);
+            sample.history.sends[0][0].invoked = sent;
+            then(&mut sample);
+            sample.elect(1, 2, &ALL);
+            sample.log_is(&[]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        let both: fn(&mut Sample) =
+            |sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+        let one: fn(&mut Sample) = |sample| {
+            sample.power_cycle(2, 0);
+            sample.truncate(3, 0);
+        };
+        let follows_first: fn(&mut Sample) = |sample| {
+            sample.append(1, 1, 1, 1, false);
+            delete(sample, 1);
+        };
+        let leader_first: fn(&mut Sample) =
+            |sample| [2, 1].into_iter().for_each(|broker| delete(sample, broker));
+        assert_eq!(verdict(both, |sample| delete(sample, 1)), NOT_FLUSHED);
+        assert_eq!(verdict(one, |sample| delete(sample, 1)), "Broken", "a copy was left");
+        assert_eq!(verdict(both, |_| {}), "Broken", "nothing was deleted");
+        assert_eq!(verdict(both, follows_first), "Broken", "it followed and did not cut");
+        assert_eq!(verdict(both, leader_first), "Broken", "the new record was deleted too early");
     }
 
     #[test]

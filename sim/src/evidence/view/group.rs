@@ -49,6 +49,9 @@ pub struct GroupView {
     perhaps_left: BTreeMap<String, LeaveReason>,
     /// Members that an assignment was stored without, and that came back because the log lost it: when they were out.
     forgotten: Vec<(String, Range<Instant>)>,
+    /// Who came back at the very time at which it had left. A log that was slow commits many changes at once, and their
+    /// times do not tell their order.
+    back_at_once: Vec<Departure>,
     /// The last epoch that a coordinator has told of; `None` for a classic group, whose members join before anything is stored.
     stored_epoch: Option<i32>,
     /// Who told of commits and assignments, by time: a deposed coordinator that is alone in sync goes on storing them.
@@ -223,7 +226,14 @@ impl GroupView {
         let before = self.departures.partition_point(|departure| departure.at < at);
         let mut departures = self.departures.iter().take(before).rev();
         let Some(left) = departures.find(|departure| departure.member == member) else { return false };
-        let back = |arrival: &Arrival| arrival.member == member && left.at <= arrival.at && arrival.at <= at;
+        // It may have left several times at that instant: it is back if it came back as often.
+        let times =
+            |list: &[Departure]| list.iter().filter(|it| it.member == member && it.at == left.at).count();
+        let since_then = |arrival: &Arrival| {
+            left.at < arrival.at
+                || left.at == arrival.at && times(&self.back_at_once) >= times(&self.departures)
+        };
+        let back = |arrival: &Arrival| arrival.member == member && arrival.at <= at && since_then(arrival);
         !self.arrivals.iter().any(back)
     }
 
@@ -323,6 +333,8 @@ impl GroupView {
                 });
             }
             Event::GroupMemberJoined { member, instance, .. } => {
+                let mut just_now = self.departures.iter().rev().take_while(|left| left.at == at);
+                self.back_at_once.extend(just_now.find(|left| left.member == *member).cloned());
                 self.members.insert(member.clone(), instance.clone());
                 self.arrivals.push(Arrival { at, member: member.clone(), instance: instance.clone() });
                 self.note_size(at);
