@@ -12,7 +12,8 @@ pub type Lease = Arc<()>;
 /// Bytes of an open file. They do not change while the range lives: who hands one out sees to that.
 #[derive(Clone, Debug)]
 pub struct FileRange {
-    file: Arc<File>,
+    /// None only while the range is dropped: the real disk may have it closed on another thread.
+    pub(crate) file: Option<Arc<File>>,
     position: u64,
     length: usize,
     _lease: Lease,
@@ -22,13 +23,16 @@ impl FileRange {
     /// `length` bytes of `file` from `position` on.
     #[must_use]
     pub fn new(file: Arc<File>, position: u64, length: usize, lease: Lease) -> FileRange {
-        FileRange { file, position, length, _lease: lease }
+        FileRange { file: Some(file), position, length, _lease: lease }
     }
 
     /// The open file.
+    ///
+    /// # Panics
+    /// Never: a range has its file as long as it lives.
     #[must_use]
     pub fn file(&self) -> &File {
-        &self.file
+        self.file.as_deref().expect("a range has its file")
     }
 
     /// The first byte.
@@ -46,7 +50,8 @@ impl FileRange {
 
 impl PartialEq for FileRange {
     fn eq(&self, other: &FileRange) -> bool {
-        Arc::ptr_eq(&self.file, &other.file) && (self.position, self.length) == (other.position, other.length)
+        std::ptr::eq(self.file(), other.file())
+            && (self.position, self.length) == (other.position, other.length)
     }
 }
 

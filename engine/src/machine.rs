@@ -262,7 +262,7 @@ pub trait Machine {
 
     /// Whether the disk operation with this token may run in the background. It waits for all before it in its directory, like
     /// any other. But a later append or read that is not in the background waits for it only if it changes that very file; syncs and reads
-    /// change none. Asked when the operation is handed over.
+    /// change none. A read that waits for it goes into the background, too. Asked when the operation is handed over.
     fn is_in_background(&self, _token: DiskToken) -> bool {
         false
     }

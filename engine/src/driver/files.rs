@@ -48,6 +48,12 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
             }
             _ => self.background.begun,
         };
+        if matches!(op, DiskOp::Read { .. } | DiskOp::ReadToSend { .. })
+            && self.background.ended.count.get() < behind
+        {
+            // It reads what a compaction is putting in place. Appends must not queue behind it meanwhile.
+            return self.perform_in_background(token, op);
+        }
         let execution = self.background.after(behind, self.disk.clone(), op);
         self.foreground.perform(token, execution, &self.spawner, &self.inbox);
     }
@@ -69,6 +75,13 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
             self.changed.insert(to.clone(), number);
         }
         let execution = self.foreground.after(self.foreground.begun, self.disk.clone(), op);
+        // A compaction asks for its next chunk in the step that works on the last one. If that were read at once, the loop would
+        // go from chunk to chunk for seconds without looking at a socket.
+        let spawner = self.spawner.clone();
+        let execution = Box::pin(async move {
+            spawner.give_way().await;
+            execution.await
+        });
         self.background.perform(token, execution, &self.spawner, &self.inbox);
     }
 }
@@ -237,7 +250,12 @@ mod tests {
                 let running = bench.running.borrow().len() as u64;
                 if running == 0 || rng.below(2) == 0 {
                     let (op, is_in_background) = (draw(&mut rng), rng.below(2) == 0);
-                    open.insert(DiskToken(number), (op.clone(), is_in_background));
+                    let plain = (op.clone(), false);
+                    let waits = |earlier: &(DiskOp, bool)| {
+                        earlier.1 && earlier.0.file().is_some() && !passes(&plain, earlier)
+                    };
+                    let joins = matches!(op, DiskOp::Read { .. }) && open.values().any(waits);
+                    open.insert(DiskToken(number), (op.clone(), is_in_background || joins));
                     match is_in_background {
                         true => directory.perform_in_background(DiskToken(number), op),
                         false => directory.perform(DiskToken(number), op),

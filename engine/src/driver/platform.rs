@@ -115,6 +115,12 @@ pub trait Spawner: Clone + 'static {
     fn take_turns(&self) -> impl Future<Output = ()> {
         std::future::ready(())
     }
+
+    /// Asked before work that can wait: ends after the requests that have arrived had their turn. In a simulation it ends at
+    /// once, for the same reason.
+    fn give_way(&self) -> impl Future<Output = ()> {
+        std::future::ready(())
+    }
 }
 
 /// The four together.

@@ -36,6 +36,9 @@ use tokio::sync::Notify;
 
 use super::platform::{Platform, Spawner};
 
+/// Turns of all tasks in which a request is read, handled and answered, with one to spare.
+const TURNS_OF_A_REQUEST: usize = 4;
+
 /// Sockets, files, clocks and tasks of one process. Clones are the same process.
 #[derive(Clone)]
 pub struct RealPlatform {
@@ -101,6 +104,12 @@ impl Spawner for LocalSpawner {
 
     async fn take_turns(&self) {
         tokio::task::consume_budget().await;
+    }
+
+    async fn give_way(&self) {
+        for _ in 0..TURNS_OF_A_REQUEST {
+            tokio::task::yield_now().await;
+        }
     }
 }
 
@@ -195,6 +204,71 @@ mod tests {
         }));
         let before = last.0.get().expect("the call was over");
         assert!(before < FILES / 2, "{before} files were written before");
+    }
+
+    const CHUNKS: u64 = 20;
+
+    /// Asks for each operation when the last one has ended, as a compaction does.
+    struct Cleaner {
+        is_in_background: bool,
+        ended: Rc<std::cell::Cell<u64>>,
+    }
+
+    impl Machine for Cleaner {
+        fn step(&mut self, _now: Now, input: Input, effects: &mut Effects) {
+            self.ended.update(|ended| ended + u64::from(matches!(input, Input::Disk { .. })));
+            let file = FileName::new(&"orders-0".into(), "a.log.cleaned");
+            let op = DiskOp::Append { file, parts: vec!["chunk".into()] };
+            effects.push(Effect::Disk { token: DiskToken(self.ended.get()), op });
+        }
+
+        fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
+            None
+        }
+
+        fn may_stop(&self) -> bool {
+            self.ended.get() == CHUNKS
+        }
+
+        fn is_in_background(&self, _token: DiskToken) -> bool {
+            self.is_in_background
+        }
+
+        fn invariants(&self) {}
+    }
+
+    impl Observer<Cleaner> for Last {
+        fn note(&self, _now: Now, _event: &Event) {}
+
+        fn stepped(&self, _now: Now, _cleaner: &Cleaner) {}
+    }
+
+    #[test]
+    fn other_tasks_run_between_any_two_operations_in_the_background() {
+        for is_in_background in [true, false] {
+            let folder = test_folder("gives-way");
+            let ended = Rc::new(std::cell::Cell::new(0));
+            let seen = Rc::new(std::cell::RefCell::new(std::collections::BTreeSet::new()));
+            let (cleaner, noted) = (Cleaner { is_in_background, ended: ended.clone() }, seen.clone());
+            let runtime =
+                tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+            runtime.block_on(tokio::task::LocalSet::new().run_until(async {
+                let spawner = LocalSpawner::default();
+                spawner.spawn("other", async move {
+                    while ended.get() < CHUNKS {
+                        noted.borrow_mut().insert(ended.get());
+                        tokio::task::yield_now().await;
+                    }
+                });
+                let platform =
+                    RealPlatform::new(TcpNetwork::default(), FileDisk::new(&folder, |_| ()), spawner);
+                let name = "broker-1".to_owned();
+                let node =
+                    Node::new(platform, cleaner, Listener::Broker, name, 1 << 20, Rc::new(Last::default()));
+                node.run(nobody(), &ShutdownSignal::new()).await.expect("a free port");
+            }));
+            assert_eq!(seen.take().into_iter().eq(0..CHUNKS), is_in_background);
+        }
     }
 
     /// Makes its calls to one broker in one lane, and stops at the first reply.

@@ -1,44 +1,81 @@
 //! Which offset each key was written at last (Kafka's `SkimpyOffsetMap`).
 //!
 //! Kafka's map holds a hash of each key, this one the key. Both are bounded: what does not fit is compacted in another
-//! go.
+//! go. All keys lie in one buffer: millions of allocations would take twice the memory, and stop the broker when they are freed.
 
-use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
-use bytes::Bytes;
+use hashbrown::HashTable;
 
 use crate::offset::Offset;
 
 /// What an entry counts besides its key: that of Kafka's map without the hash's collisions.
 const ENTRY_BYTES: usize = 24;
 
-/// The latest offset of each key.
+/// The latest offset of each key. Nothing goes through it in order, so no result depends on a hash.
 #[derive(Clone, Default, Debug)]
 pub(super) struct OffsetMap {
-    latest: BTreeMap<Bytes, Offset>,
-    bytes: usize,
+    /// Differs between compactions, so that nobody can prepare keys that collide.
+    salt: i64,
+    keys: Vec<u8>,
+    entries: HashTable<Entry>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry {
+    /// Kept, so that the table grows without reading a key.
+    hash: u32,
+    length: u32,
+    start: usize,
+    latest: Offset,
+}
+
+impl Entry {
+    fn has(&self, key: &[u8], keys: &[u8]) -> bool {
+        keys.get(self.start..self.start + self.length as usize) == Some(key)
+    }
+}
+
+/// The table takes the place from the low bits and a tag from the high ones.
+fn spread(hash: u32) -> u64 {
+    u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
 impl OffsetMap {
-    /// A record of `key` lies at `offset`, behind all that were put before. The key is copied: it must not hold what
-    /// was read around it.
+    /// An empty one.
+    pub(super) fn with_salt(salt: i64) -> OffsetMap {
+        OffsetMap { salt, ..OffsetMap::default() }
+    }
+
+    /// A record of `key` lies at `offset`, behind all that were put before.
     pub(super) fn put(&mut self, key: &[u8], offset: Offset) {
-        if let Some(latest) = self.latest.get_mut(key) {
-            *latest = offset;
+        let hash = self.hash(key);
+        if let Some(entry) = self.entries.find_mut(spread(hash), |entry| entry.has(key, &self.keys)) {
+            entry.latest = offset;
             return;
         }
-        self.bytes += key.len() + ENTRY_BYTES;
-        self.latest.insert(Bytes::copy_from_slice(key), offset);
+        let length = u32::try_from(key.len()).expect("a batch has less than 2 GiB");
+        let entry = Entry { hash, length, start: self.keys.len(), latest: offset };
+        self.entries.insert_unique(spread(hash), entry, |entry| spread(entry.hash));
+        self.keys.extend_from_slice(key);
     }
 
     /// Where `key` was written last; none if it was not put.
     pub(super) fn latest(&self, key: &[u8]) -> Option<Offset> {
-        self.latest.get(key).copied()
+        let entry = self.entries.find(spread(self.hash(key)), |entry| entry.has(key, &self.keys));
+        entry.map(|entry| entry.latest)
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "any 32 bits of a hash will do")]
+    fn hash(&self, key: &[u8]) -> u32 {
+        let mut hasher = DefaultHasher::new();
+        (self.salt, key).hash(&mut hasher);
+        hasher.finish() as u32
     }
 
     /// How much memory it takes, about.
     pub(super) fn bytes(&self) -> usize {
-        self.bytes
+        self.keys.len() + self.entries.len() * ENTRY_BYTES
     }
 }
 
@@ -57,5 +94,18 @@ mod tests {
             (Some(Offset(3)), Some(Offset(2)), None)
         );
         assert_eq!(map.bytes(), 2 * (1 + ENTRY_BYTES));
+    }
+
+    #[test]
+    fn it_answers_as_a_sorted_map_does_while_it_grows() {
+        let mut rng = crate::rng::Rng::from_seed(1);
+        let (mut map, mut model) = (OffsetMap::with_salt(7), std::collections::BTreeMap::new());
+        for offset in (0..20_000).map(Offset) {
+            // Short keys of few letters: one is often the beginning of another, or empty.
+            let key: Vec<u8> = (0..rng.below(14)).map(|_| u8::from(rng.below(2) == 0)).collect();
+            assert_eq!(map.latest(&key), model.get(&key).copied());
+            map.put(&key, offset);
+            model.insert(key, offset);
+        }
     }
 }

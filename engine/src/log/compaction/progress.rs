@@ -63,7 +63,7 @@ impl Compaction {
             buffers,
             from,
             to,
-            keys: OffsetMap::default(),
+            keys: OffsetMap::with_salt(now.0),
             transactions: Transactions::default(),
             rewriting: None,
             segment,

@@ -54,7 +54,7 @@ pub(super) use linux::{COUNT_MAX, LENT_BYTES_MIN};
 #[cfg(target_os = "linux")]
 mod linux {
     use std::fs::File;
-    use std::os::unix::fs::FileExt;
+    use std::os::unix::fs::{FileExt, MetadataExt};
     use std::sync::Arc;
 
     use super::{BatchSearch, DiskDone, FileDisk, FileName, Lending, io};
@@ -64,6 +64,20 @@ mod linux {
     pub(in super::super) const LENT_BYTES_MIN: u64 = 32 * 1024;
     /// Most ranges that live at a time: each may keep a file open that nobody else has open.
     pub(in super::super) const COUNT_MAX: usize = 128;
+
+    /// A deleted file is freed by whoever closes it last, and for a gigabyte that takes some tenths of a second.
+    impl Drop for FileRange {
+        fn drop(&mut self) {
+            let is_last = |file: &mut Arc<File>| {
+                Arc::strong_count(file) == 1 && file.metadata().is_ok_and(|known| known.nlink() == 0)
+            };
+            if let Some(file) = self.file.take_if(is_last)
+                && tokio::runtime::Handle::try_current().is_ok()
+            {
+                super::super::handles::close_elsewhere(file, Arc::default());
+            }
+        }
+    }
 
     impl Lending {
         fn lend(&mut self, name: &FileName, file: &Arc<File>, position: u64, length: usize) -> FileRange {

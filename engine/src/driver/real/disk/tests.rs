@@ -214,6 +214,33 @@ mod lent {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "the only other thread is kept busy")]
+    fn the_last_range_of_a_deleted_file_has_it_closed_on_another_thread() {
+        for is_deleted in [true, false] {
+            let (_root, disk, name) = with_file("disk-lent-last");
+            let range = lend(&disk, &name, 0, 100_000);
+            let open = Arc::downgrade(range.file.as_ref().expect("a file"));
+            disk.close(&name);
+            if is_deleted {
+                perform(&disk, DiskOp::Delete { file: name }).expect("deleted");
+            }
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .max_blocking_threads(1)
+                .build()
+                .expect("a runtime");
+            let (go_on, waits) = std::sync::mpsc::channel::<()>();
+            runtime.block_on(async {
+                tokio::task::spawn_blocking(move || waits.recv());
+                drop(range);
+                assert_eq!(open.strong_count() > 0, is_deleted);
+                drop(go_on);
+                elsewhere(|| Ok(())).await.expect("the thread is free again");
+            });
+            assert_eq!(open.strong_count(), 0);
+        }
+    }
+
+    #[test]
     fn a_file_is_cut_in_place_unless_bytes_behind_the_cut_were_lent() {
         for (lent, in_place) in [(60_000, true), (60_001, false)] {
             let (_root, disk, name) = with_file("disk-lent-cut");
