@@ -71,7 +71,7 @@ const GENERAL: &[Key] = &[
         "broker.session.timeout.ms",
         integer(1, INT_MAX),
         "9000",
-        "A broker silent for so long is fenced: it leads nothing and leaves every ISR.",
+        "A broker silent for so long is fenced: it leads nothing and leaves every ISR. One that restarts stays out for so long.",
     ),
     key(
         Broker,

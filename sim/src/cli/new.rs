@@ -14,7 +14,7 @@ use crate::scenario::{self, Diagnostic, Diagnostics, codes};
 
 /// The most replicas that a trial gives its topic: each has a broker of its own.
 const COPIES_MAX: u8 = 9;
-/// The time of each broker in the rolling restart of `new.toml`, and the most that it is stretched to.
+/// How long a broker is away in `new.toml`, and the most that it is stretched to.
 const RESTART_SECONDS: u64 = 12;
 const RESTART_SECONDS_MAX: u64 = 120;
 
@@ -185,14 +185,23 @@ fn restart_seconds(settings: &Settings) -> Result<u64, String> {
     Ok((away.div_ceil(1000) + 1).clamp(RESTART_SECONDS, RESTART_SECONDS_MAX))
 }
 
-/// Gives each broker so many seconds in the rolling restart, and moves what follows: an operator waits for one before the next.
+/// Lets every fault of a broker last so many seconds, and moves what follows. So each outlasts the session, and is over before the next.
 fn with_time_to_restart(text: &str, brokers: u8, each: u64) -> String {
-    let more = u64::from(brokers) * each - 3 * RESTART_SECONDS;
-    let mut text = text.replace(&format!("stagger = \"{RESTART_SECONDS}s"), &format!("stagger = \"{each}s"));
-    for (before, seconds) in [("duration = \"", 110), ("at = \"", 100), ("at = \"", 80), ("time >= ", 63)] {
-        text = text.replace(&format!("{before}{seconds}s"), &format!("{before}{}s", seconds + more));
-    }
-    text
+    let more = each - RESTART_SECONDS;
+    let restarted = more + u64::from(brokers) * each - 3 * RESTART_SECONDS;
+    // The latest first, so that no new time is taken for an old one.
+    let times = [
+        ("duration = \"", 110, restarted + 2 * more),
+        ("at = \"", 100, restarted + 2 * more),
+        ("at = \"", 80, restarted + more),
+        ("time >= ", 63, restarted),
+        ("at = \"", 26, more),
+        ("stagger = \"", RESTART_SECONDS, more),
+        ("for = \"", RESTART_SECONDS, more),
+    ];
+    times.into_iter().fold(text.to_owned(), |text, (before, seconds, later)| {
+        text.replace(&format!("{before}{seconds}s"), &format!("{before}{}s", seconds + later))
+    })
 }
 
 /// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.

@@ -134,8 +134,15 @@ fn the_rolling_restart_waits_for_each_broker_whatever_its_session() {
         .expect("written");
     good(&folder, &["new", "slow", "--broker", "b.properties"]);
     let written = fs::read_to_string(folder.join("slow.toml")).expect("written");
-    for line in ["stagger = \"21s\"", "time >= 111s", "at = \"128s\"", "at = \"148s\"", "duration = \"158s\""]
-    {
+    for line in [
+        "for = \"21s",
+        "at = \"35s",
+        "stagger = \"21s",
+        ">= 120s",
+        "at = \"146s",
+        "at = \"175s",
+        "duration = \"185s",
+    ] {
         assert!(written.contains(line), "{line}: {written}");
     }
 }
