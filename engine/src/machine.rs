@@ -267,6 +267,11 @@ pub trait Machine {
         false
     }
 
+    /// Whether the disk operation with this token may pass the background as an append does, whatever kind it is.
+    fn may_pass(&self, _token: DiskToken) -> bool {
+        false
+    }
+
     /// Checks every invariant; panics on a bug of ours.
     fn invariants(&self);
 }

@@ -62,7 +62,7 @@ use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::group;
 use crate::id::{Endpoint, IncarnationId, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
-use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, stray_directory};
+use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, Turn, stray_directory};
 use crate::machine::{CallError, CallToken, Effect, Effects, Input, Lane, Machine, RequestContext, Wakeup};
 use crate::message::{Request, Response, TopicIds, first_by_id};
 use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
@@ -82,6 +82,8 @@ pub const STOPPING: &str = "the broker is shutting down";
 
 /// Set in the token of a disk operation that may run in the background.
 const IN_BACKGROUND: u64 = 1 << 63;
+/// Set in the token of one that may pass those.
+const PASSING: u64 = 1 << 62;
 
 /// What a broker is born with.
 #[derive(Clone, Debug)]
@@ -601,9 +603,13 @@ impl Broker {
     }
 
     fn submit(&mut self, partition: &TopicPartition, io: LogIo, effects: &mut Effects) {
-        for (op, completion, is_in_background) in io.into_operations() {
+        for (op, completion, turn) in io.into_operations() {
             let DiskToken(number) = self.disk_token();
-            let token = DiskToken(if is_in_background { number | IN_BACKGROUND } else { number });
+            let token = DiskToken(match turn {
+                Turn::InOrder => number,
+                Turn::Passing => number | PASSING,
+                Turn::Background => number | IN_BACKGROUND,
+            });
             self.taking_over.begins(token, partition, completion);
             self.disk.insert(token, DiskWait::Log(partition.clone(), completion));
             effects.push(Effect::Disk { token, op });
@@ -746,6 +752,10 @@ impl Machine for Broker {
 
     fn is_in_background(&self, token: DiskToken) -> bool {
         token.0 & IN_BACKGROUND != 0
+    }
+
+    fn may_pass(&self, token: DiskToken) -> bool {
+        token.0 & PASSING != 0
     }
 
     fn invariants(&self) {

@@ -1,5 +1,6 @@
-//! Disk operations: those of one directory are performed one after the other, in the order they were emitted. Only appends and
-//! reads may pass what runs in the background ([`Machine::is_in_background`](crate::machine::Machine::is_in_background)).
+//! Disk operations: those of one directory are performed one after the other, in the order they were emitted. Only appends, reads
+//! and what the machine names may pass what runs in the background
+//! ([`Machine::is_in_background`](crate::machine::Machine::is_in_background)).
 //!
 //! So a directory has two queues, and an operation may have to wait until the other queue has come to a certain place. It is
 //! tried at once if its queue is idle: page-cache writes and cached reads of most disks are done by then, and cost no task a
@@ -42,8 +43,18 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
 
     /// Performs an operation after all before it that it may not pass; its end arrives in the mailbox.
     pub(super) fn perform(&mut self, token: DiskToken, op: DiskOp) {
-        let behind = match &op {
-            DiskOp::Append { file, .. } | DiskOp::Read { file, .. } | DiskOp::ReadToSend { file, .. } => {
+        match op {
+            DiskOp::Append { .. } | DiskOp::Read { .. } | DiskOp::ReadToSend { .. } => {
+                self.perform_passing(token, op);
+            }
+            _ => self.perform_behind(self.background.begun, token, op),
+        }
+    }
+
+    /// Performs an operation that waits only for that in the background which changes its file.
+    pub(super) fn perform_passing(&mut self, token: DiskToken, op: DiskOp) {
+        let behind = match op.file() {
+            Some(file) if !matches!(op, DiskOp::Rename { .. }) => {
                 self.changed.get(&file.name).copied().unwrap_or(0)
             }
             _ => self.background.begun,
@@ -54,6 +65,11 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
             // It reads what a compaction is putting in place. Appends must not queue behind it meanwhile.
             return self.perform_in_background(token, op);
         }
+        self.perform_behind(behind, token, op);
+    }
+
+    /// Performs an operation in the foreground, when `behind` of the background have ended.
+    fn perform_behind(&mut self, behind: u64, token: DiskToken, op: DiskOp) {
         let execution = self.background.after(behind, self.disk.clone(), op);
         self.foreground.perform(token, execution, &self.spawner, &self.inbox);
     }
@@ -177,6 +193,7 @@ mod tests {
     use futures_util::{FutureExt as _, StreamExt as _};
 
     use super::*;
+    use crate::log::Turn;
     use crate::rng::Rng;
     use crate::storage::{DiskDone, DiskError, FileName};
 
@@ -228,15 +245,19 @@ mod tests {
         }
     }
 
-    /// The rule of `Machine::is_in_background`, for one pair.
-    fn passes((later, later_is_back): &(DiskOp, bool), (earlier, earlier_is_back): &(DiskOp, bool)) -> bool {
-        let (DiskOp::Append { file, .. } | DiskOp::Read { file, .. }) = later else { return false };
+    /// The rules of `Machine::is_in_background` and `Machine::may_pass`, for one pair.
+    fn passes((later, turn): &(DiskOp, Turn), (earlier, earlier_turn): &(DiskOp, Turn)) -> bool {
+        let ((DiskOp::Append { file, .. } | DiskOp::Read { file, .. }, Turn::InOrder | Turn::Passing)
+        | (DiskOp::Sync { file } | DiskOp::Delete { file }, Turn::Passing)) = (later, turn)
+        else {
+            return false;
+        };
         let is_unchanged = match earlier {
             DiskOp::Sync { .. } | DiskOp::Read { .. } => true,
             DiskOp::Rename { file: from, to } => from != file && *to != file.name,
             other => other.file().is_some_and(|changed| changed != file),
         };
-        *earlier_is_back && !later_is_back && is_unchanged
+        *earlier_turn == Turn::Background && is_unchanged
     }
 
     #[test]
@@ -249,16 +270,24 @@ mod tests {
             for number in 0..100 {
                 let running = bench.running.borrow().len() as u64;
                 if running == 0 || rng.below(2) == 0 {
-                    let (op, is_in_background) = (draw(&mut rng), rng.below(2) == 0);
-                    let plain = (op.clone(), false);
-                    let waits = |earlier: &(DiskOp, bool)| {
-                        earlier.1 && earlier.0.file().is_some() && !passes(&plain, earlier)
+                    let op = draw(&mut rng);
+                    let turn = match rng.below(4) {
+                        0 => Turn::InOrder,
+                        1 => Turn::Passing,
+                        _ => Turn::Background,
+                    };
+                    let plain = (op.clone(), Turn::InOrder);
+                    let waits = |earlier: &(DiskOp, Turn)| {
+                        earlier.1 == Turn::Background
+                            && earlier.0.file().is_some()
+                            && !passes(&plain, earlier)
                     };
                     let joins = matches!(op, DiskOp::Read { .. }) && open.values().any(waits);
-                    open.insert(DiskToken(number), (op.clone(), is_in_background || joins));
-                    match is_in_background {
-                        true => directory.perform_in_background(DiskToken(number), op),
-                        false => directory.perform(DiskToken(number), op),
+                    open.insert(DiskToken(number), (op.clone(), if joins { Turn::Background } else { turn }));
+                    match turn {
+                        Turn::InOrder => directory.perform(DiskToken(number), op),
+                        Turn::Passing => directory.perform_passing(DiskToken(number), op),
+                        Turn::Background => directory.perform_in_background(DiskToken(number), op),
                     }
                 } else {
                     let chosen = usize::try_from(rng.below(running)).expect("small");

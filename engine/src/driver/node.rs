@@ -181,6 +181,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             Effect::Disk { token, op } if self.machine.is_in_background(token) => {
                 self.directory(op.directory()).perform_in_background(token, op);
             }
+            Effect::Disk { token, op } if self.machine.may_pass(token) => {
+                self.directory(op.directory()).perform_passing(token, op);
+            }
             Effect::Disk { token, op } => self.directory(op.directory()).perform(token, op),
             Effect::Note(event) => self.observer.note(now, &event),
         }

@@ -53,12 +53,23 @@ pub enum LogCompletion {
     Housekeeping,
 }
 
+/// What an operation waits for in its directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Turn {
+    /// For all before it.
+    InOrder,
+    /// See [`Machine::may_pass`](crate::machine::Machine::may_pass).
+    Passing,
+    /// See [`Machine::is_in_background`](crate::machine::Machine::is_in_background).
+    Background,
+}
+
 /// Operations in the order in which they must be performed, each with its meaning.
 #[derive(Debug, Default)]
 pub struct LogIo {
     pending: Vec<(DiskOp, LogCompletion)>,
-    /// Those that later appends and reads need not wait for.
-    background: Vec<Range<usize>>,
+    /// Those that are not simply in order. The outermost range comes last, and counts.
+    turns: Vec<(Range<usize>, Turn)>,
 }
 
 impl LogIo {
@@ -67,25 +78,31 @@ impl LogIo {
         self.pending.push((op, completion));
     }
 
-    /// What `emit` adds may run in the background: see [`Machine::is_in_background`](crate::machine::Machine::is_in_background).
+    /// What `emit` adds may run in the background.
     pub(super) fn in_background<T>(&mut self, emit: impl FnOnce(&mut LogIo) -> T) -> T {
+        self.in_turn(Turn::Background, emit)
+    }
+
+    /// What `emit` adds has this turn.
+    pub(super) fn in_turn<T>(&mut self, turn: Turn, emit: impl FnOnce(&mut LogIo) -> T) -> T {
         let first = self.pending.len();
         let result = emit(self);
-        self.background.push(first..self.pending.len());
+        self.turns.push((first..self.pending.len(), turn));
         result
     }
 
     /// Takes all operations in order, leaving the buffer empty with its memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, (DiskOp, LogCompletion)> {
-        self.background.clear();
+        self.turns.clear();
         self.pending.drain(..)
     }
 
-    /// All operations in order, each with whether it may run in the background.
-    pub(crate) fn into_operations(self) -> impl Iterator<Item = (DiskOp, LogCompletion, bool)> {
-        let LogIo { pending, background } = self;
+    /// All operations in order, each with its turn.
+    pub(crate) fn into_operations(self) -> impl Iterator<Item = (DiskOp, LogCompletion, Turn)> {
+        let LogIo { pending, turns } = self;
         pending.into_iter().enumerate().map(move |(place, (op, completion))| {
-            (op, completion, background.iter().any(|range| range.contains(&place)))
+            let special = turns.iter().rfind(|(range, _)| range.contains(&place));
+            (op, completion, special.map_or(Turn::InOrder, |(_, turn)| *turn))
         })
     }
 

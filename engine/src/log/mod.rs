@@ -55,6 +55,7 @@ pub use clean_shutdown::{leave_clean_shutdown, take_clean_shutdown};
 pub use compaction::{Compacted, CompactionBuffers};
 pub use epoch_cache::{EpochCache, EpochCheckpointError, EpochEnd, EpochEntry};
 pub use foreign::{name_before_stray, stray_directory};
+pub(crate) use io::Turn;
 pub use io::{LogCompletion, LogIo};
 pub use owner::FILE as OWNER_FILE;
 pub use partition_log::{AppendError, PartitionLog, directory_of};

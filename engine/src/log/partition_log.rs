@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::aborted::AbortedIndex;
 use super::compaction::CompactionState;
 use super::epoch_cache::{EpochCache, EpochEnd};
-use super::io::{LogCompletion, LogIo};
+use super::io::{LogCompletion, LogIo, Turn};
 use super::owner::{self, Owner};
 use super::producer_state::ProducerStates;
 use super::recovery_point::OwnPoint;
@@ -87,6 +87,8 @@ pub struct PartitionLog {
     pub(super) unflushed_from: Offset,
     /// The generation in which that was. The ends of syncs of an earlier one are not heard any more.
     synced_in: Option<u64>,
+    /// When so much is durable, a flush needs nothing of what is in the background, and does not wait for it.
+    pub(super) flushes_pass_from: Offset,
     /// What the disk says of how much is durable, or more.
     pub(super) recovery_point: Offset,
     pub(super) own_point: OwnPoint,
@@ -138,6 +140,7 @@ impl PartitionLog {
             sharing: Flushes::Each,
             unflushed_from: start,
             synced_in: None,
+            flushes_pass_from: Offset::ZERO,
             recovery_point: Offset::ZERO,
             own_point: OwnPoint::Absent,
             cut_unsynced: None,
@@ -285,7 +288,7 @@ impl PartitionLog {
     pub fn sync_epochs(&mut self, io: &mut LogIo) {
         if self.epoch_file == EpochFile::Written {
             let file = FileName::new(&self.directory, EPOCH_CHECKPOINT);
-            io.push(DiskOp::Sync { file }, LogCompletion::EpochsSynced);
+            io.in_turn(Turn::Passing, |io| io.push(DiskOp::Sync { file }, LogCompletion::EpochsSynced));
             self.epoch_file = EpochFile::Durable;
         }
     }
@@ -366,7 +369,8 @@ impl PartitionLog {
             Flushes::Shared => self.flushes.front(),
         };
         if next.is_some_and(|(_, end)| *end > self.unflushed_from) {
-            self.sync(io);
+            let may_pass = self.progress.durable() >= self.flushes_pass_from;
+            io.in_turn(if may_pass { Turn::Passing } else { Turn::InOrder }, |io| self.sync(io));
         }
     }
 
@@ -402,7 +406,7 @@ impl PartitionLog {
         self.sync_cut(io);
         io.in_background(|io| {
             self.active_mut().write_indexes(io);
-            self.sync(io);
+            self.sync_before_flushes(io);
             self.active().sync_indexes(io);
             self.sync_aborted(io);
             let segment = Segment::new(&self.directory, self.end_offset());
@@ -448,6 +452,14 @@ impl PartitionLog {
         }
     }
 
+    /// A sync in the background. A flush counts on what it makes durable, so none may pass it.
+    fn sync_before_flushes(&mut self, io: &mut LogIo) {
+        if self.synced_in != Some(self.generation) || self.unflushed_from < self.end_offset() {
+            self.flushes_pass_from = self.flushes_pass_from.max(self.end_offset());
+        }
+        self.sync(io);
+    }
+
     /// Syncs the log if a cut is not durable yet. Appends have to wait for this: after a power loss the records that were cut could
     /// be back in front of a newer segment, and recovery cannot tell.
     pub(super) fn sync_cut(&mut self, io: &mut LogIo) {
@@ -463,7 +475,7 @@ impl PartitionLog {
             self.synced_in == Some(self.generation) && self.progress.durable() < self.unflushed_from;
         if !is_syncing {
             self.sync_cut(io);
-            io.in_background(|io| self.sync(io));
+            io.in_background(|io| self.sync_before_flushes(io));
         }
         !is_syncing
     }
@@ -575,7 +587,9 @@ impl PartitionLog {
     fn write_epochs(&mut self, io: &mut LogIo) {
         let file = FileName::new(&self.directory, EPOCH_CHECKPOINT);
         if self.epoch_file != EpochFile::Absent {
-            io.push(DiskOp::Truncate { file: file.clone(), length: 0 }, LogCompletion::Housekeeping);
+            // A new leader must not wait until a full segment is synced.
+            let empty = DiskOp::Truncate { file: file.clone(), length: 0 };
+            io.in_turn(Turn::Passing, |io| io.push(empty, LogCompletion::Housekeeping));
         }
         io.push(DiskOp::Append { file, parts: vec![self.epochs.encode()] }, LogCompletion::Housekeeping);
         self.epoch_file = EpochFile::Written;

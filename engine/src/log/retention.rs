@@ -6,7 +6,7 @@
 
 use super::checkpoint::Checkpoint;
 use super::io::LogIo;
-use super::partition_log::PartitionLog;
+use super::partition_log::{EpochFile, PartitionLog};
 use super::segment::Segment;
 use crate::offset::Offset;
 use crate::storage::Progress;
@@ -90,6 +90,10 @@ impl PartitionLog {
         }
         assert!(to <= self.end_offset(), "{}: the log cannot start at {to}", self.partition);
         (self.start, self.lacks_start) = (to, false);
+        if to > self.progress.durable() || self.epoch_file == EpochFile::Written {
+            // From now on the records before the start and the epochs count as durable, which is true only when the files below are written.
+            self.flushes_pass_from = self.flushes_pass_from.max(self.end_offset().plus(1));
+        }
         self.progress.deleted_before(to);
         io.in_background(|io| {
             Checkpoint::LogStart.write(&self.directory, &self.partition, to, io);

@@ -1,5 +1,7 @@
 //! Sends an answer part by part: what lies in memory gathered, what lies in files from the page cache (`sendfile`).
 //!
+//! What is not in the page cache is read into it on another thread first: a reader of old records must not stop the loop.
+//!
 //! Files are Linux only; elsewhere the disk hands out none.
 
 use std::io;
@@ -30,15 +32,28 @@ pub(super) async fn send(stream: &mut TcpStream, mut parts: Parts) -> io::Result
 
 #[cfg(target_os = "linux")]
 mod files {
-    use std::io;
+    use std::fs::File;
+    use std::io::{self, IoSliceMut};
+    use std::ops::Range;
+    use std::os::unix::fs::FileExt as _;
 
     use bytes::Buf;
-    use rustix::fs::sendfile;
+    use rustix::fs::{Advice, fadvise, sendfile};
+    use rustix::io::{Errno, ReadWriteFlags, preadv2};
     use rustix::net::{SendFlags, send};
     use tokio::io::Interest;
     use tokio::net::TcpStream;
 
+    use tokio::sync::Semaphore;
+
+    use crate::driver::real::disk::{LOADS_MAX, elsewhere};
     use crate::file_range::FileRange;
+
+    /// So many bytes are looked for in the page cache at a time.
+    const PIECE_BYTES: u64 = 2 << 20;
+
+    /// Many readers of old records must leave threads for syncs.
+    static LOADS: Semaphore = Semaphore::const_new(LOADS_MAX);
 
     /// Sends what comes before a file. It waits in the socket for the file's first bytes, so that it makes no packet
     /// of its own although the socket delays nothing.
@@ -53,9 +68,16 @@ mod files {
 
     /// Sends a range of a file.
     pub(super) async fn send_range(stream: &TcpStream, range: &FileRange) -> io::Result<()> {
-        let mut position = range.position();
-        let mut left = range.length();
-        while left > 0 {
+        let end = range.position() + range.length() as u64;
+        let (mut position, mut cached) = (range.position(), range.position());
+        while position < end {
+            if position == cached {
+                cached = end.min(position + PIECE_BYTES);
+                if !is_cached(range.file(), &(position..cached)) {
+                    load(range.clone(), position..cached).await?;
+                }
+            }
+            let left = usize::try_from(cached - position).map_err(io::Error::other)?;
             let sent = stream
                 .async_io(Interest::WRITABLE, || {
                     Ok(sendfile(stream, range.file(), Some(&mut position), left)?)
@@ -64,9 +86,36 @@ mod files {
             if sent == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "a log file was cut from outside"));
             }
-            left -= sent.min(left);
         }
         Ok(())
+    }
+
+    /// Whether both ends of a piece are in the page cache, and so most likely all of it. True if the file system cannot tell.
+    pub(super) fn is_cached(file: &File, piece: &Range<u64>) -> bool {
+        [piece.start, piece.end - 1].into_iter().all(|position| {
+            preadv2(file, &mut [IoSliceMut::new(&mut [0])], position, ReadWriteFlags::NOWAIT)
+                != Err(Errno::AGAIN)
+        })
+    }
+
+    /// Reads a piece of the range into the page cache. If that fails, so will the sending.
+    pub(super) async fn load(range: FileRange, piece: Range<u64>) -> io::Result<()> {
+        /// The system may read less ahead than it is asked to, but not less than this.
+        const STEP: usize = 128 << 10;
+        let _thread = LOADS.acquire().await;
+        elsewhere(move || {
+            let _ = fadvise(
+                range.file(),
+                piece.start,
+                (piece.end - piece.start).try_into().ok(),
+                Advice::WillNeed,
+            );
+            for position in piece.clone().step_by(STEP).chain([piece.end - 1]) {
+                let _ = range.file().read_at(&mut [0], position);
+            }
+            Ok(())
+        })
+        .await
     }
 }
 
@@ -150,6 +199,26 @@ mod tests {
             let position = position as usize;
             assert_eq!(partition.records, content().slice(position..position + length));
         }
+    }
+
+    #[test]
+    fn records_that_only_the_device_has_are_loaded_and_sent() {
+        let file = file("sending-cold");
+        let evict = || {
+            file.sync_all().expect("synced");
+            rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).expect("advised");
+        };
+        evict();
+        let range = FileRange::new(file.clone(), 0, 3_000_000, Lease::default());
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        runtime.block_on(files::load(range, 1_000_000..2_500_000)).expect("loaded");
+        assert!(files::is_cached(&file, &(1_000_000..2_500_000)));
+        evict();
+        let (outcome, read) = exchange(&fetched(&[(7, 2_999_000)], &file));
+        outcome.expect("all is sent");
+        let (_, response) = decode_response(ApiKey::Fetch, VERSION, read.slice(4..)).expect("a response");
+        let Response::Fetch(response) = response else { panic!("a fetch response") };
+        assert_eq!(response.topics[0].partitions[0].records, content().slice(7..2_999_007));
     }
 
     #[test]

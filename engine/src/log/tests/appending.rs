@@ -1,6 +1,7 @@
 //! Appends, segments, cursors.
 
 use super::*;
+use crate::log::Turn;
 
 #[test]
 fn a_leader_assigns_offsets_and_its_epoch() {
@@ -181,9 +182,8 @@ fn a_leader_of_an_older_epoch_is_a_bug_of_ours() {
 #[test]
 fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
     let in_foreground = |bench: &mut Bench| -> Vec<String> {
-        let operations = std::mem::take(&mut bench.io)
-            .into_operations()
-            .filter(|(_, _, is_in_background)| !is_in_background);
+        let operations =
+            std::mem::take(&mut bench.io).into_operations().filter(|(_, _, turn)| *turn != Turn::Background);
         operations.map(|(op, ..)| op.to_string().split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()
     };
     let append = "append orders-0/00000000000000000012.log";
@@ -200,4 +200,45 @@ fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
     bench.log.configure(LogSettings { flush_messages: 1, ..bench.settings });
     bench.append(2, 6, 3);
     assert_eq!(in_foreground(&mut bench), [append.to_owned(), append.replace("append", "sync")]);
+}
+
+/// The turns of the operations that have been emitted since the last time, but for appends and the background.
+fn turns_of_syncs_and_cuts(bench: &mut Bench) -> Vec<Turn> {
+    let operations = std::mem::take(&mut bench.io).into_operations();
+    let others = operations.filter(|(op, ..)| !matches!(op, DiskOp::Append { .. }));
+    others.map(|(_, _, turn)| turn).filter(|turn| *turn != Turn::Background).collect()
+}
+
+#[test]
+fn a_new_leader_does_not_wait_for_the_background() {
+    let mut bench = Bench::with_three_segments();
+    bench.log.start_epoch(LeaderEpoch(9), &mut bench.io);
+    bench.log.sync_epochs(&mut bench.io);
+    assert_eq!(turns_of_syncs_and_cuts(&mut bench), [Turn::Passing; 2]);
+}
+
+#[test]
+fn a_flush_waits_for_the_background_only_if_that_makes_earlier_records_durable() {
+    type Before = fn(&mut Bench);
+    let sync: Before = |bench| {
+        bench.log.sync(&mut bench.io);
+        bench.perform_all();
+    };
+    let delete: Before = |bench| assert!(bench.log.advance_start(Offset(11), &mut bench.io));
+    let periodic: Before = |bench| assert!(bench.log.sync_in_background(&mut bench.io));
+    let cases: [(&[Before], Turn); 5] = [
+        (&[], Turn::InOrder),
+        (&[periodic], Turn::InOrder),
+        (&[delete], Turn::InOrder),
+        (&[sync], Turn::Passing),
+        (&[sync, delete], Turn::Passing),
+    ];
+    for (number, (before, expected)) in cases.into_iter().enumerate() {
+        let mut bench = Bench::with_three_segments();
+        before.iter().for_each(|step| step(&mut bench));
+        bench.log.configure(LogSettings { flush_messages: 1, ..bench.settings });
+        // It begins a new segment.
+        bench.append(2, 6, 3);
+        assert_eq!(turns_of_syncs_and_cuts(&mut bench), [expected], "case {number}");
+    }
 }

@@ -4,6 +4,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::id::TopicId;
+use crate::log::Turn;
 use crate::log::checkpoint::Checkpoint;
 
 pub(super) const TOPIC: TopicId = TopicId(Uuid::from_u128(7));
@@ -144,8 +145,8 @@ fn appends_wait_for_the_first_sync_after_a_cut_and_for_no_other() {
             }
             reason(&mut bench);
             let mut operations = bench.io.into_operations();
-            let waits = operations
-                .any(|(op, _, is_in_background)| !is_in_background && matches!(op, DiskOp::Sync { .. }));
+            let waits =
+                operations.any(|(op, _, turn)| turn != Turn::Background && matches!(op, DiskOp::Sync { .. }));
             assert_eq!(waits, is_cut);
         }
     }

@@ -19,7 +19,7 @@ mod tests;
 mod together;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, IoSlice, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -54,8 +54,10 @@ const SLICES_MAX: usize = 1024;
 /// Most threads that wait for the device at the same time, for one process. A file system writes what many of them wait
 /// for at once.
 const SYNCS_MAX: usize = 32;
-/// Those, and the threads that read and write for a slow disk.
-pub(super) const BLOCKING_THREADS_MAX: usize = SYNCS_MAX + pace::THREADS;
+/// Most threads that read from the device what is about to be sent.
+pub(super) const LOADS_MAX: usize = 8;
+/// Both, and the threads that read and write for a slow disk.
+pub(super) const BLOCKING_THREADS_MAX: usize = SYNCS_MAX + LOADS_MAX + pace::THREADS;
 
 /// When so many wait for the device, it is faster to have all of the file system written, whatever else there is to write.
 const CROWD: usize = 300;
@@ -75,8 +77,10 @@ struct State {
     handles: RefCell<Handles>,
     /// Files written since their last sync; a clean shutdown syncs them.
     unsynced: RefCell<BTreeSet<FileName>>,
-    /// Directories where a file appeared or went since the directory was last synced.
-    changed: RefCell<BTreeSet<Arc<str>>>,
+    /// Directories where a file appeared or went since the directory was last synced, each with the number of its last change. One stays here until its
+    /// sync has ended: a sync that passes that one must not count on it.
+    changed: RefCell<BTreeMap<Arc<str>, u64>>,
+    changes: Cell<u64>,
     lending: RefCell<Lending>,
     presence: RefCell<Presence>,
     checks: RefCell<Checks>,
@@ -102,6 +106,7 @@ impl FileDisk {
             handles: RefCell::new(Handles::new(file_limit())),
             unsynced: RefCell::default(),
             changed: RefCell::default(),
+            changes: Cell::new(0),
             lending: RefCell::default(),
             presence: RefCell::default(),
             checks: RefCell::default(),
@@ -126,7 +131,7 @@ impl FileDisk {
             outcome = outcome.and(self.told("sync", &name, file.and_then(|file| file.sync_data())));
         }
         let directories = std::mem::take(&mut *self.0.changed.borrow_mut());
-        for directory in directories {
+        for directory in directories.into_keys() {
             let name = FileName::new(&directory, "");
             outcome = outcome.and(self.told("sync", &name, sync_names(&self.0.root, &directory)));
         }
@@ -181,7 +186,7 @@ impl FileDisk {
         let create = move || create_directory(&root, &directory).and_then(|()| open_file(&path, true));
         let file = self.0.pace.call(create).await?;
         self.0.checks.borrow_mut().made(name);
-        self.0.changed.borrow_mut().insert(name.directory.clone());
+        self.note_change(&name.directory);
         self.keep(name, file).await
     }
 
@@ -252,7 +257,7 @@ impl FileDisk {
         let remove = move || fs::remove_file(path);
         match if is_large { elsewhere(remove).await } else { self.0.pace.call(remove).await } {
             Ok(()) => {
-                self.0.changed.borrow_mut().insert(name.directory.clone());
+                self.note_change(&name.directory);
                 self.remove_if_empty(&name.directory).await
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -306,21 +311,37 @@ impl FileDisk {
 
     async fn sync(&self, name: &FileName) -> io::Result<()> {
         let file = self.open(name).await?;
-        let names = self.0.changed.borrow_mut().remove(&name.directory);
-        self.0.unsynced.borrow_mut().remove(name);
+        let change = self.sync_begins(name);
         let (root, directory) = (self.0.root.clone(), name.directory.clone());
         let synced = elsewhere(move || {
             file.sync_data()?;
-            if names { sync_names(&root, &directory) } else { Ok(()) }
+            if change.is_some() { sync_names(&root, &directory) } else { Ok(()) }
         })
         .await;
-        if synced.is_err() {
-            self.0.unsynced.borrow_mut().insert(name.clone());
-            if names {
-                self.0.changed.borrow_mut().insert(name.directory.clone());
-            }
-        }
+        self.sync_ends(name, change, synced.is_ok());
         synced
+    }
+
+    /// Notes that a file is being synced. Returns the last change of its directory, if that has to be synced with it.
+    fn sync_begins(&self, name: &FileName) -> Option<u64> {
+        self.0.unsynced.borrow_mut().remove(name);
+        self.0.changed.borrow().get(&name.directory).copied()
+    }
+
+    fn sync_ends(&self, name: &FileName, change: Option<u64>, is_synced: bool) {
+        let mut changed = self.0.changed.borrow_mut();
+        if !is_synced {
+            self.0.unsynced.borrow_mut().insert(name.clone());
+        } else if changed.get(&name.directory).copied() == change {
+            changed.remove(&name.directory);
+        }
+    }
+
+    /// A file has appeared in a directory, or is gone.
+    fn note_change(&self, directory: &Arc<str>) {
+        let number = self.0.changes.get() + 1;
+        self.0.changes.set(number);
+        self.0.changed.borrow_mut().insert(directory.clone(), number);
     }
 
     /// Does with many others what would have to queue for the device. False if it has to be done alone.
@@ -336,15 +357,9 @@ impl FileDisk {
         let admitted = self.0.pace.admit().await;
         self.open(name).await?;
         drop(admitted);
-        let names = self.0.changed.borrow_mut().remove(&name.directory);
-        self.0.unsynced.borrow_mut().remove(name);
+        let change = self.sync_begins(name);
         let written = self.0.together.write(&self.0.root.join(&*name.directory)).await;
-        if !written {
-            self.0.unsynced.borrow_mut().insert(name.clone());
-            if names {
-                self.0.changed.borrow_mut().insert(name.directory.clone());
-            }
-        }
+        self.sync_ends(name, change, written);
         Ok(written)
     }
 
@@ -427,8 +442,8 @@ impl FileDisk {
             }
         }
         self.0.presence.borrow_mut().forget_directory(directory);
-        if self.0.changed.borrow_mut().remove(directory) {
-            self.0.changed.borrow_mut().insert(to.clone());
+        if self.0.changed.borrow_mut().remove(directory).is_some() {
+            self.note_change(to);
         }
         let (from, to) = (self.0.root.join(&**directory), self.0.root.join(&**to));
         self.0.pace.call(move || fs::rename(from, to)).await?;
@@ -472,7 +487,7 @@ impl Disk for FileDisk {
                 }
                 // The name was there, and the directory could not be opened to sync it.
                 Err(error) if starved && doing == "rename" && error.kind() == io::ErrorKind::NotFound => {
-                    self.0.changed.borrow_mut().insert(name.directory);
+                    self.note_change(&name.directory);
                     return Ok(DiskDone::Done);
                 }
                 outcome => return self.told(doing, &name, outcome),
@@ -629,7 +644,7 @@ fn create_directory(root: &Path, name: &str) -> io::Result<()> {
 
 /// Runs what blocks on another thread.
 #[expect(clippy::disallowed_methods, reason = "a device takes milliseconds; the loop must go on meanwhile")]
-async fn elsewhere<T: Send + 'static>(
+pub(super) async fn elsewhere<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?

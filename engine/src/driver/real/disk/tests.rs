@@ -44,6 +44,25 @@ fn what_was_written_is_there_for_the_next_process() {
 }
 
 #[test]
+fn a_new_name_is_synced_by_every_sync_that_begins_before_one_of_them_has_ended() {
+    let (_root, disk) = disk("disk-names");
+    let [old, new] = ["a.log", "b.log"].map(|name| file("orders-0", name));
+    perform(&disk, append(&old, b"one")).expect("written");
+    let first = disk.sync_begins(&old);
+    assert!(first.is_some() && disk.sync_begins(&old) == first);
+    perform(&disk, append(&new, b"two")).expect("written");
+    disk.sync_ends(&old, first, true);
+    let second = disk.sync_begins(&new);
+    disk.sync_ends(&new, second, false);
+    assert!(
+        second.is_some() && disk.sync_begins(&new) == second,
+        "the first began too early, the second failed"
+    );
+    disk.sync_ends(&new, second, true);
+    assert_eq!(disk.sync_begins(&old), None);
+}
+
+#[test]
 fn thousands_of_parts_are_one_append() {
     let (_root, disk) = disk("disk-parts");
     let name = file("orders-0", "a.log");
