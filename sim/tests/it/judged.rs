@@ -435,6 +435,20 @@ fn brokers_that_are_back_within_their_session_wait_for_it_and_not_for_each_other
 }
 
 #[test]
+fn the_recovery_time_of_a_rolling_restart_is_that_of_its_worst_moment() {
+    let status = |stagger: &str| {
+        let artifact = judged("rolling-restart.toml", &[("\"4s\"", stagger)], &[1, 2, 3]);
+        artifact.expectations[0].status
+    };
+    assert_eq!(
+        status("\"4s\""),
+        ExpectationStatus::NotMet,
+        "the first stop is short, and a later one is not"
+    );
+    assert_eq!(status("\"12s\""), ExpectationStatus::Met);
+}
+
+#[test]
 fn a_group_that_is_too_slow_is_told_what_it_lacks_whatever_else_breaks() {
     let file = "too-slow-and-a-crash.toml";
     let cause = |changes| headline(&judged(file, changes, &[1])).cause;

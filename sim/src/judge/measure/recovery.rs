@@ -3,8 +3,8 @@
 //! The recovery time (RTO) of a fault: from its start until, on every partition it hit, a send that was *wanted after
 //! the fault began* is acknowledged. The last partition where one had to wait decides: producers without keys write to
 //! one partition for a while, so another can be back long before anybody finds out. If none had to wait, it is what the
-//! first of these sends took. Some faults stop writes only after a while, as a disk does that fills up: then the time counts
-//! from the moment they stopped, if no other fault began in between.
+//! first of these sends took. Some faults stop writes only after a while, as a disk does that fills up, or once more and for
+//! longer, as a rolling restart may: then the time counts from the moment they stopped, if no other fault began in between.
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
 //! other fault hits every partition.
@@ -128,9 +128,8 @@ pub(super) fn measure(
     fired
         .map(|(fault, began)| {
             let mut recovery = of_fault(plan, run, fault, began, (usual, &lost, pauses));
-            if !recovery.stopped
-                && let Some((partition, later)) = stopped_later(run, fault, &recovery, outages, usual)
-            {
+            let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
+            if let Some((partition, later)) = stopped_later(run, fault, &recovery, outages, longer_than) {
                 recovery.counts_from = later.start;
                 recovery.first_ack = first_ack_from(run, later.end, partition);
                 recovery.stopped = true;
@@ -146,15 +145,15 @@ fn stopped_later<'a>(
     fault: &FaultRecord,
     recovery: &FaultRecovery,
     outages: &'a BTreeMap<TopicPartition, Availability>,
-    usual: Duration,
+    longer_than: Duration,
 ) -> Option<(&'a TopicPartition, Span)> {
     let began = recovery.began;
     let next = run.faults.iter().filter_map(|other| other.began).filter(|other| *other > began).min();
     let until = next.into_iter().chain(fault.ended).min().unwrap_or(Instant::from_nanos(u64::MAX));
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
     let all = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
-    let own =
-        all.filter(|(_, outage)| began < outage.start && outage.start < until && outage.length() > usual);
+    let own = all
+        .filter(|(_, outage)| began < outage.start && outage.start < until && outage.length() > longer_than);
     own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
 }
 
@@ -279,7 +278,7 @@ fn of_fault(
     }
 }
 
-/// When the partitions had their whole ISR back, having lost a part of it between the two.
+/// When the partitions had their whole ISR back, having lost a part of it between the two for the last time.
 fn isr_full(
     plan: &Plan,
     run: &RunOutcome,
@@ -291,7 +290,7 @@ fn isr_full(
         topic.map_or(usize::MAX, |topic| usize::try_from(topic.replication).unwrap_or(usize::MAX))
     };
     let mut reduced: BTreeMap<&TopicPartition, bool> = BTreeMap::new();
-    let mut lost_some = false;
+    let (mut lost_some, mut full_again) = (false, None);
     for happening in &run.view.happenings {
         let What::Event(
             Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
@@ -306,10 +305,13 @@ fn isr_full(
         if happening.at >= began {
             let any = reduced.values().any(|reduced| *reduced);
             if lost_some && !any {
-                return Some(happening.at);
+                (lost_some, full_again) = (false, Some(happening.at));
             }
             lost_some |= any && happening.at <= over;
+            if !lost_some && happening.at > over {
+                break;
+            }
         }
     }
-    None
+    full_again.filter(|_| !lost_some)
 }
