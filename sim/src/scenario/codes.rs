@@ -174,6 +174,10 @@ codes! {
     UNUSED_AXIS = "T113" local "an axis of the matrix that changes nothing":
         "A variant takes the value of an axis where `\"${axis}\"` stands, and what [matrix.set.AXIS] has for it. Without either all \
          its variants are the same, and comparing them says nothing.";
+    HASTY_RESTART = "T114" whole "a rolling restart that stops the next broker before the last one is back":
+        "A broker that is restarted is let back in only when its old session is over, however soon its process runs again: after \
+         broker.heartbeat.interval.ms and broker.session.timeout.ms, 11 s with the defaults. With a shorter `stagger` several \
+         brokers are away at once, and writes stop. If that is meant, make `stagger` shorter than `for`.";
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
-use super::super::plan::{ClusterPlan, FaultPlan, Moment, RunSettings, Strike, Trigger};
+use super::super::plan::{Action, ClusterPlan, FaultPlan, Moment, RunSettings, Strike, Trigger};
 use super::super::read::Section;
 use super::super::schema;
+use super::super::target::Target;
 use super::super::units::{self, show};
 use super::load::Load;
 use super::refer::Names;
@@ -19,6 +20,7 @@ const ADDED_MAX: u32 = 100;
 pub(super) struct Context<'a> {
     pub(super) names: &'a Names<'a>,
     pub(super) run: Option<&'a RunSettings>,
+    cluster: Option<&'a ClusterPlan>,
     /// Names of every fault of the file, right or wrong.
     pub(super) faults: &'a [String],
 }
@@ -33,7 +35,7 @@ pub(super) fn faults(
     let names = Names::of(cluster.as_ref(), load);
     let entries = top.objects(sink, "fault");
     let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();
-    let context = Context { names: &names, run, faults: &all };
+    let context = Context { names: &names, run, cluster: cluster.as_ref(), faults: &all };
     let (mut faults, mut heads) = (Vec::new(), Vec::new());
     for entry in entries {
         check_name(sink, entry, "a fault");
@@ -59,6 +61,9 @@ fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Conte
     let strikes = strike::strikes(sink, section, context.names);
     if let (Some(strikes), Some(run)) = (&strikes, context.run) {
         too_long(sink, section, trigger.as_ref(), strikes, run);
+    }
+    if let (Some(strikes), Some(cluster)) = (&strikes, context.cluster) {
+        hasty_restart(sink, section, strikes, cluster);
     }
     let line = sink.lines.line(section.head.start);
     Some(FaultPlan {
@@ -88,6 +93,29 @@ fn too_long(
             format!("`{}` lasts until {}, load ends after {}", section.path, show(end), show(run.duration));
         let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
         sink.push(node.span, problem.help("everything heals when load ends; leave `for` out to mean that"));
+    }
+}
+
+/// Restarts that look as if one broker were back before the next one stops, and it is not.
+fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike], cluster: &ClusterPlan) {
+    let away = cluster.config.broker_heartbeat_interval + cluster.config.broker_session_timeout;
+    let is_hasty = |strike: &Strike| {
+        let is_of_brokers = |target: &Target| {
+            !target.is_client() && !matches!(target, Target::Controller | Target::AllControllers)
+        };
+        let stopped = strike.duration.map(|lasts| lasts.max).unwrap_or_default();
+        strike.action == Action::Restart
+            && cluster.brokers > 1
+            && strike.targets.0.iter().all(is_of_brokers)
+            && strike.stagger.is_some_and(|stagger| stopped < stagger.min && stagger.min < away)
+    };
+    let node = section.node("stagger").or_else(|| section.node("pick"));
+    if let Some(node) = node.filter(|_| strikes.iter().any(is_hasty)) {
+        let message = format!("`{}` stops the next broker before the last one is back", section.path);
+        let label = format!("each is away for {}, however short `for` is", show(away));
+        let enough = show(away + Duration::from_secs(1));
+        let help = format!("a broker is let back in when its session is over: write stagger = \"{enough}\"");
+        sink.push(node.span, TextProblem::new(codes::HASTY_RESTART, 0..0, message).label(label).help(help));
     }
 }
 
