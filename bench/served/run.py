@@ -147,7 +147,8 @@ def main():
         ours, theirs = (measure(command, nodes, client, cases, given.rounds) for command in [tribunal, peer])
         # On clusters of its own: so many bytes would be most of the totals.
         for found, command in [] if given.noida else [(ours, tribunal), (theirs, peer)]:
-            found |= measure(command, nodes, client, LONG, given.rounds) | found
+            for key, figure in measure(command, nodes, client, LONG, given.rounds).items():
+                found.setdefault(key, figure)  # the totals stay those of the other loads
     print(f"| Load | Figure | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|")
     for key, own in ours.items():
         print("|", " | ".join([*key, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")

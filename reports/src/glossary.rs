@@ -375,7 +375,7 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "outage",
-        also: &[],
+        also: &["longest outage"],
         meaning: "Time in which no write succeeded: from the first record that was to be sent after the last \
                   acknowledgement until the next acknowledgement. A record without a key goes to another partition \
                   while one has no leader; that one still has an outage.",
@@ -476,6 +476,13 @@ pub const WORDS: &[Word] = &[
         kafka: "record, message or event",
     },
     Word {
+        word: "record to result",
+        also: &["record to result p50 / p99"],
+        meaning: "For a group that writes what it has processed: the time from the send of a record until a reader gets \
+                  its result.",
+        kafka: "",
+    },
+    Word {
         word: "recovery",
         also: &["log recovery"],
         meaning: "After a stop that was not clean a broker reads its logs from the last known good point and cuts the \
@@ -527,7 +534,8 @@ pub const WORDS: &[Word] = &[
         word: "RTO",
         also: &["recovery time"],
         meaning: "Recovery time: from the start of a fault until every partition it hit has acknowledged a \
-                  record that was to be sent after that start.",
+                  record that was to be sent after that start. If writes stop later and for longer while the fault lasts, \
+                  it is that time.",
         kafka: "",
     },
     Word {
@@ -567,7 +575,7 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "takeover",
-        also: &[],
+        also: &["takeover max", "takeover p50"],
         meaning: "From the death of a process that owned a partition of its group to the moment another member \
                   owns it. The session timeout is most of it. A static member that stops in good order counts, too: \
                   its group waits for it. So does the time since an owner hung or was cut off, if its session ended by that.",
@@ -642,6 +650,12 @@ pub const WORDS: &[Word] = &[
         kafka: "",
     },
     Word {
+        word: "unread at the end",
+        also: &[],
+        meaning: "The records that a group had not read when the run ended, in the worst seed.",
+        kafka: "consumer lag",
+    },
+    Word {
         word: "variant",
         also: &[],
         meaning: "One combination of the values of the matrix. All variants run with the same seeds.",
@@ -657,6 +671,12 @@ pub const WORDS: &[Word] = &[
         word: "virtual time",
         also: &[],
         meaning: "The clock of the simulation. A second of it takes as long as its events need to compute.",
+        kafka: "",
+    },
+    Word {
+        word: "wait for a readable record",
+        also: &["longest wait for a readable record"],
+        meaning: "Time in which a consumer without a group got nothing, although there was a record that it may read.",
         kafka: "",
     },
     Word {
@@ -699,6 +719,14 @@ mod tests {
             assert_eq!(find(asked).map(|found| found.word), Some(word));
         }
         assert_eq!(find("nothing"), None);
+    }
+
+    #[test]
+    fn the_figures_that_the_terminal_shows_are_found_by_their_names() {
+        let of_groups = crate::GROUP_FIGURES.iter().filter(|figure| figure.leads).map(|figure| figure.name);
+        for name in of_groups.chain(["longest outage", "longest wait for a readable record"]) {
+            assert!(find(name).is_some(), "{name}");
+        }
     }
 
     #[test]

@@ -108,7 +108,7 @@ fn steps(recoveries: &[(&Variant, u64, &Recovery)]) -> Markup {
     };
     let mut columns = vec![words("Fault"), words("Variant")];
     columns.extend(
-        ["Seed", "Began", "Detected", "New leader", "First ack", "ISR full", "Lag zero"].map(numbers),
+        ["Seed", "Began", "Detected", "New leader", "Writes work", "ISR full", "Lag zero"].map(numbers),
     );
     let caption = "Step by step in the shown runs; times since the fault began, – did not happen";
     parts::table("", caption, &columns, &body)

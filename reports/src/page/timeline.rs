@@ -192,7 +192,7 @@ fn isr(run: Run<'_>, number: usize, track: &IsrTrack, end: u64) -> Markup {
         });
     let below = format::total(below);
     let says = format!(
-        "The ISR of {} had at least {least} of {} replicas; it was below min.insync.replicas={} for {}.",
+        "At its smallest the ISR of {} had {least} of {} replicas; it was below min.insync.replicas={} for {}.",
         track.partition,
         track.replicas,
         track.min_insync_replicas,

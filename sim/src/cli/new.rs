@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
-use tribunal_engine::config::{Scope, kafka, properties};
+use tribunal_engine::config::{Scope, kafka, key, properties};
 
 use super::{Loaded, Streams, files, run};
 use crate::campaign::verdict::Exit;
@@ -14,7 +14,7 @@ use crate::scenario::{self, Diagnostic, Diagnostics, codes};
 
 /// The most replicas that a trial gives its topic: each has a broker of its own.
 const COPIES_MAX: u8 = 9;
-/// How long a broker is away in `new.toml`, and the most that it is stretched to.
+/// How long a broker is away with the defaults, and at most.
 const RESTART_SECONDS: u64 = 12;
 const RESTART_SECONDS_MAX: u64 = 120;
 
@@ -163,7 +163,7 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
     text = text.replace("replication = 3", &format!("replication = {copies}"));
     let brokers = copies.max(of_offsets).max(3);
     text = text.replace("brokers = 3", &format!("brokers = {brokers}"));
-    text = with_time_to_restart(&text, brokers, restart_seconds(settings)?);
+    text = with_times(&text, brokers, restart_seconds(settings)?);
     Ok(text.replace(
         "#commit\n",
         if commits_itself(settings)? {
@@ -178,30 +178,33 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
 /// its session is over. Never less than with the defaults.
 fn restart_seconds(settings: &Settings) -> Result<u64, String> {
     let Some(file) = &settings.broker else { return Ok(RESTART_SECONDS) };
-    let millis = |name, default: u32| -> Result<u64, String> {
-        Ok(value_in(file, name)?.and_then(|value| value.trim().parse().ok()).unwrap_or(default).into())
+    let millis = |name| -> Result<u64, String> {
+        let number = |text: &str| text.trim().parse::<u32>().ok();
+        let default = key(Scope::Broker, name).and_then(|key| number(key.default));
+        Ok(value_in(file, name)?.as_deref().and_then(number).or(default).unwrap_or_default().into())
     };
-    let away = millis("broker.heartbeat.interval.ms", 2_000)? + millis("broker.session.timeout.ms", 9_000)?;
+    let away = millis("broker.heartbeat.interval.ms")? + millis("broker.session.timeout.ms")?;
     Ok((away.div_ceil(1000) + 1).clamp(RESTART_SECONDS, RESTART_SECONDS_MAX))
 }
 
-/// Lets every fault of a broker last so many seconds, and moves what follows. So each outlasts the session, and is over before the next.
-fn with_time_to_restart(text: &str, brokers: u8, each: u64) -> String {
-    let more = each - RESTART_SECONDS;
-    let restarted = more + u64::from(brokers) * each - 3 * RESTART_SECONDS;
-    // The latest first, so that no new time is taken for an old one.
+/// Fills in the times. Every fault of a broker lasts `away` seconds: it outlasts the session, and is over before the next.
+fn with_times(text: &str, brokers: u8, away: u64) -> String {
+    // The first fault begins after 10 s.
+    let restart = 10 + away + 4;
+    let power_loss = restart + u64::from(brokers) * away + 1;
+    let cut = power_loss + away + 5;
+    let consumer_crash = cut + away + 8;
     let times = [
-        ("duration = \"", 110, restarted + 2 * more),
-        ("at = \"", 100, restarted + 2 * more),
-        ("at = \"", 80, restarted + more),
-        ("time >= ", 63, restarted),
-        ("at = \"", 26, more),
-        ("stagger = \"", RESTART_SECONDS, more),
-        ("for = \"", RESTART_SECONDS, more),
+        ("{away}", away),
+        ("{restart}", restart),
+        ("{power-loss}", power_loss),
+        ("{cut}", cut),
+        ("{consumer-crash}", consumer_crash),
+        ("{end}", consumer_crash + 10),
     ];
-    times.into_iter().fold(text.to_owned(), |text, (before, seconds, later)| {
-        text.replace(&format!("{before}{seconds}s"), &format!("{before}{}s", seconds + later))
-    })
+    times
+        .into_iter()
+        .fold(text.to_owned(), |text, (place, seconds)| text.replace(place, &format!("{seconds}s")))
 }
 
 /// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.

@@ -214,12 +214,16 @@ struct Row {
     cells: Vec<(Option<Outcome>, String)>,
 }
 
-/// What the settings say about the cells, each once: the footnotes of the table.
+/// What the settings say about the cells, each once: the footnotes of the table, in the order in which it is read.
 fn footnotes(artifact: &RunArtifact) -> Vec<String> {
     let mut notes: Vec<String> = Vec::new();
-    let verdicts = || artifact.variants.iter().flat_map(|variant| &variant.verdicts);
+    let verdicts = artifact.guarantees.iter().flat_map(|guarantee| {
+        let all = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
+        all.filter(|verdict| verdict.guarantee == guarantee.id)
+    });
+    let about_verdicts =
+        verdicts.flat_map(|verdict| allowed_note(verdict).into_iter().chain(luck_note(verdict)));
     let groups = artifact.variants.iter().flat_map(|variant| &variant.figures.groups);
-    let about_verdicts = verdicts().filter_map(allowed_note).chain(verdicts().filter_map(luck_note));
     for note in about_verdicts.chain(groups.filter_map(standstill_note)) {
         if !notes.contains(&note) {
             notes.push(note);

@@ -115,15 +115,18 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &crate::run::FaultRecord) -> V
         leader.is_some_and(|leader| fault.targets.contains(&format!("broker {leader}")))
     });
     let led: Vec<&TopicPartition> = led.map(|(partition, _)| *partition).collect();
+    let who = if fault.targets.len() > 1 { "They" } else { "It" };
     let led = match led.as_slice() {
         [] => String::new(),
-        [only] => format!(" It led {only}."),
+        [only] => format!(" {who} led {only}."),
         [first, rest @ ..] => {
-            format!(" It led {first} and {}.", format::plural(rest.len() as u64, "more partition"))
+            format!(" {who} led {first} and {}.", format::plural(rest.len() as u64, "more partition"))
         }
     };
     let targets = fault.targets.join(", ");
-    let text = format!("Fault {} ({action}) hits {targets}{because}.{led}", fault.label());
+    let in_turns = planned.is_some_and(|(_, strike)| strike.stagger.is_some()) && fault.targets.len() > 1;
+    let in_turns = if in_turns { " one after the other" } else { "" };
+    let text = format!("Fault {} ({action}) hits {targets}{in_turns}{because}.{led}", fault.label());
     let mut told = vec![Candidate { at, weight: begins, text }];
     if let Some(ended) = fault.ended.filter(|ended| *ended > at) {
         let struck = fault.struck.map_or_else(String::new, |struck| {
