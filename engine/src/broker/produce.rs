@@ -5,6 +5,9 @@
 //! NOT_LEADER_OR_FOLLOWER, which says nothing about the records' fate. A batch that an idempotent producer sent
 //! before is answered like a new one, with its old offsets, once they are what `acks` asks.
 //!
+//! Kafka flushes (`flush.messages`) before it reads the next request of a connection, also with acks=0. What a disk cannot keep up
+//! with then waits in the socket. In the disk's queue it would hold up the followers' fetches, and with them other topics.
+//!
 //! The timeout of a request limits how long it waits for other replicas. Kafka has written the records before that time
 //! begins, so nobody is told that time is up while only this broker's own disk is waited for.
 
@@ -118,7 +121,11 @@ impl Broker {
             });
         }
         if acks == Acks::None {
-            return finish_unacknowledged(context, open.len() < answers.len(), effects);
+            let has_failed = open.len() < answers.len();
+            let mut replicas = open.keys().filter_map(|partition| self.replicas.get(partition));
+            if has_failed || !replicas.any(|replica| replica.log().holds_writers()) {
+                return finish_unacknowledged(context, has_failed, effects);
+            }
         }
         let (connection, partitions) = (context.connection, open.keys().cloned().collect());
         let waiting = Waiting { context, acks, answers, open, is_late: false };
@@ -228,6 +235,9 @@ impl Broker {
             return;
         }
         let Some(waiting) = self.produces.take(id) else { return };
+        if waiting.acks == Acks::None {
+            return finish_unacknowledged(waiting.context, false, effects);
+        }
         let mut partitions = waiting.answers;
         if waiting.context.api_version >= NEW_LEADERS {
             partitions.iter_mut().for_each(|produced| self.name_leader(produced));
@@ -340,6 +350,10 @@ fn judge(
     let partition = appended.partition.clone();
     if let Err(error) = outcome {
         return Some(refused(partition, error));
+    }
+    if acks == Acks::None {
+        // Nobody is told, so nothing is acknowledged.
+        return Some(ProducedPartition::new(partition));
     }
     let replica = replica?;
     let leader = replica.leader().ok()?;

@@ -164,6 +164,11 @@ impl PartitionLog {
         self.sharing = sharing;
     }
 
+    /// Whether a flush is under way, and each further batch may add another. Shared flushes cannot heap up.
+    pub(crate) fn holds_writers(&self) -> bool {
+        self.sharing == Flushes::Each && !self.flushes.is_empty()
+    }
+
     /// The topic whose log it is, as far as its files say it.
     #[must_use]
     pub fn topic_id(&self) -> Option<TopicId> {

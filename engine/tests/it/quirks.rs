@@ -149,6 +149,24 @@ fn q25_acks_0_is_never_answered() {
 }
 
 #[test]
+fn acks_0_holds_its_connection_only_while_a_flush_is_under_way() {
+    for (messages, appends) in [("1", 2), ("100", 1)] {
+        let mut cluster = cluster(&[], &[("flush.messages", messages)]);
+        // On two connections: both requests come before the disk has done anything.
+        cluster.produce(1, 0, &["a"]);
+        cluster.produce(1, 0, &["b"]);
+        cluster.settle();
+        let told = &cluster.transcript;
+        let (before, _) = told.split_once("to client: nothing").expect("the connection is read again");
+        let append = "1> disk append orders-0/00000000000000000000.log";
+        assert_eq!(before.matches(append).count(), appends, "{told}");
+        assert_eq!(told.matches("to client: nothing").count(), 2, "{told}");
+        assert!(!told.contains("acks=0"), "nothing is acknowledged or refused: {told}");
+        assert_eq!(fetch(&mut cluster, 1, 0, 0).high_watermark, Offset(2));
+    }
+}
+
+#[test]
 fn q25_acks_0_that_fails_closes_the_connection() {
     let mut cluster = cluster(&[], &[]);
     assert_eq!(cluster.ask(2, 9, produce_request(0, "orders", batch_of(None, b"a", &[]))), None);
