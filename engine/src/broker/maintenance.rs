@@ -2,7 +2,9 @@
 //! watermarks.
 //!
 //! Each goes over all logs at its interval, as the tasks of Kafka's `LogManager` do. `flush.ms` therefore does nothing
-//! while `log.flush.scheduler.interval.ms` has its default: nobody looks.
+//! while `log.flush.scheduler.interval.ms` has its default: nobody looks. It counts from the end of the last timed sync that
+//! had records to write. So the first record after a quiet time is synced at the next look, and a busy log whose `flush.ms`
+//! equals the interval is synced at every second look. Both are as in Kafka.
 
 use std::collections::BTreeMap;
 
@@ -27,6 +29,9 @@ pub(super) struct Maintenance {
 
 /// How soon after its first committed record a partition is noted: logs that are gone at the next start are missed by that.
 const FIRST_NOTE_AFTER: Duration = Duration::from_millis(100);
+
+/// A sync ends at least so much later than the look that began it.
+const SHORTEST_SYNC: Duration = Duration::from_millis(1);
 
 impl Maintenance {
     /// Something of a partition is committed, and was not before.
@@ -92,11 +97,13 @@ impl Broker {
                 |_| true,
                 |replica, io, _| {
                     let millis = u64::try_from(replica.config().log.flush_millis).unwrap_or(0);
-                    let last = flushed.entry(replica.partition().clone()).or_insert(Instant::START);
+                    let last = flushed.entry(replica.partition().clone()).or_insert(now.mono);
+                    let has_unsynced = replica.log().progress().durable() < replica.log().end_offset();
                     if now.mono.since(*last) >= Duration::from_millis(millis)
                         && replica.sync_in_background(io)
+                        && has_unsynced
                     {
-                        *last = now.mono;
+                        *last = now.mono.after(SHORTEST_SYNC);
                     }
                 },
             );

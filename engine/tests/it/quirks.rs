@@ -173,6 +173,35 @@ fn q25_acks_0_that_fails_closes_the_connection() {
     assert!(cluster.transcript.contains("acks=0 request failed"), "{}", cluster.transcript);
 }
 
+/// How often the leader has synced its first segment.
+fn syncs(cluster: &MiniCluster) -> usize {
+    cluster.transcript.matches("1> disk sync orders-0/00000000000000000000.log").count()
+}
+
+#[test]
+fn a_busy_log_is_synced_at_every_second_look_if_flush_ms_equals_the_interval() {
+    for (millis, expected) in [("500", 4), ("400", 8)] {
+        let mut cluster = cluster(&[("log.flush.scheduler.interval.ms", "500")], &[("flush.ms", millis)]);
+        cluster.advance(Duration::from_secs(1));
+        for _ in 0..40 {
+            cluster.produce(1, 1, &["a"]);
+            cluster.advance(Duration::from_millis(100));
+        }
+        assert_eq!(syncs(&cluster), expected, "flush.ms={millis}");
+    }
+}
+
+#[test]
+fn only_the_first_record_after_a_quiet_time_is_synced_at_the_next_look() {
+    let mut cluster = cluster(&[("log.flush.scheduler.interval.ms", "500")], &[("flush.ms", "4000")]);
+    cluster.advance(Duration::from_secs(5));
+    for (millis, expected) in [(500, 1), (3000, 1), (1500, 2)] {
+        cluster.produce(1, 1, &["a"]);
+        cluster.advance(Duration::from_millis(millis));
+        assert_eq!(syncs(&cluster), expected, "after {millis} ms more");
+    }
+}
+
 #[test]
 fn q30_a_consumer_asks_where_an_epoch_ends() {
     let mut cluster = cluster(&[], &[]);
