@@ -221,8 +221,9 @@ impl<'a> FinishedRun<'a> {
         };
         let lost = dark(log.until).len();
         if lost >= copies && (copies > least || copies >= brokers) {
+            let names = ("log.flush.interval.messages", "log.flush.interval.ms");
             return Some(Excuse::new(
-                "log.flush.interval.messages (default)",
+                self.flush_settings(&self.plan.cluster.config.topic_defaults.log, names),
                 "Every broker with a copy lost its power before what a coordinator had stored was on a disk: Kafka does not wait for the disk.",
             ));
         }

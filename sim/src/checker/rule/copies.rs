@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::log::LogSettings;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::{EligibleLeaders, LastResort};
@@ -346,10 +347,23 @@ impl FinishedRun<'_> {
 
     /// What says when the partition's records are flushed, as the file has it.
     fn flush_setting(&self, partition: &TopicPartition) -> String {
-        self.flush_messages(partition).map_or_else(
-            || "log.flush.interval.messages (default)".to_owned(),
-            |messages| format!("flush.messages={messages}"),
-        )
+        let topic = self.plan.topics.iter().find(|topic| topic.name == partition.topic);
+        let log = topic.map_or(&self.plan.cluster.config.topic_defaults.log, |topic| &topic.config.log);
+        self.flush_settings(log, ("flush.messages", "flush.ms"))
+    }
+
+    /// What says when a log is flushed, under these names for the count and the time. A time that no broker looks at says nothing.
+    pub(super) fn flush_settings(&self, log: &LogSettings, (count, time): (&str, &str)) -> String {
+        let by_count = match log.flush_messages {
+            i64::MAX => "log.flush.interval.messages (default)".to_owned(),
+            messages => format!("{count}={messages}"),
+        };
+        let looks = self.plan.cluster.config.log_flush_scheduler_interval < self.plan.run.duration;
+        if looks && log.flush_millis < i64::MAX {
+            format!("{time}={}, {by_count}", log.flush_millis)
+        } else {
+            by_count
+        }
     }
 
     /// Excuses the loss of a record by an election in which nobody was eligible: as many replicas as

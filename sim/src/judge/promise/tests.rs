@@ -180,6 +180,26 @@ fn a_loss_under_acks_all_is_allowed_if_every_copy_went_with_its_power() {
 }
 
 #[test]
+fn a_loss_with_the_power_names_flush_ms_only_if_brokers_look_at_it() {
+    let named = |looks: bool, messages: i64| {
+        let mut sample = Sample::new();
+        sample.plan.topics[0].config.log.flush_millis = 500;
+        sample.plan.topics[0].config.log.flush_messages = messages;
+        if looks {
+            sample.plan.cluster.config.log_flush_scheduler_interval = std::time::Duration::from_millis(100);
+        }
+        acked_on(&mut sample, Acks::All, &[1, 2, 3], &[1, 2, 3]);
+        for broker in 1..=3 {
+            sample.power_cycle(broker, 0);
+        }
+        verdict(&sample, Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(setting(&named(true, i64::MAX)), "flush.ms=500, log.flush.interval.messages (default)");
+    assert_eq!(setting(&named(true, 20)), "flush.ms=500, flush.messages=20");
+    assert_eq!(setting(&named(false, i64::MAX)), "log.flush.interval.messages (default)");
+}
+
+#[test]
 fn a_loss_under_acks_all_is_broken_if_fewer_copies_than_the_minimum_went_with_their_power() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
