@@ -193,7 +193,7 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Duration,
         false,
-        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, from then on; where nobody had to wait, the latency of the first such record. If the fault fires several times, the longest"
+        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer while the fault lasts, from then on; where nobody had to wait, the latency of the first such record. If the fault fires several times, the longest"
     ),
     row!(
         "unavailable",
