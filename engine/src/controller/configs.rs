@@ -122,7 +122,7 @@ impl Controller {
                 let broker = asked.name.parse().map(NodeId).map_err(|_| {
                     (ErrorCode::InvalidRequest, format!("`{}` is not the id of a broker", asked.name))
                 })?;
-                if self.image.brokers().contains_key(&broker) {
+                if self.image.brokers().contains_key(&broker) || self.settings.voters.contains_key(&broker) {
                     Ok(ConfigResource::Broker(broker))
                 } else {
                     Err((ErrorCode::InvalidRequest, format!("broker {broker} is not registered")))

@@ -92,7 +92,7 @@ impl Controller {
         let own = own_settings(topic);
         let layers = Layers {
             topic: Some(&own),
-            broker: None,
+            broker: self.image.settings(&ConfigResource::Broker(self.settings.node)),
             cluster: self.image.settings(&ConfigResource::ClusterDefault),
             file: Some(&self.settings.config.given),
         };

@@ -79,20 +79,21 @@ impl Controller {
         }
     }
 
-    /// What topics without a setting of their own have: `server.properties`, and over it the cluster's default. Asked for every
-    /// partition that changes, and there may be thousands: so it is worked out once.
+    /// What topics without a setting of their own have: `server.properties`, over it the cluster's default, and over that what
+    /// is set for this node. Asked for every partition that changes, and there may be thousands: so it is worked out once.
     pub(super) fn topic_defaults(&self) -> TopicConfig {
         let config = &self.settings.config;
-        let Some(dynamic) = self.image.settings(&ConfigResource::ClusterDefault).filter(|it| !it.is_empty())
-        else {
+        let resources = [ConfigResource::ClusterDefault, ConfigResource::Broker(self.settings.node)];
+        let layers: Vec<_> = resources.iter().filter_map(|resource| self.image.settings(resource)).collect();
+        if layers.iter().all(|layer| layer.is_empty()) {
             return config.topic_defaults;
-        };
+        }
         let mut known = self.topic_defaults.borrow_mut();
         match &*known {
-            Some((of, defaults)) if of == dynamic => *defaults,
+            Some((of, defaults)) if of.iter().eq(layers.iter().copied()) => *defaults,
             _ => {
-                let defaults = config.with_dynamic(&[dynamic]).topic_defaults;
-                *known = Some((dynamic.clone(), defaults));
+                let defaults = config.with_dynamic(&layers).topic_defaults;
+                *known = Some((layers.into_iter().cloned().collect(), defaults));
                 defaults
             }
         }

@@ -137,8 +137,8 @@ pub struct Controller {
     balance_at: Option<Instant>,
     /// When the sessions of brokers are looked at next.
     sessions_at: Instant,
-    /// What topics have under these settings of the cluster, as it was worked out last.
-    topic_defaults: RefCell<Option<(Properties, TopicConfig)>>,
+    /// What topics have under these settings of the cluster and of this node, as it was worked out last.
+    topic_defaults: RefCell<Option<(Vec<Properties>, TopicConfig)>>,
     started: bool,
     stopping: bool,
     /// The committed record that cannot be applied, and why.

@@ -48,6 +48,18 @@ fn a_topic_with_unclean_elections_goes_back_to_a_replica_that_is_behind() {
 }
 
 #[test]
+fn unclean_elections_are_up_to_the_controllers_own_setting_and_not_to_a_brokers() {
+    let mut cluster = without_4(ProtocolVariant::SERVED, "create orders replicas=2,3 min.insync.replicas=1");
+    run(
+        &mut cluster,
+        &["stop 3", "stop 2", "start 3", "config broker:3 unclean.leader.election.enable=true"],
+    );
+    assert_eq!(cluster.leader(), None, "{}", cluster.transcript);
+    run(&mut cluster, &["config broker:100 unclean.leader.election.enable=true"]);
+    assert_eq!(cluster.leader(), Some(3), "{}", cluster.transcript);
+}
+
+#[test]
 fn a_write_that_waits_is_acknowledged_by_a_leader_that_stays() {
     let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=1,2,3 min.insync.replicas=2");
     run(&mut cluster, &["cut 1 3", "produce 1 acks=all one", "reassign replicas=1,2"]);
