@@ -8,7 +8,7 @@ use super::Broker;
 use crate::id::TopicPartition;
 use crate::log::{CompactionBuffers, LogIo};
 use crate::machine::{Effects, Wakeup};
-use crate::time::{Instant, Now};
+use crate::time::{Duration, Instant, Now};
 
 /// The cleaner of a broker.
 #[derive(Debug, Default)]
@@ -26,11 +26,17 @@ impl Cleaner {
 }
 
 impl Broker {
+    /// How long the cleaner waits when it has nothing to do. Without any wait a simulated clock would never go on.
+    pub(super) fn cleaner_backoff(&self) -> Duration {
+        self.settings.config.log_cleaner_backoff.max(Duration::from_millis(1))
+    }
+
     /// There is a compacted topic.
     pub(super) fn wake_cleaner(&mut self, now: Now) {
+        let next = now.mono.after(self.cleaner_backoff());
         let cleaner = &mut self.cleaner;
         if self.settings.config.log_cleaner_enable && cleaner.busy.is_none() && cleaner.next.is_none() {
-            cleaner.next = Some(now.mono.after(self.settings.config.log_cleaner_backoff));
+            cleaner.next = Some(next);
         }
     }
 
@@ -43,6 +49,9 @@ impl Broker {
             self.cleaner.busy = None;
             self.cleaner.next = Some(now.mono);
         }
+        // The backoff may have been lowered since the wait began.
+        let latest = now.mono.after(self.cleaner_backoff());
+        self.cleaner.next = self.cleaner.next.map(|next| next.min(latest));
         if self.cleaner.next.is_none_or(|next| now.mono < next) {
             return;
         }

@@ -47,10 +47,12 @@ impl Maintenance {
 }
 
 /// True if `next` has come; it is then moved on by `interval`. The first time is an interval from now. What is to
-/// happen after more than a century never does.
+/// happen after more than a century never does, and nothing is repeated with an interval of zero, as in Kafka.
 fn is_due(next: &mut Option<Instant>, now: Instant, interval: Duration) -> bool {
     const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
-    if interval >= NEVER {
+    if interval >= NEVER || interval.is_zero() {
+        // A time that stayed here would wake the broker again and again.
+        *next = None;
         return false;
     }
     let due = next.is_some_and(|at| at <= now);
@@ -75,8 +77,9 @@ impl Broker {
             self.enforce_retention(now, false, effects);
         }
         // The cleaner deletes where it compacts, too.
-        let cleaner = self.settings.config.log_cleaner_backoff.max(Duration::from_millis(1));
+        let cleaner = self.cleaner_backoff();
         let cleans = self.settings.config.log_cleaner_enable;
+        self.maintenance.compacted = self.maintenance.compacted.map(|at| at.min(now.mono.after(cleaner)));
         if cleans && is_due(&mut self.maintenance.compacted, now.mono, cleaner) {
             self.enforce_retention(now, true, effects);
         }
@@ -135,6 +138,24 @@ impl Broker {
             work(replica, &mut io, effects);
             self.submit(&partition, io, effects);
             self.after_change(now, &partition, before, effects);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_never_happens_leaves_no_time_to_wake_up_at() {
+        let (now, second) = (Instant::START, Duration::from_secs(1));
+        let mut next = Some(now);
+        assert!(is_due(&mut next, now, second) && !is_due(&mut next, now, second));
+        assert_eq!(next, Some(now.after(second)));
+        for never in [Duration::from_nanos(u64::MAX), Duration::ZERO] {
+            let mut next = next;
+            assert!(!is_due(&mut next, now.after(second), never));
+            assert_eq!(next, None);
         }
     }
 }

@@ -23,6 +23,22 @@ use crate::sorted::SortedMap;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::Listener;
 
+/// Counts the ticks of one instant. A machine that keeps a time in the past would make a simulation hang, and nothing would say why.
+#[derive(Default)]
+struct Ticks {
+    at: Option<Instant>,
+    count: u32,
+}
+
+impl Ticks {
+    const MAX: u32 = 1_000_000;
+
+    fn may_go_on(&mut self, now: Instant) -> bool {
+        self.count = if self.at.replace(now) == Some(now) { self.count + 1 } else { 0 };
+        self.count < Self::MAX
+    }
+}
+
 /// How long a process that could not take a connection waits before it takes the next.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(20);
 
@@ -125,6 +141,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         self.observer.starts(&self.machine);
         self.step(Input::Tick);
         let mut alarm = Alarm::new(self.platform.clock().clone());
+        let mut ticks = Ticks::default();
         while !self.machine.may_stop() {
             alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
             match alarm.or(&self.inbox).await {
@@ -135,7 +152,14 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     self.step(input);
                 }
                 Some(Mail::ConnectionClosed { connection, closed }) => self.forget(connection, closed),
-                None => self.step(Input::Tick),
+                None => {
+                    assert!(
+                        ticks.may_go_on(self.platform.clock().now().mono),
+                        "the machine wakes up again and again and no time passes: {:?}",
+                        self.machine.next_wakeup()
+                    );
+                    self.step(Input::Tick);
+                }
             }
             // Ten thousand files may have been written at once. What the machine says is sent by other tasks: a heartbeat must
             // not wait until it has heard of all of them.
@@ -309,5 +333,19 @@ impl<C: Clock> Alarm<C> {
             }
         })
         .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ticks_end_only_if_no_time_passes_between_very_many() {
+        let mut ticks = Ticks::default();
+        for now in [Instant::START, Instant::START.after(Duration::from_nanos(1))] {
+            assert!((0..Ticks::MAX).all(|_| ticks.may_go_on(now)));
+            assert!(!ticks.may_go_on(now));
+        }
     }
 }

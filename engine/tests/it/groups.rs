@@ -209,6 +209,35 @@ pub(crate) fn describe(response: &Response) -> Option<String> {
 }
 
 #[test]
+fn a_cleaner_that_waits_follows_a_shorter_backoff() {
+    let mut cluster = start(ProtocolVariant::SAFE, 1);
+    let mut play = |command: &str| {
+        // Segments are closed by the age of their records.
+        cluster.wall.0 += 2000;
+        obey(&mut cluster, command);
+        std::mem::take(&mut cluster.transcript)
+    };
+    play("given log.roll.ms=1000 log.cleaner.backoff.ms=3600000 log.cleaner.min.cleanable.ratio=0");
+    for command in ["start controller", "start 1", "start 2", "start 3", "advance 500ms"] {
+        play(command);
+    }
+    for command in ["create orders replicas=2,3", "find-coordinator 1 g", "advance 500ms"] {
+        play(command);
+    }
+    play("find-coordinator 1 g");
+    let mut told = play("settle");
+    let at = told.rsplit("coordinator ").next().expect("an answer").trim().to_owned();
+    for offset in 1..10 {
+        play(&format!("commit {at} g none -1 {offset}"));
+        told += &play("advance 500ms");
+    }
+    assert!(!told.contains("compacted __consumer_offsets/0"), "{told}");
+    play("config broker: log.cleaner.backoff.ms=1000");
+    told = play("advance 3000ms");
+    assert!(told.contains("compacted __consumer_offsets/0"), "{told}");
+}
+
+#[test]
 fn a_coordinator_loads_a_log_with_the_gaps_that_compaction_leaves() {
     let mut cluster = start(ProtocolVariant::SAFE, 1);
     let mut play = |command: &str| {

@@ -82,6 +82,7 @@ impl Checker for Recovers {
         });
         run.quorum_lost()
             .or_else(|| run.fenced_again_and_again(run.end))
+            .or_else(|| run.controllers_out_of_reach())
             .or_else(|| run.rot_in_the_way(violation))
             .or_else(|| run.voter_cannot_start(violation))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
@@ -340,6 +341,25 @@ mod tests {
             plan.recovery_time().saturating_sub(usual).as_secs()
         };
         assert_eq!((seconds("consumer"), seconds("classic")), (6, 0));
+    }
+
+    #[test]
+    fn long_pauses_get_their_time_and_a_run_waits_for_an_hour_unless_it_is_told_more() {
+        let mut plan = Sample::new().plan;
+        let usual = plan.recovery_time();
+        plan.producers[0].config.linger = Duration::from_secs(2);
+        assert_eq!(plan.recovery_time(), usual);
+        plan.producers[0].config.linger = Duration::from_secs(12);
+        assert_eq!(plan.recovery_time(), usual + Duration::from_secs(40));
+        plan.run.settle_stated = false;
+        assert_eq!(plan.settle_max(), plan.recovery_time());
+        plan.producers[0].config.linger = Duration::from_millis(u64::MAX / 2);
+        assert_eq!(plan.settle_max(), Duration::from_secs(3_600));
+        (plan.run.settle, plan.run.settle_stated) = (Duration::from_secs(9_000), true);
+        assert_eq!(
+            (plan.settle_max(), plan.bearable(plan.recovery_time())),
+            (plan.run.settle, plan.run.settle)
+        );
     }
 
     #[test]

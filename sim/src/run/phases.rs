@@ -70,7 +70,7 @@ impl<'a> Run<'a> {
     fn boot(&mut self) -> Result<(), String> {
         self.enter(Phase::Boot);
         self.cluster.start_all();
-        let patience = BOOT_MAX.max(self.plan.recovery_time());
+        let patience = BOOT_MAX.max(self.plan.bearable(self.plan.recovery_time()));
         let deadline = self.cluster.now().after(patience);
         let brokers = usize::from(self.plan.cluster.brokers) - self.plan.late_brokers().len();
         if !self.cluster.run_while(deadline, |cluster| cluster.recorder().view().unfenced() < brokers) {
@@ -89,7 +89,8 @@ impl<'a> Run<'a> {
         }
         // A follower that waits at its leader for records of other partitions asks for the new ones in its next fetch.
         let broker = &self.plan.cluster.config;
-        let fetched = self.cluster.now().after(broker.replica_fetch_wait_max + broker.replica_fetch_backoff);
+        let wait = self.plan.bearable(broker.replica_fetch_wait_max + broker.replica_fetch_backoff);
+        let fetched = self.cluster.now().after(wait);
         self.cluster.run_while(fetched, |_| true);
         self.load.start_consumers(&mut self.cluster, self.plan);
         let (plan, deadline) = (self.plan, self.cluster.now().after(patience));

@@ -91,6 +91,7 @@ impl Checker for GroupsProgress {
                 .or_else(|| rule::group::waits_at_a_hanging_transaction(run, table, standstill.until))
                 .or_else(|| run.quorum_lost_by(standstill.until))
                 .or_else(|| run.fenced_again_and_again(standstill.until))
+                .or_else(|| run.controllers_out_of_reach())
                 .or_else(|| run.waits_for_a_second_round(table, standstill.until))
         })
     }

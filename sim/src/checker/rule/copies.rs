@@ -358,8 +358,7 @@ impl FinishedRun<'_> {
             i64::MAX => "log.flush.interval.messages (default)".to_owned(),
             messages => format!("{count}={messages}"),
         };
-        let looks = self.plan.cluster.config.log_flush_scheduler_interval < self.plan.run.duration;
-        if looks && log.flush_millis < i64::MAX {
+        if self.plan.brokers_look_at_flush_ms() && log.flush_millis < i64::MAX {
             format!("{time}={}, {by_count}", log.flush_millis)
         } else {
             by_count

@@ -17,6 +17,14 @@ const SLACK: Duration = Duration::from_secs(5);
 /// A day: a cluster that needs longer than that has not recovered, whatever its settings.
 const WAITS_MAX_SECONDS: f64 = 86_400.0;
 
+/// Pauses between two tries that are so short are part of the slack.
+const SHORT_PAUSE: Duration = Duration::from_secs(2);
+/// How many pauses may follow each other.
+const PAUSES: u32 = 4;
+
+/// A run waits no longer for timeouts unless it is told to. People write 2147483647 ms for "never", which is 25 days.
+const TIMEOUTS_MAX: Duration = Duration::from_secs(3_600);
+
 impl Plan {
     /// The longest time the cluster, its clients and its groups may need to recover.
     #[must_use]
@@ -33,7 +41,29 @@ impl Plan {
         let backoffs = self.writers().map(|writer| writer.config.reconnect_backoff);
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();
         let backoff = backoff.unwrap_or_default();
-        broker.broker_session_timeout + quorum + clients + backoff + travel + self.time_for_waits() + SLACK
+        let waits = self.time_for_pauses() + self.time_for_waits();
+        broker.broker_session_timeout + quorum + clients + backoff + travel + waits + SLACK
+    }
+
+    /// So much of a time that the settings ask for does a run wait. If that is not enough, it is undecided.
+    pub(crate) fn bearable(&self, time: Duration) -> Duration {
+        time.min(self.run.settle.max(TIMEOUTS_MAX + self.time_for_waits()))
+    }
+
+    /// What unusually long pauses add: before a batch is sent, between two heartbeats or fetches, and after an error.
+    fn time_for_pauses(&self) -> Duration {
+        let broker = &self.cluster.config;
+        let of_brokers = [
+            broker.broker_heartbeat_interval,
+            broker.replica_fetch_wait_max,
+            broker.replica_fetch_backoff,
+            broker.transaction.add_partitions_retry_backoff,
+        ];
+        let of_writers =
+            self.writers().flat_map(|writer| [writer.config.linger, writer.config.retry_backoff]);
+        let of_readers = self.consumers.iter().map(|table| table.config.retry_backoff);
+        let longest = of_brokers.into_iter().chain(of_writers).chain(of_readers).max().unwrap_or_default();
+        longest.saturating_sub(SHORT_PAUSE) * PAUSES
     }
 
     /// How long a follower may wait while it copies all that was written. If it asks for more bytes than it takes of a partition,
@@ -56,6 +86,17 @@ impl Plan {
         self.cluster.controllers > 1 && self.cluster.config.quorum.fetch_timeout < Duration::from_millis(500)
     }
 
+    /// Whether a request to a controller may be given up before its answer can be back.
+    pub(crate) fn controllers_are_out_of_reach(&self) -> bool {
+        self.cluster.config.controller_quorum_request_timeout < self.cluster.network.latency.max() * 2
+    }
+
+    /// Whether brokers look for logs whose `flush.ms` is over while the load lasts.
+    pub(crate) fn brokers_look_at_flush_ms(&self) -> bool {
+        let interval = self.cluster.config.log_flush_scheduler_interval;
+        !interval.is_zero() && interval < self.run.duration
+    }
+
     /// Whether the session of a broker ends before its next heartbeat.
     pub(crate) fn sessions_are_too_short(&self) -> bool {
         self.cluster.config.broker_session_timeout <= self.cluster.config.broker_heartbeat_interval
@@ -76,7 +117,7 @@ impl Plan {
     pub fn settle_max(&self) -> Duration {
         match self.run.settle_stated {
             true => self.run.settle,
-            false => self.run.settle.max(self.recovery_time()),
+            false => self.run.settle.max(self.bearable(self.recovery_time())),
         }
     }
 

@@ -34,9 +34,7 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
 
 /// Logs that a time is given for, and no broker looks at.
 fn never_flushed(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], plan: &Plan, marks: &Marks) {
-    let looks =
-        |(plan, _): &(Plan, Marks)| plan.cluster.config.log_flush_scheduler_interval < plan.run.duration;
-    if variants.iter().any(looks) {
+    if variants.iter().any(|(plan, _)| plan.brokers_look_at_flush_ms()) {
         return;
     }
     let of_topics = plan.topics.iter().map(|topic| {
