@@ -45,6 +45,7 @@ mod files {
     use tokio::net::TcpStream;
 
     use tokio::sync::Semaphore;
+    use tokio::task::yield_now;
 
     use crate::driver::real::disk::{LOADS_MAX, elsewhere};
     use crate::file_range::FileRange;
@@ -72,6 +73,10 @@ mod files {
         let (mut position, mut cached) = (range.position(), range.position());
         while position < end {
             if position == cached {
+                if position > range.position() {
+                    // The socket of a fast reader is never full, and others must get their turn.
+                    yield_now().await;
+                }
                 cached = end.min(position + PIECE_BYTES);
                 if !is_cached(range.file(), &(position..cached)) {
                     load(range.clone(), position..cached).await?;
