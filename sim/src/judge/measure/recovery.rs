@@ -5,6 +5,7 @@
 //! one partition for a while, so another can be back long before anybody finds out. If none had to wait, it is what the
 //! first of these sends took. Some faults stop writes only after a while, as a disk does that fills up, or once more and for
 //! longer, as a rolling restart may: then the time counts from the moment they stopped, if no other fault began in between.
+//! A second stop may be the work of an earlier fault that still lasts: then it counts only for a fault that strikes in turns.
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
 //! other fault hits every partition.
@@ -129,7 +130,9 @@ pub(super) fn measure(
         .map(|(fault, began)| {
             let mut recovery = of_fault(plan, run, fault, began, (usual, &lost, pauses));
             let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
-            if let Some((partition, later)) = stopped_later(run, fault, &recovery, outages, longer_than) {
+            if let Some((partition, later)) = stopped_later(run, fault, &recovery, outages, longer_than)
+                && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
+            {
                 recovery.counts_from = later.start;
                 recovery.first_ack = first_ack_from(run, later.end, partition);
                 recovery.stopped = true;
@@ -137,6 +140,23 @@ pub(super) fn measure(
             recovery
         })
         .collect()
+}
+
+/// Whether it is this fault's work that writes stop once more at a time: it strikes in turns, or no other fault lasts.
+fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Instant) -> bool {
+    let lasts = |other: &FaultRecord| {
+        other.began.is_some_and(|began| began <= at) && other.ended.is_none_or(|ended| at <= ended)
+    };
+    fault.planned(plan).is_some_and(|(_, strike)| strike.stagger.is_some())
+        || !run
+            .faults
+            .iter()
+            .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
+}
+
+/// When the next fault began.
+fn next_fault(run: &RunOutcome, after: Instant) -> Option<Instant> {
+    run.faults.iter().filter_map(|other| other.began).filter(|other| *other > after).min()
 }
 
 /// The longest time without an answer that began while a fault lasted, and before another one did, and in which partition.
@@ -148,7 +168,7 @@ fn stopped_later<'a>(
     longer_than: Duration,
 ) -> Option<(&'a TopicPartition, Span)> {
     let began = recovery.began;
-    let next = run.faults.iter().filter_map(|other| other.began).filter(|other| *other > began).min();
+    let next = next_fault(run, began);
     let until = next.into_iter().chain(fault.ended).min().unwrap_or(Instant::from_nanos(u64::MAX));
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
     let all = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
@@ -278,7 +298,8 @@ fn of_fault(
     }
 }
 
-/// When the partitions had their whole ISR back, having lost a part of it between the two for the last time.
+/// When the partitions had their whole ISR back, having lost a part of it between the two for the last time. What they lose
+/// again after another fault has begun is that one's.
 fn isr_full(
     plan: &Plan,
     run: &RunOutcome,
@@ -291,6 +312,7 @@ fn isr_full(
     };
     let mut reduced: BTreeMap<&TopicPartition, bool> = BTreeMap::new();
     let (mut lost_some, mut full_again) = (false, None);
+    let next = next_fault(run, began);
     for happening in &run.view.happenings {
         let What::Event(
             Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
@@ -307,7 +329,8 @@ fn isr_full(
             if lost_some && !any {
                 (lost_some, full_again) = (false, Some(happening.at));
             }
-            lost_some |= any && happening.at <= over;
+            let is_own = full_again.is_none() || next.is_none_or(|next| happening.at < next);
+            lost_some |= any && happening.at <= over && is_own;
             if !lost_some && happening.at > over {
                 break;
             }

@@ -141,6 +141,44 @@ fn recovery_counts_sends_that_were_wanted_after_the_fault_began() {
     assert_eq!(recovery.isr_full, Some(millis(24_000)));
 }
 
+/// The same run with one more fault, from one millisecond to another.
+fn with_other_fault(run: &RunOutcome, began: u64, ended: u64) -> RunOutcome {
+    let (mut run, mut other) = (run.clone(), run.faults[0].clone());
+    (other.name, other.began, other.ended) = ("other".to_owned(), Some(millis(began)), Some(millis(ended)));
+    run.faults.push(other);
+    run
+}
+
+#[test]
+fn a_second_stop_is_not_blamed_on_a_fault_while_an_earlier_one_lasts() {
+    let rto = |run: &RunOutcome| measured(run).recovery(&run.faults[0]).expect("it fired").rto();
+    let mut run = outcome(1);
+    // From 19 s to 29 s.
+    run.history.sends[0][180..280].iter_mut().for_each(|send| send.completed = Some(millis(29_000)));
+    let first = Some(Duration::from_millis(6_200));
+    assert!(rto(&run) > first);
+    assert!(rto(&with_other_fault(&run, 2_000, 3_000)) > first);
+    assert_eq!(rto(&with_other_fault(&run, 2_000, 30_000)), first);
+}
+
+#[test]
+fn what_the_isr_loses_again_after_another_fault_began_is_that_ones() {
+    let full = |run: &RunOutcome| measured(run).recovery(&run.faults[0]).expect("it fired").isr_full;
+    let mut run = outcome(1);
+    run.faults[0].ended = Some(millis(30_000));
+    let joined = run.view.happenings.last().expect("the ISR is whole at 24 s").clone();
+    for (at, members) in [(26_000, 2), (28_000, 3)] {
+        let mut changed = joined.clone();
+        changed.at = millis(at);
+        if let What::Event(Event::IsrChanged { isr, .. }) = &mut changed.what {
+            isr.truncate(members);
+        }
+        run.view.happenings.push(changed);
+    }
+    assert_eq!(full(&run), Some(millis(28_000)));
+    assert_eq!(full(&with_other_fault(&run, 25_000, 27_000)), Some(millis(24_000)));
+}
+
 /// The partition that the record with this number goes to instead, acknowledged as before.
 fn send_elsewhere(run: &mut RunOutcome, number: usize) -> TopicPartition {
     let other = TopicPartition::new("orders", 1);
