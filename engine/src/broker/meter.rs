@@ -41,7 +41,8 @@ impl Meter {
                 (sample.last, sample.bytes) = (now, sample.bytes.saturating_add(bytes));
             }
             _ => {
-                if self.0.len() >= windows.count {
+                // The sample that begins now is one more, so that the others cover the whole time.
+                if self.0.len() > windows.count {
                     self.0.pop_front();
                 }
                 self.0.push_back(Sample { began: now, last: now, bytes });
@@ -108,6 +109,19 @@ mod tests {
         meter.record(at(0), 1_000_000, WINDOWS);
         meter.record(at(11_500), 100, WINDOWS);
         assert_eq!(meter.wait(at(11_500), 0, 1000.0, WINDOWS), Duration::ZERO);
+    }
+
+    #[test]
+    fn samples_without_bytes_count_as_quiet_time_but_only_for_the_whole_window() {
+        let rate = |quiet_millis: u64| {
+            let mut meter = Meter::default();
+            for millis in (0..quiet_millis).step_by(500) {
+                meter.record(at(millis), 0, WINDOWS);
+            }
+            meter.record(at(quiet_millis), 11_000, WINDOWS);
+            meter.rate(at(quiet_millis), WINDOWS) as u64
+        };
+        assert_eq!([rate(0), rate(2000), rate(11_000), rate(60_000)], [11_000, 5500, 1000, 1000]);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! all throttled replicas count, those in sync too. Only those that are behind are held back: a leader answers them without
 //! records, and a follower leaves them out of its fetches.
 //!
-//! Without a limit nothing is counted. Kafka counts always, so that a limit holds for what went by just before it was set.
+//! Without a limit no bytes are counted. Kafka counts always, so that a limit holds for what went by just before it was set.
 
 use super::Broker;
 use super::meter::{Meter, Windows};
@@ -76,6 +76,14 @@ impl Broker {
         let windows = Windows { count: config.window_num, length: config.window_size };
         self.throttles.leader.look(now, config.leader_rate, windows);
         self.throttles.follower.look(now, config.follower_rate, windows);
+    }
+
+    /// Every answer to a follower keeps the leader's samples going, also without throttled bytes or a limit. So, as in
+    /// Kafka, the quiet time before a copy counts, and the copy may begin with the bytes of all samples at once.
+    pub(super) fn note_follower_served(&mut self, now: Instant) {
+        let config = self.settings.config.throttle;
+        let windows = Windows { count: config.window_num, length: config.window_size };
+        self.throttles.leader.meter.record(now, 0, windows);
     }
 
     /// Counts what a leader sends to a follower, or a follower gets.

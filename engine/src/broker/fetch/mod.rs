@@ -322,6 +322,9 @@ impl Broker {
 
     fn start_reads(&mut self, now: Now, fetch: PendingFetch, plan: Plan, effects: &mut Effects) {
         let PendingFetch { context, reader, session, targets, .. } = fetch;
+        if !reader.is_consumer() {
+            self.note_follower_served(now.mono);
+        }
         // By itself a `Vec` makes room for four, which is too much for the allocator's fast way.
         let mut answered = Vec::with_capacity(plan.answers.len());
         for (place, fetched) in plan.answers {
