@@ -52,7 +52,10 @@ impl<'a> Run<'a> {
         let deadline = self.cluster.now().after(FINAL_READ_MAX);
         self.cluster.run_while(deadline, |_| !asking.is_done());
         if self.plan.has_transactions() || self.plan.consumers.iter().any(|table| table.output.is_some()) {
-            let patience = self.plan.transactions_end_within() + FINAL_READ_MAX;
+            // Of a cluster that has not come back nobody demands that transactions end.
+            let within = self.plan.transactions_end_within();
+            let is_back = !matches!(recovery, Recovery::Pending(_));
+            let patience = if is_back { within } else { self.plan.bearable(within) } + FINAL_READ_MAX;
             let reading = workload::read_committed(&self.load, &mut self.cluster, self.plan);
             let deadline = self.cluster.now().after(patience);
             self.cluster.run_while(deadline, |_| !reading.is_done());

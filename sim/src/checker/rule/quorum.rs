@@ -71,9 +71,14 @@ impl FinishedRun<'_> {
     /// A broker that started again could not register while one controller followed the other, and the cluster has not had its
     /// time to recover since.
     fn broker_locked_out(&self, at: Instant) -> Option<Excuse> {
-        if !self.plan.controllers_are_impatient() {
+        let quorum = &self.plan.cluster.config.quorum;
+        let (name, timeout) = if self.plan.controllers_are_impatient() {
+            ("fetch", quorum.fetch_timeout)
+        } else if self.plan.controllers_give_fetches_up() {
+            ("request", quorum.request_timeout)
+        } else {
             return None;
-        }
+        };
         let happenings = || self.view.happenings.iter().filter(move |it| it.at <= at);
         let starts: BTreeMap<NodeId, Instant> = happenings()
             .filter(|it| it.what == What::Started)
@@ -95,10 +100,9 @@ impl FinishedRun<'_> {
             });
             elections.count() >= MANY_ELECTIONS && at.since(back) < self.plan.recovery_time()
         };
-        let timeout = self.plan.cluster.config.quorum.fetch_timeout.as_millis();
         starts.into_iter().any(is_locked_out).then(|| {
             Excuse::new(
-                format!("controller.quorum.fetch.timeout.ms={timeout}"),
+                format!("controller.quorum.{name}.timeout.ms={}", timeout.as_millis()),
                 "An idle leader answers a fetch after 500 ms, and the other controllers depose it before. Each new one begins the sessions of all brokers anew: that of a dead broker does not end, and it cannot register when it starts again.",
             )
         })
@@ -127,7 +131,7 @@ impl FinishedRun<'_> {
         self.plan.controllers_are_out_of_reach().then(|| {
             Excuse::new(
                 format!("controller.quorum.request.timeout.ms={timeout}"),
-                "A request to a controller and its answer may take longer on this network, so it is given up again and again.",
+                "A request to a controller and its answer may take longer, with this network and controller.quorum.append.linger.ms, so it is given up again and again.",
             )
         })
     }
@@ -306,6 +310,22 @@ mod tests {
     }
 
     #[test]
+    fn a_request_timeout_within_a_held_fetch_excuses_only_while_elections_keep_a_broker_out() {
+        let allowed = |timeout: u64, elections: usize| {
+            let mut sample = Sample::new();
+            sample.plan.cluster.controllers = 3;
+            sample.plan.cluster.config.quorum.request_timeout = Duration::from_millis(timeout);
+            sample.event(100, Event::BrokerRegistered { broker: NodeId(2), broker_epoch: BrokerEpoch(5) });
+            sample.process(2, What::Started);
+            (0..elections).for_each(|_| sample.event(100, role(QuorumRole::Leader)));
+            let at = Instant::START.after(Duration::from_secs(600));
+            sample.finished().quorum_lost_by(at).map(|excuse| excuse.setting)
+        };
+        assert_eq!(allowed(500, 10).as_deref(), Some("controller.quorum.request.timeout.ms=500"));
+        assert_eq!((allowed(500, 2), allowed(2000, 10)), (None, None));
+    }
+
+    #[test]
     fn a_session_shorter_than_a_heartbeat_excuses_only_while_brokers_are_fenced() {
         let allowed = |session: u64, is_fenced: bool, second: u64| {
             let mut sample = Sample::new();
@@ -326,7 +346,8 @@ mod tests {
     #[test]
     fn a_timeout_below_the_round_trip_explains_a_cluster_that_does_not_work() {
         let mut sample = Sample::new();
-        let round_trip = sample.plan.cluster.network.latency.max() * 2;
+        let linger = sample.plan.cluster.config.quorum.append_linger;
+        let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2 + linger;
         for (timeout, is_excused) in [(round_trip / 2, true), (round_trip, false)] {
             sample.plan.cluster.config.controller_quorum_request_timeout = timeout;
             assert_eq!(sample.finished().controllers_out_of_reach().is_some(), is_excused);

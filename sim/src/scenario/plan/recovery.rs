@@ -86,9 +86,17 @@ impl Plan {
         self.cluster.controllers > 1 && self.cluster.config.quorum.fetch_timeout < Duration::from_millis(500)
     }
 
-    /// Whether a request to a controller may be given up before its answer can be back.
+    /// Whether controllers give a fetch up while their leader holds it, and so hear nothing of the leader.
+    pub(crate) fn controllers_give_fetches_up(&self) -> bool {
+        let held = Duration::from_millis(500) + self.cluster.network.latency.at(0.5) * 2;
+        self.cluster.controllers > 1 && self.cluster.config.quorum.request_timeout < held
+    }
+
+    /// Whether requests to a controller are often given up before the answer is back. What they write lingers first.
     pub(crate) fn controllers_are_out_of_reach(&self) -> bool {
-        self.cluster.config.controller_quorum_request_timeout < self.cluster.network.latency.max() * 2
+        let broker = &self.cluster.config;
+        let answered = self.cluster.network.latency.at(0.9) * 2 + broker.quorum.append_linger;
+        broker.controller_quorum_request_timeout < answered
     }
 
     /// Whether brokers look for logs whose `flush.ms` is over while the load lasts.
