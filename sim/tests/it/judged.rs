@@ -343,7 +343,7 @@ fn the_story_tells_how_a_record_came_to_have_two_results() {
 }
 
 #[test]
-fn a_throttled_replica_copies_no_faster_than_its_rate_and_clients_do_not_notice() {
+fn a_throttled_replica_copies_no_faster_than_its_rate_and_clients_notice_only_the_end() {
     let artifact = judged("throttled-move.toml", &[], &[1]);
     let moved = |variant: &Variant| {
         let exhibit = variant.exhibit.as_ref().expect("a run is shown");
@@ -353,7 +353,11 @@ fn a_throttled_replica_copies_no_faster_than_its_rate_and_clients_do_not_notice(
     let [free, throttled] = [0, 1].map(|variant| moved(&artifact.variants[variant]));
     // Two megabytes are there, and a hundred kilobytes come every second.
     assert!(free < 1500 && (3000..12_000).contains(&throttled), "{free} ms, {throttled} ms");
-    let p99 = artifact.variants[1].figures.latency.all.p99_ns;
+    // In its new leader epoch the new replica counts as behind, and waits for the throttle. Kafka 4.4 took 1.04 s there, too.
+    let outage = artifact.variants[1].figures.longest_outage.as_ref().expect("somebody wrote");
+    assert_eq!((outage.end_ns - outage.start_ns + 500_000_000) / 1_000_000_000, 1, "{outage:?}");
+    let copying = judged("throttled-move.toml", &[("\"40s\"", "\"25s\"")], &[1, 2, 3, 4, 5]);
+    let p99 = copying.variants[1].figures.latency.all.p99_ns;
     assert!(p99 < 20_000_000, "replicas in sync are not held back: {p99} ns");
 }
 
