@@ -12,6 +12,7 @@ use super::{Broker, DiskWait, Marks};
 use crate::id::TopicPartition;
 use crate::log::LogIo;
 use crate::machine::{Effects, Wakeup};
+use crate::offset::Offset;
 use crate::replica::Replica;
 use crate::time::{Duration, Instant, Now, earliest};
 
@@ -23,8 +24,16 @@ pub(super) struct Maintenance {
     checkpoint: Option<Instant>,
     high_watermarks: Option<Instant>,
     flush: Option<Instant>,
-    /// When each log was flushed by time, or seen for the first time.
-    flushed: BTreeMap<TopicPartition, Instant>,
+    flushed: BTreeMap<TopicPartition, Flushed>,
+}
+
+/// The last timed sync of a log.
+#[derive(Debug)]
+struct Flushed {
+    /// When it ended, or can end at the earliest. Before the first one: when the log was first seen.
+    at: Instant,
+    /// How far it goes, while it is under way.
+    until: Option<Offset>,
 }
 
 /// How soon after its first committed record a partition is noted: logs that are gone at the next start are missed by that.
@@ -38,6 +47,15 @@ impl Maintenance {
     pub(super) fn note_soon(&mut self, now: Instant) {
         let soon = now.after(FIRST_NOTE_AFTER);
         self.high_watermarks = self.high_watermarks.map(|due| due.min(soon));
+    }
+
+    /// A sync of a log has ended, with the records before `end`.
+    pub(super) fn note_synced(&mut self, now: Instant, partition: &TopicPartition, end: Offset) {
+        if let Some(last) = self.flushed.get_mut(partition)
+            && last.until.take_if(|until| *until <= end).is_some()
+        {
+            last.at = last.at.max(now);
+        }
     }
 
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
@@ -94,19 +112,23 @@ impl Broker {
         }
         if is_due(&mut self.maintenance.flush, now.mono, flush) {
             let mut flushed = std::mem::take(&mut self.maintenance.flushed);
+            flushed.retain(|partition, _| self.replicas.contains_key(partition));
             self.for_each_log(
                 now,
                 effects,
                 |_| true,
                 |replica, io, _| {
                     let millis = u64::try_from(replica.config().log.flush_millis).unwrap_or(0);
-                    let last = flushed.entry(replica.partition().clone()).or_insert(now.mono);
-                    let has_unsynced = replica.log().progress().durable() < replica.log().end_offset();
-                    if now.mono.since(*last) >= Duration::from_millis(millis)
+                    let last = flushed
+                        .entry(replica.partition().clone())
+                        .or_insert(Flushed { at: now.mono, until: None });
+                    let end = replica.log().end_offset();
+                    let has_unsynced = replica.log().progress().durable() < end;
+                    if now.mono.since(last.at) >= Duration::from_millis(millis)
                         && replica.sync_in_background(io)
                         && has_unsynced
                     {
-                        *last = now.mono.after(SHORTEST_SYNC);
+                        *last = Flushed { at: now.mono.after(SHORTEST_SYNC), until: Some(end) };
                     }
                 },
             );

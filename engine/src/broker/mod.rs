@@ -402,6 +402,9 @@ impl Broker {
         match self.disk.remove(&token) {
             Some(DiskWait::Log(partition, completion)) => {
                 let Ok(done) = outcome else { return self.fail_replica(now, &partition, effects) };
+                if let LogCompletion::Synced { end, .. } = completion {
+                    self.maintenance.note_synced(now.mono, &partition, end);
+                }
                 let Some(replica) = self.replicas.get_mut(&partition) else { return };
                 let before = Marks::of(replica);
                 let mut io = LogIo::default();

@@ -74,6 +74,7 @@ pub(crate) struct MiniCluster {
     /// Whose disks take nothing more.
     full: BTreeSet<i32>,
     holding: Option<ApiKey>,
+    holds_syncs: bool,
     held: Vec<(i32, Input)>,
     /// The last fetch of each controller: the same one again is not told.
     metadata_fetches: BTreeMap<i32, (i32, Offset, LeaderEpoch)>,
@@ -110,6 +111,7 @@ impl MiniCluster {
             cut: BTreeSet::new(),
             full: BTreeSet::new(),
             holding: None,
+            holds_syncs: false,
             held: Vec::new(),
             metadata_fetches: BTreeMap::new(),
             next_connection: 0,
@@ -255,9 +257,14 @@ impl MiniCluster {
         self.holding = Some(key);
     }
 
+    /// Syncs of `orders` do not end until they are released.
+    pub(crate) fn hold_syncs(&mut self) {
+        self.holds_syncs = true;
+    }
+
     /// Delivers what was held, in order, and holds nothing more.
     pub(crate) fn release(&mut self) {
-        self.holding = None;
+        (self.holding, self.holds_syncs) = (None, false);
         for (to, input) in std::mem::take(&mut self.held) {
             let boot = self.hosts[&to].boot;
             self.queue.push_back((to, boot, input));
@@ -529,11 +536,17 @@ impl MiniCluster {
                     self.line(id, &format!("disk {op}"));
                 }
                 let writes = matches!(op, DiskOp::Append { .. } | DiskOp::Replace { .. });
+                let is_held = self.holds_syncs
+                    && matches!(op, DiskOp::Sync { .. })
+                    && op.directory().starts_with("orders");
                 let outcome = match self.full.contains(&id) && writes {
                     true => Err(DiskError::Full),
                     false => self.hosts[&id].disk.perform(op),
                 };
-                self.queue.push_back((id, boot, Input::Disk { token, outcome }));
+                match is_held {
+                    true => self.held.push((id, Input::Disk { token, outcome })),
+                    false => self.queue.push_back((id, boot, Input::Disk { token, outcome })),
+                }
             }
             Effect::Note(Event::MetadataCommitted { .. }) => {}
             Effect::Note(event) => {

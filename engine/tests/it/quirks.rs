@@ -192,6 +192,21 @@ fn a_busy_log_is_synced_at_every_second_look_if_flush_ms_equals_the_interval() {
 }
 
 #[test]
+fn flush_ms_counts_from_the_end_of_a_slow_sync() {
+    let mut cluster = cluster(&[("log.flush.scheduler.interval.ms", "500")], &[("flush.ms", "4000")]);
+    cluster.advance(Duration::from_secs(5));
+    cluster.produce(1, 1, &["a"]);
+    cluster.hold_syncs();
+    cluster.advance(Duration::from_secs(3));
+    cluster.release();
+    cluster.produce(1, 1, &["b"]);
+    for (millis, expected) in [(3900, 1), (700, 2)] {
+        cluster.advance(Duration::from_millis(millis));
+        assert_eq!(syncs(&cluster), expected, "after {millis} ms more");
+    }
+}
+
+#[test]
 fn only_the_first_record_after_a_quiet_time_is_synced_at_the_next_look() {
     let mut cluster = cluster(&[("log.flush.scheduler.interval.ms", "500")], &[("flush.ms", "4000")]);
     cluster.advance(Duration::from_secs(5));
