@@ -260,6 +260,11 @@ pub trait Machine {
     /// True when a shutdown is complete and the shell may end the process. Asked after every step.
     fn may_stop(&self) -> bool;
 
+    /// Once it answers nobody any more: why. The shell then closes the connections that wait for an answer. Asked after every step.
+    fn why_closed(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Whether the disk operation with this token may run in the background. It waits for all before it in its directory, like
     /// any other. But a later append or read that is not in the background waits for it only if it changes that very file; syncs and reads
     /// change none. A read that waits for it goes into the background, too. Asked when the operation is handed over.
@@ -267,7 +272,8 @@ pub trait Machine {
         false
     }
 
-    /// Whether the disk operation with this token may pass the background as an append does, whatever kind it is.
+    /// Whether the disk operation with this token may pass the background as an append does. Only a sync or a deletion
+    /// of a file needs this; other kinds never pass.
     fn may_pass(&self, _token: DiskToken) -> bool {
         false
     }

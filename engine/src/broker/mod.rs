@@ -753,6 +753,10 @@ impl Machine for Broker {
         self.shutdown == shutdown::Shutdown::Stopped
     }
 
+    fn why_closed(&self) -> Option<&'static str> {
+        self.shutdown.is_closed().then_some(STOPPING)
+    }
+
     fn is_in_background(&self, token: DiskToken) -> bool {
         token.0 & IN_BACKGROUND != 0
     }

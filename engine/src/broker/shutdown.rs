@@ -4,7 +4,7 @@
 //! |---------|---------------------------------------------------------------------------------------|
 //! | running | everything                                                                            |
 //! | pending | still serves; its heartbeats ask to stop; the controller moves what it leads          |
-//! | closing | serves nobody; waits for its writes, makes every log durable                          |
+//! | closing | serves nobody, closes on whoever waits; waits for its writes, makes every log durable |
 //! | stopped | nothing: the shell may end the process                                                |
 //!
 //! The last thing it writes is a marker with its broker epoch: the next boot shows it to the controller as proof that

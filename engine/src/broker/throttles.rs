@@ -70,10 +70,14 @@ impl Throttle {
 }
 
 impl Broker {
+    fn throttle_windows(&self) -> Windows {
+        let config = &self.settings.config.throttle;
+        Windows { count: config.window_num, length: config.window_size }
+    }
+
     /// Finds out whether more was copied than may be. Holds for one step.
     pub(super) fn look_at_throttles(&mut self, now: Instant) {
-        let config = self.settings.config.throttle;
-        let windows = Windows { count: config.window_num, length: config.window_size };
+        let (config, windows) = (self.settings.config.throttle, self.throttle_windows());
         self.throttles.leader.look(now, config.leader_rate, windows);
         self.throttles.follower.look(now, config.follower_rate, windows);
     }
@@ -81,8 +85,7 @@ impl Broker {
     /// Every answer to a follower keeps the leader's samples going, also without throttled bytes or a limit. So, as in
     /// Kafka, the quiet time before a copy counts, and the copy may begin with the bytes of all samples at once.
     pub(super) fn note_follower_served(&mut self, now: Instant) {
-        let config = self.settings.config.throttle;
-        let windows = Windows { count: config.window_num, length: config.window_size };
+        let windows = self.throttle_windows();
         self.throttles.leader.meter.record(now, 0, windows);
     }
 
@@ -94,10 +97,9 @@ impl Broker {
         partition: &TopicPartition,
         bytes: usize,
     ) {
+        let windows = self.throttle_windows();
         let throttle = side(&mut self.throttles);
         if bytes > 0 && throttle.covers(&self.image, partition, self.settings.node) {
-            let config = self.settings.config.throttle;
-            let windows = Windows { count: config.window_num, length: config.window_size };
             throttle.meter.record(now, bytes as u64, windows);
             self.look_at_throttles(now);
         }

@@ -87,6 +87,13 @@ impl Connections {
         }
     }
 
+    /// A connection that waits for no answer now ends with its next request.
+    pub(super) fn close_all(&self, reason: &'static str) {
+        for open in self.open.borrow().values() {
+            open.answers.send(Answer::Close(reason));
+        }
+    }
+
     pub(super) fn answer(&self, id: ConnectionId, answer: Answer) {
         if let Some(open) = self.open.borrow().get(&id) {
             open.answers.send(answer);

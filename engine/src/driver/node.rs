@@ -142,6 +142,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         self.step(Input::Tick);
         let mut alarm = Alarm::new(self.platform.clock().clone());
         let mut ticks = Ticks::default();
+        let mut is_open = true;
         while !self.machine.may_stop() {
             alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
             match alarm.or(&self.inbox).await {
@@ -160,6 +161,11 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     );
                     self.step(Input::Tick);
                 }
+            }
+            // Closing the logs may take long. Whoever waits for an answer must not learn only afterwards that none will come.
+            if is_open && let Some(reason) = self.machine.why_closed() {
+                is_open = false;
+                self.connections.close_all(reason);
             }
             // Ten thousand files may have been written at once. What the machine says is sent by other tasks: a heartbeat must
             // not wait until it has heard of all of them.

@@ -656,3 +656,11 @@ fn members_of_a_kip_848_group_do_not_send_their_heartbeats_together() {
     let takeover = &artifact.variants[0].figures.groups[0].takeover;
     assert!((45_500_000_000..50_500_000_000).contains(&takeover.max_ns), "{takeover:?}");
 }
+
+/// Kafka closes its sockets before its logs.
+#[test]
+fn a_reader_does_not_wait_until_a_stopping_broker_has_closed_its_logs() {
+    let artifact = judged("stop-on-a-stalled-disk.toml", &[], &[1, 2, 3]);
+    let outage = artifact.variants[0].figures.longest_read_outage.as_ref();
+    assert!(outage.is_none_or(|outage| outage.end_ns - outage.start_ns < 6_000_000_000), "{outage:?}");
+}

@@ -77,8 +77,8 @@ struct State {
     handles: RefCell<Handles>,
     /// Files written since their last sync; a clean shutdown syncs them.
     unsynced: RefCell<BTreeSet<FileName>>,
-    /// Directories where a file appeared or went since the directory was last synced, each with the number of its last change. One stays here until its
-    /// sync has ended: a sync that passes that one must not count on it.
+    /// Directories where a file appeared or went since the directory was last synced, each with the number of its last change.
+    /// One stays here until its sync has ended: a sync that passes that one must not count on it.
     changed: RefCell<BTreeMap<Arc<str>, u64>>,
     changes: Cell<u64>,
     lending: RefCell<Lending>,
