@@ -29,6 +29,8 @@ pub(super) struct Lifecycle {
     pub(super) has_registered: bool,
     /// The epoch of the boot before, if that one stopped in order.
     pub(super) previous_epoch: BrokerEpoch,
+    /// The mark of that stop is still on the disk: no log may change.
+    pub(super) has_mark: bool,
     /// The log directory failed: the broker wants no leadership any more.
     storage_failed: bool,
     /// There is something to say that a heartbeat under way does not say: another follows at its answer.
@@ -45,6 +47,7 @@ impl Default for Lifecycle {
             broker_epoch: None,
             has_registered: false,
             previous_epoch: BrokerEpoch::NONE,
+            has_mark: false,
             storage_failed: false,
             unsaid: false,
             in_flight: false,
@@ -156,6 +159,7 @@ impl Broker {
         {
             self.lifecycle.broker_epoch = Some(*broker_epoch);
             self.lifecycle.has_registered = true;
+            self.remove_mark(effects);
             self.lifecycle.next = now.mono;
             self.note_registration(*broker_epoch);
             self.maybe_publish(now, effects);

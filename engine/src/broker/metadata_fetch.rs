@@ -193,7 +193,11 @@ impl Broker {
     pub(super) fn maybe_publish(&mut self, now: Now, effects: &mut Effects) {
         let registered = self.lifecycle.broker_epoch().map(|epoch| Offset(epoch.0));
         let applied = registered.is_some_and(|offset| self.metadata_fetch.next_offset > offset);
-        if self.metadata_fetch.published || !applied || !self.trusts_metadata(effects) {
+        if self.metadata_fetch.published
+            || !applied
+            || self.lifecycle.has_mark
+            || !self.trusts_metadata(effects)
+        {
             return;
         }
         self.metadata_fetch.published = true;

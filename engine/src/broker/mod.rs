@@ -132,6 +132,8 @@ enum DiskWait {
     TransactionLoad(hosting::LoadSlot),
     /// The marker of a clean stop.
     Marker,
+    /// The deletion of the marker that the boot before has left.
+    OldMarker,
     /// The recovery points of all logs.
     RecoveryPoints(RecoveryPoints),
     HighWatermarks,
@@ -236,6 +238,13 @@ impl Broker {
     #[must_use]
     pub fn with_previous_epoch(mut self, epoch: BrokerEpoch) -> Broker {
         self.lifecycle.previous_epoch = epoch;
+        self
+    }
+
+    /// Whether the mark of that stop is still on the disk. The broker deletes it when it has registered.
+    #[must_use]
+    pub(crate) fn with_mark(mut self, has_mark: bool) -> Broker {
+        self.lifecycle.has_mark = has_mark;
         self
     }
 
@@ -423,6 +432,7 @@ impl Broker {
             }
             Some(DiskWait::HighWatermarks | DiskWait::CommittedMetadata) => self.on_checkpoint(now, &outcome),
             Some(DiskWait::Lookup(slot)) => self.on_lookup_read(slot, outcome, effects),
+            Some(DiskWait::OldMarker) => self.on_mark_removed(now, &outcome, effects),
             Some(DiskWait::Marker | DiskWait::Nothing) => {}
             None => panic!("end of a disk operation that was never started"),
         }

@@ -8,8 +8,9 @@
 //! | stopped | nothing: the shell may end the process                                                |
 //!
 //! The last thing it writes is a marker with its broker epoch: the next boot shows it to the controller as proof that
-//! nothing was lost in between (KIP-966), unless a log ends earlier than the marker says. A boot takes the marker away before it reads the first log, so that a crash
-//! while logs are loaded does not look like a clean stop (KAFKA-10471).
+//! nothing was lost in between (KIP-966), unless a log ends earlier than the marker says. A boot takes the marker away
+//! before it reads the first log, so that a crash while logs are loaded does not look like a clean stop (KAFKA-10471). Under Kafka's
+//! rule it is put back afterwards, and stays until the broker has registered.
 //!
 //! The controller lets it go when every active broker knows that it leads nothing any more. It goes without leave
 //! when the time it was given is up, and at once if it never registered.
@@ -128,6 +129,24 @@ impl Broker {
 
     fn is_writing(&self) -> bool {
         self.disk.values().any(|wait| matches!(wait, DiskWait::Log(..) | DiskWait::Marker))
+    }
+
+    /// Deletes the mark of the stop before, which has been shown to the controller.
+    pub(super) fn remove_mark(&mut self, effects: &mut Effects) {
+        if self.lifecycle.has_mark {
+            let token = self.disk_token();
+            self.disk.insert(token, DiskWait::OldMarker);
+            effects.push(Effect::Disk { token, op: CleanShutdown::remove() });
+        }
+    }
+
+    /// Without the mark the logs may be used. With one that cannot be deleted the disk has failed.
+    pub(super) fn on_mark_removed(&mut self, now: Now, outcome: &DiskOutcome, effects: &mut Effects) {
+        if outcome.is_err() {
+            return self.lifecycle.storage_failed(now.mono);
+        }
+        self.lifecycle.has_mark = false;
+        self.maybe_publish(now, effects);
     }
 
     /// Every log is on disk: says so, if it is true.

@@ -98,6 +98,13 @@ pub async fn start_broker<P: Platform>(
         shrunk = changed.iter().filter_map(had).collect();
         high_watermarks.forget(&changed);
     }
+    // Kafka opens no log before the registration, and leaves the mark until then: a crash while it waits is no unclean stop.
+    let kept = left.as_ref().filter(|left| !is_strict && left.broker_epoch == previous_epoch);
+    if let Some(left) = kept {
+        // If the disk refuses, a crash is an unclean stop, and no more.
+        let _ = platform.disk().execute(left.leave()).await;
+    }
+    let has_mark = kept.is_some();
     let others = settings.config.other_listeners.iter().map(|(_, endpoint)| endpoint);
     let endpoints = [&settings.endpoint].into_iter().chain(others).cloned().collect();
     let frame_bytes_max = settings.config.socket_request_max_bytes;
@@ -105,6 +112,7 @@ pub async fn start_broker<P: Platform>(
     let name = format!("broker-{}", settings.node);
     let broker = Broker::new(settings, logs)
         .with_previous_epoch(previous_epoch)
+        .with_mark(has_mark)
         .with_high_watermarks(high_watermarks)
         .with_shrunk_logs(shrunk)
         .with_whole_logs(whole)

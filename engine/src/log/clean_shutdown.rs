@@ -5,6 +5,7 @@
 //!
 //! It is written when every log was closed, and taken away before any log is opened: a process that dies while it
 //! loads must not look as if it had stopped in order (KAFKA-10471). One that ends in order before it has used them puts it back.
+//! Under Kafka's rule it is back from the end of the loading until the registration, so a crash in that time keeps it, too.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -66,11 +67,16 @@ impl CleanShutdown {
     /// [`DiskError`] if the mark can neither be read nor deleted.
     pub async fn take<D: Disk>(disk: &D) -> Result<Option<CleanShutdown>, DiskError> {
         let Some(content) = read_file(disk, &file()).await? else { return Ok(None) };
-        disk.execute(DiskOp::Delete { file: file() }).await?;
+        disk.execute(CleanShutdown::remove()).await?;
         // One that cannot be read is still a mark.
         let (head, logs) = std::str::from_utf8(&content).unwrap_or("").split_once('\n').unwrap_or_default();
         let broker_epoch = epoch_of(head).unwrap_or(BrokerEpoch::NONE);
         Ok(Some(CleanShutdown { broker_epoch, logs: logs.lines().filter_map(log_of).collect() }))
+    }
+
+    /// Takes the mark away without reading it.
+    pub(crate) fn remove() -> DiskOp {
+        DiskOp::Delete { file: file() }
     }
 
     /// Leaves the mark: the last operation of a process whose logs are all closed.

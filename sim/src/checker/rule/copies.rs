@@ -112,8 +112,7 @@ impl FinishedRun<'_> {
 
     /// Excuses that a replica lost files after a clean stop, if it was elected before `until` without having been in sync again.
     fn trusted_without_files(&self, wanted: &TopicPartition, cut: &Cut, until: Instant) -> Option<Excuse> {
-        let has_crashed = self.stopped_before(wanted, cut) != cut.at;
-        if has_crashed || self.plan.protocol.last_resort == LastResort::LongestLog {
+        if self.plan.protocol.last_resort == LastResort::LongestLog {
             return None;
         }
         let happenings = || self.view.happenings.iter();
@@ -121,7 +120,10 @@ impl FinishedRun<'_> {
         let down = own.take_while(
             |it| !matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted),
         );
-        let stopped = down.filter(|it| matches!(it.what, What::Stopped)).last()?.at;
+        // How it went down first counts: a crash before the next registration leaves the mark where it is.
+        let first =
+            down.filter(|it| matches!(it.what, What::Stopped | What::Crashed | What::PowerLost)).last();
+        let stopped = first.filter(|it| matches!(it.what, What::Stopped))?.at;
         let excuse = match self.lost_files_between(wanted, cut.broker, stopped..=cut.at) {
             // A new disk has no mark of a clean stop.
             Some(FileLossKind::Disk) => return None,
