@@ -193,8 +193,10 @@ impl<'a> ChangeBuilder<'a> {
         (!change.is_empty()).then_some(change)
     }
 
+    /// No more than there are replicas: under Kafka's rule, those before the change.
     fn effective_min_isr(&self) -> usize {
-        self.min_insync_replicas.min(self.replicas.len())
+        let replicas = if self.logs.is_some() { self.replicas.len() } else { self.partition.replicas.len() };
+        self.min_insync_replicas.min(replicas)
     }
 
     fn complete_reassignment(&mut self) {
@@ -220,10 +222,14 @@ impl<'a> ChangeBuilder<'a> {
         }
         let mut eligible: Vec<NodeId> =
             self.partition.elr.iter().chain(&self.partition.isr).copied().collect();
+        // Kafka keeps a broker that has no replica any more. It cannot lead, and the last known leader waits for it.
+        // One that is added again has an empty log.
+        let is_kept = |broker: &NodeId| match self.replicas.contains(broker) {
+            true => self.partition.replicas.contains(broker),
+            false => self.logs.is_none(),
+        };
         eligible.retain(|broker| {
-            !self.isr.contains(broker)
-                && self.replicas.contains(broker)
-                && self.stopped_uncleanly != Some(*broker)
+            !self.isr.contains(broker) && is_kept(broker) && self.stopped_uncleanly != Some(*broker)
         });
         eligible.sort_unstable();
         eligible.dedup();
@@ -306,7 +312,7 @@ impl<'a> ChangeBuilder<'a> {
     }
 
     fn may_lead(&self, broker: NodeId) -> bool {
-        let eligible = self.isr.is_empty() && self.elr.contains(&broker);
+        let eligible = self.isr.is_empty() && self.elr.contains(&broker) && self.replicas.contains(&broker);
         (self.isr.contains(&broker) || eligible) && (self.acceptable)(broker)
     }
 

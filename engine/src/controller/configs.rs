@@ -168,7 +168,8 @@ impl Controller {
                 self.check_broker(resource, &after, &names)?;
             }
         }
-        if names.iter().any(|name| *name == MIN_INSYNC_REPLICAS) && !records.is_empty() {
+        let before = self.image.settings(resource).and_then(|settings| settings.get(MIN_INSYNC_REPLICAS));
+        if before != after.get(MIN_INSYNC_REPLICAS) {
             records.extend(self.eligible_no_more(resource));
         }
         Ok(records)

@@ -6,9 +6,14 @@ use super::change::{ChangeBuilder, Election};
 use crate::config::TopicConfig;
 use crate::event::ElectionReason;
 use crate::id::{NodeId, PartitionIndex};
+use crate::machine::Effects;
 use crate::message::KnownFeature;
 use crate::metadata::{ConfigResource, MetadataRecord, PartitionChange, PartitionImage, TopicImage};
+use crate::time::{Duration, Now};
 use crate::variant::{EligibleLeaders, LastResort};
+
+/// How often partitions without a leader are looked at (the default of Kafka's `unclean.leader.election.interval.ms`).
+pub(super) const UNCLEAN_INTERVAL: Duration = Duration::from_secs(300);
 
 impl Controller {
     /// The changes that follow from losing `lost` as leaders and as members of every ISR.
@@ -40,6 +45,24 @@ impl Controller {
                 builder.stopped_uncleanly(broker).build()
             },
         )
+    }
+
+    /// Holds the unclean elections that no broker's coming or going has caused, if it is time. That needs no wakeup: while anybody
+    /// could be elected, sessions are looked at. Where the longest log leads, heartbeats cause them.
+    pub(super) fn maybe_elect_uncleanly(&mut self, now: Now, effects: &mut Effects) {
+        if now.mono < self.unclean_at || self.settings.variant.last_resort == LastResort::LongestLog {
+            return;
+        }
+        self.unclean_at = now.mono.after(UNCLEAN_INTERVAL);
+        let acceptable = |broker| self.image.is_active(broker);
+        let records = self.changes(
+            |partition| partition.leader.is_none(),
+            |topic, index, partition| {
+                let is_allowed = topic.config(self.topic_defaults()).unclean_leader_election_enable;
+                self.change(topic, index, partition, &acceptable).build().filter(|_| is_allowed)
+            },
+        );
+        self.apply(now, &records, effects);
     }
 
     fn changes(

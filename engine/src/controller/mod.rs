@@ -137,6 +137,8 @@ pub struct Controller {
     balance_at: Option<Instant>,
     /// When the sessions of brokers are looked at next.
     sessions_at: Instant,
+    /// When the partitions without a leader are looked at next.
+    unclean_at: Instant,
     /// What topics have under these settings of the cluster and of this node, as it was worked out last.
     topic_defaults: RefCell<Option<(Vec<Properties>, TopicConfig)>>,
     started: bool,
@@ -161,6 +163,7 @@ impl Controller {
             parked: VecDeque::new(),
             balance_at: None,
             sessions_at: Instant::START,
+            unclean_at: Instant::START,
             topic_defaults: RefCell::default(),
             started: false,
             stopping: false,
@@ -329,6 +332,7 @@ impl Controller {
             self.contacts = brokers.map(|broker| (*broker, brokers::Contact::new(now.mono))).collect();
             self.schedule_balance(now);
             self.sessions_at = now.mono;
+            self.unclean_at = now.mono.after(election::UNCLEAN_INTERVAL);
             self.fix_min_insync_replicas(now, effects);
         }
         self.release(effects);
@@ -451,6 +455,7 @@ impl Machine for Controller {
         if self.active.is_some() {
             self.expire_sessions(now, effects);
             self.maybe_balance(now, effects);
+            self.maybe_elect_uncleanly(now, effects);
         }
     }
 

@@ -4,6 +4,7 @@
 //! AlterPartition that brings the last of them in also completes the move: the old replicas go, in a new leader epoch
 //! ([`super::change`]). A cancelled one removes what it had added.
 
+use super::change::Election;
 use super::{Controller, Decision, Refusal};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
@@ -13,6 +14,7 @@ use crate::message::{
     PartitionOutcome, Reassignment,
 };
 use crate::metadata::{MetadataRecord, PartitionChange};
+use crate::variant::LastResort;
 
 impl Controller {
     pub(super) fn decide_alter_reassignments(
@@ -80,6 +82,11 @@ impl Controller {
         }
         let (adding, removing) = (without(target, &before), without(&current.replicas, target));
         let replicas = [target.as_slice(), &removing].concat();
+        let builder = match self.settings.variant.last_resort {
+            // An added replica is empty. Kafka does not elect it now, but with its next look at partitions without a leader.
+            LastResort::LastKnownLeader => builder.election(Election::Online),
+            LastResort::LongestLog => builder,
+        };
         Ok(builder.assignment(replicas, adding, removing).build())
     }
 

@@ -48,6 +48,16 @@ fn a_topic_with_unclean_elections_goes_back_to_a_replica_that_is_behind() {
 }
 
 #[test]
+fn an_added_replica_is_elected_uncleanly_only_when_the_controller_looks_again() {
+    let create = "create orders replicas=2 min.insync.replicas=1 unclean.leader.election.enable=true";
+    let mut cluster = without_4(ProtocolVariant::SAFE, create);
+    run(&mut cluster, &["stop 2", "reassign replicas=3"]);
+    assert_eq!(cluster.leader(), None, "{}", cluster.transcript);
+    cluster.advance(Duration::from_secs(300));
+    assert_eq!(cluster.leader(), Some(3), "{}", cluster.transcript);
+}
+
+#[test]
 fn unclean_elections_are_up_to_the_controllers_own_setting_and_not_to_a_brokers() {
     let mut cluster = without_4(ProtocolVariant::SERVED, "create orders replicas=2,3 min.insync.replicas=1");
     run(
@@ -67,6 +77,27 @@ fn a_write_that_waits_is_acknowledged_by_a_leader_that_stays() {
     assert!(told.contains("produced orders/0 base=0 NONE"), "{told}");
 }
 
+/// Seen with Kafka 4.4. The broker that was removed is alive, and stays eligible.
+#[test]
+fn a_removed_replica_keeps_the_last_known_leader_waiting_under_kafkas_rule_only() {
+    for (variant, leader) in [(ProtocolVariant::SAFE, None), (ProtocolVariant::SERVED, Some(1))] {
+        let mut cluster = without_4(variant, "create orders replicas=1,3 min.insync.replicas=2");
+        run(&mut cluster, &["produce 1 acks=all one", "reassign replicas=1", "crash 1"]);
+        cluster.advance(Duration::from_secs(10));
+        run(&mut cluster, &["start 1"]);
+        assert_eq!(cluster.leader(), leader, "{}", cluster.transcript);
+    }
+}
+
+#[test]
+fn a_removed_replica_that_is_added_again_does_not_lead_with_its_empty_log() {
+    let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=2,3 min.insync.replicas=2");
+    run(&mut cluster, &["produce 2 acks=all one", "reassign replicas=2", "stop 2", "reassign replicas=2,3"]);
+    assert_eq!(cluster.leader(), None, "{}", cluster.transcript);
+    run(&mut cluster, &["start 2"]);
+    assert_eq!((cluster.leader(), cluster.isr()), (Some(2), vec![2, 3]), "{}", cluster.transcript);
+}
+
 #[test]
 fn a_move_to_a_broker_that_is_away_waits_for_it() {
     let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=2 min.insync.replicas=1");
@@ -74,6 +105,15 @@ fn a_move_to_a_broker_that_is_away_waits_for_it() {
     assert_eq!(cluster.leader(), Some(2));
     run(&mut cluster, &["start 4"]);
     assert_eq!((cluster.leader(), cluster.isr()), (Some(4), vec![4]), "{}", cluster.transcript);
+}
+
+/// Tools that manage topics send all settings, also those that stay.
+#[test]
+fn a_minimum_that_is_set_to_what_it_was_leaves_the_eligible_replicas() {
+    let mut cluster = without_4(ProtocolVariant::SAFE, "create orders replicas=2,3 min.insync.replicas=2");
+    let again = "config topic:orders min.insync.replicas=2 retention.ms=1000000";
+    run(&mut cluster, &["stop 3", again, "stop 2", "start 3"]);
+    assert_eq!(cluster.leader(), Some(3), "{}", cluster.transcript);
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Under `longest-log-leads` no replica is elected that is known to lack committed records, unless all report empty logs: an operator
-//! has to decide, and a scenario has none who does.
+//! has to decide, and a scenario has none who does. Under Kafka's rule the same holds if only a replica that was removed is eligible.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +13,7 @@ use super::super::FinishedRun;
 use super::Excuse;
 use super::coordinator::brokers_struck;
 use crate::evidence::view::{What, partition_of};
+use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
     /// Excuses that one of these partitions has no leader at the end, and lost its last one no later than `by`.
@@ -22,14 +23,44 @@ impl FinishedRun<'_> {
         by: Instant,
     ) -> Option<Excuse> {
         let own = self.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
-        let mut leaderless = own.map(|(name, _)| name).chain(self.view.internal_without_leader());
-        let is_strict = self.plan.protocol.last_resort == LastResort::LongestLog;
-        (is_strict && leaderless.any(|partition| matters(partition) && self.none_is_whole(partition, by))).then(|| {
+        let leaderless = own.map(|(name, _)| name).chain(self.view.internal_without_leader());
+        let mut leaderless = leaderless.filter(|partition| matters(partition));
+        if self.plan.protocol.last_resort == LastResort::LastKnownLeader {
+            return leaderless.any(|partition| self.only_removed_are_eligible(partition, by)).then(|| {
+                Excuse::new(
+                    "reassign (to fewer replicas in sync than min.insync.replicas)",
+                    "Kafka keeps the removed replicas as eligible leaders then. When the others have stopped uncleanly, it waits for brokers that cannot lead the partition, until an operator holds an unclean election. Lower min.insync.replicas before such a move.",
+                )
+            });
+        }
+        leaderless.any(|partition| self.none_is_whole(partition, by)).then(|| {
             Excuse::new(
                 "protocol=longest-log-leads",
                 "Every replica that was last in sync or eligible has lost its log. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
             )
         })
+    }
+
+    /// Whether the partition has had no leader since `by`, and the last reassignment has removed every replica that is eligible.
+    fn only_removed_are_eligible(&self, wanted: &TopicPartition, by: Instant) -> bool {
+        let moves = self.faults.iter().filter_map(|fault| match &fault.planned(self.plan)?.1.action {
+            Action::Reassign { partition, replicas } if partition == wanted => Some((fault.ended?, replicas)),
+            _ => None,
+        });
+        let Some((_, replicas)) = moves.max_by_key(|(ended, _)| *ended) else { return false };
+        let (mut eligible, mut is_led) = (&[][..], true);
+        for happening in &self.view.happenings {
+            match &happening.what {
+                What::Event(Event::EligibleLeadersChanged { partition, elr }) if partition == wanted => {
+                    eligible = elr;
+                }
+                What::Event(Event::LeaderElected { partition, leader, .. }) if partition == wanted => {
+                    is_led = leader.is_some() || happening.at > by;
+                }
+                _ => {}
+            }
+        }
+        !is_led && !eligible.is_empty() && eligible.iter().all(|broker| !replicas.contains(broker))
     }
 
     /// Whether the controller asks for a decision, and faults have really taken the log of every replica that it could trust.
@@ -126,6 +157,33 @@ mod tests {
         assert_eq!(judged(2, "orders-0/partition.metadata"), "Broken", "on another disk");
         assert_eq!(judged(1, "orders-1/partition.metadata"), "Broken", "of another log");
         assert_eq!(judged(1, "orders-0/0.index"), "Broken", "another file");
+    }
+
+    #[test]
+    fn under_kafkas_rule_a_partition_may_wait_only_for_replicas_that_were_removed() {
+        let judged = |replicas: &str, elr: &[i32]| {
+            let mut sample = Sample::new();
+            sample.plan.run.settle = sample.plan.recovery_time();
+            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            let partition = || TopicPartition::new("orders", 0);
+            sample.elect(1, 0, &[1]);
+            sample.fault(
+                &format!("action = \"reassign\", partition = \"orders/0\", replicas = {replicas}"),
+                &[],
+                None,
+            );
+            let (epoch, reason) = (LeaderEpoch(1), ElectionReason::LeaderLost);
+            sample.event(
+                100,
+                Event::LeaderElected { partition: partition(), leader: None, epoch, isr: Vec::new(), reason },
+            );
+            let elr = elr.iter().copied().map(NodeId).collect();
+            sample.event(100, Event::EligibleLeadersChanged { partition: partition(), elr });
+            sample.judged(Guarantee::Recovers)
+        };
+        assert!(judged("[1]", &[2, 3]).starts_with("reassign"));
+        assert_eq!(judged("[1, 2]", &[2, 3]), "Broken", "one of them could lead");
+        assert_eq!(judged("[1]", &[]), "Broken", "the last leader could");
     }
 
     #[test]
