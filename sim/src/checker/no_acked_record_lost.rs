@@ -114,9 +114,13 @@ fn is_overwritten(latest: &BTreeMap<(&TopicPartition, u64), Offset>, lost: &Lost
 /// Whether the leader has a record, or with acks=0 may have it, above what the final read could see: the cluster had not recovered.
 fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
     let Some(state) = run.partition(lost.partition) else { return false };
-    let Some(((_, leader), began)) = state.legitimate_leader().zip(run.history.final_read_began) else {
-        return false;
+    // Without controllers a leader does not hear that it was deposed, and the final read asks it.
+    let deposed = || {
+        let running = state.replicas.values().filter(|replica| replica.up && replica.leads.is_some());
+        running.max_by_key(|replica| replica.leads)
     };
+    let leader = state.legitimate_leader().map(|(_, leader)| leader).or_else(deposed);
+    let Some((leader, began)) = leader.zip(run.history.final_read_began) else { return false };
     let then = state.readable.iter().rfind(|(at, _)| *at <= began);
     let hidden = then.map_or(Offset::ZERO, |(_, end)| *end)..leader.end();
     let Some(offset) = lost.offset else {

@@ -7,6 +7,7 @@
 //!
 //! Why not stricter: cooperative assignors leave a partition to nobody for one round, until its old owner has given it
 //! up (KIP-429). It does so when it polls, so a run can end between the rounds; if it dies, its session has to end first.
+//! If the coordinator goes down before the second round, the time counts anew from the last one that has taken over.
 //! If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::rebalance_ends::absences;
 use super::{Group, SLACK, Stored, groups};
 use crate::evidence::view::{Assigned, GroupView};
 use crate::scenario::Guarantee;
@@ -117,6 +119,20 @@ fn second_round_due(
     dues.max()
 }
 
+/// The same, if the coordinator went down between the assignment and `due`; the assignment stood until `end`.
+fn due_without_coordinator(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    (assigned, due): (Instant, Instant),
+    end: Instant,
+) -> Option<Instant> {
+    let absences = absences(group.view?, run.view, group.join_timeout());
+    absences.iter().find(|absence| (assigned..=due).contains(&absence.from))?;
+    let back = absences.iter().filter(|absence| absence.from <= end).map(|absence| absence.until);
+    let moves = run.view.coordinator_moves.iter().copied().filter(|at| *at <= end);
+    Some(back.chain(moves).max()?.after(group.patience(run.plan)))
+}
+
 fn incomplete(
     run: &FinishedRun<'_>,
     group: &Group<'_>,
@@ -128,7 +144,9 @@ fn incomplete(
         assigned.assignments.iter().flat_map(|(_, partitions)| partitions).collect();
     for partition in group.partitions.iter().filter(|partition| !given.contains(partition)) {
         let due = second_round_due(run, group, assigned, partition);
-        if due.is_some_and(|due| until.unwrap_or(run.end) <= due) {
+        let end = until.unwrap_or(run.end);
+        let later = due.and_then(|due| due_without_coordinator(run, group, (assigned.at, due), end));
+        if Some(end) <= due.max(later) {
             continue;
         }
         let how_long = match until {
