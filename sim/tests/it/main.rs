@@ -5,5 +5,6 @@ mod diagnostics;
 mod hostile_bytes;
 mod judged;
 mod library;
+mod overlapping_faults;
 mod scenario_plan;
 mod scenario_text;

@@ -6,7 +6,7 @@ use tribunal_reports::format;
 use super::expectation::Answer;
 use super::with;
 use crate::campaign::{ClaimAnswer, VariantResult};
-use crate::scenario::expr::{Comparison, Expr, Term, Value};
+use crate::scenario::expr::{Comparison, Expr, Quantity, Term, Value};
 use crate::scenario::units::percent;
 
 /// The answers of the seeds to a condition.
@@ -57,9 +57,13 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
         answers.iter().filter(|(_, answer)| answer.holds.is_some()).collect();
     let failed = known.iter().filter(|(_, answer)| answer.holds == Some(false)).count() as u64;
     let Some((seed, decisive)) = decisive(condition, &known) else {
+        let why = match condition.quantities().as_slice() {
+            [(Quantity::Rto(_), _)] => "the fault did not fire, or nobody wrote to its partitions afterwards",
+            _ => "nothing of the kind happened",
+        };
         return Answer {
             status: ExpectationStatus::Inconclusive,
-            sentence: format!("`{condition}` is not known{}: nothing of the kind happened.", with(label)),
+            sentence: format!("`{condition}` is not known{}: {why}.", with(label)),
             measured: None,
             worst: None,
         };

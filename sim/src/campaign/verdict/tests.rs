@@ -112,7 +112,9 @@ fn a_condition_nobody_can_answer_is_inconclusive() {
         run.faults[0].began = None;
         run
     };
-    assert_eq!(status("rto(kill) < 7s", &silent).0, ExpectationStatus::Inconclusive);
+    let (unknown, why) = status("rto(kill) < 7s", &silent);
+    assert_eq!(unknown, ExpectationStatus::Inconclusive);
+    assert!(why.contains("nobody wrote to its partitions"), "{why}");
     assert_eq!(status("rto(kill) < 7s", &calm).0, ExpectationStatus::Met);
 }
 

@@ -23,6 +23,7 @@ mod outage_setting;
 mod pauses;
 mod recovery;
 mod refusals;
+mod strikes;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -200,17 +201,24 @@ impl Measured {
         groups.chain(alone).max().map(|(time, setting)| (time, setting.to_owned()))
     }
 
-    /// The fault that an outage began with: the last that had begun by then, or did while the first send was under way, and that
-    /// was not over for the cluster.
+    /// The fault that an outage began with: the last that had struck by then, or did while the first send was under way, and that
+    /// was not over for the cluster. One whose recovery time counts from this outage comes first.
     #[must_use]
     pub fn fault_behind(&self, outage: Span) -> Option<&str> {
-        let under_way = outage.start.after(UNDER_WAY);
         let is_felt = |recovery: &&FaultRecovery| {
             let over = recovery.first_ack.max(recovery.isr_full);
-            recovery.began <= under_way && over.is_none_or(|over| outage.start <= over)
+            over.is_none_or(|over| outage.start <= over)
+                || recovery.last_strike(outage).is_some_and(|at| at > recovery.began)
         };
         let felt = self.recoveries.iter().filter(is_felt);
-        felt.max_by_key(|recovery| recovery.began).map(|recovery| recovery.label.as_str())
+        let struck = felt.filter_map(|recovery| Some((recovery.last_strike(outage)?, recovery)));
+        let last = struck.max_by_key(|(at, recovery)| {
+            // Of two that strike together, one that only slows did not stop the writes.
+            let at = if recovery.only_slows { *at } else { at.after(UNDER_WAY) };
+            let is_own = recovery.stopped && recovery.counts_from == outage.start;
+            (is_own, at, !recovery.only_slows, recovery.began)
+        });
+        last.map(|(_, recovery)| recovery.label.as_str())
     }
 
     /// What followed one time that a fault fired; `None` if it did not.

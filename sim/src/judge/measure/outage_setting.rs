@@ -73,8 +73,10 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let ended_by = awaited.ended_by(plan, &steps, outage);
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
-        let replicas: Vec<NodeId> = run.view.partitions.get(partition)?.replicas.keys().copied().collect();
-        let was_away = || too_few(&run.view, &replicas, 1, outage) >= outage.length() / 2;
+        // The copy may have been moved since.
+        let before = steps.iter().rfind(|step| step.at <= outage.start && !step.isr.is_empty());
+        let was_away =
+            || before.is_none_or(|step| too_few(&run.view, step.isr, 1, outage) >= outage.length() / 2);
         return match topic.replication == 1 && lasted(outage, session) && !was_away() {
             true => Some(format!("broker.session.timeout.ms={}", session.as_millis())),
             false => ended_by,

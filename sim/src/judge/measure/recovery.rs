@@ -4,7 +4,8 @@
 //! the fault began* is acknowledged. The last partition where one had to wait decides: producers without keys write to
 //! one partition for a while, so another can be back long before anybody finds out. If none had to wait, it is what the
 //! first of these sends took. Some faults stop writes only after a while, as a disk does that fills up, or once more and for
-//! longer, as a rolling restart may: then the time counts from the moment they stopped, if no other fault began in between.
+//! longer, as a rolling restart may: then the time counts from the moment they stopped, unless that is the work of another fault
+//! (`stopped_later`). A fault with `stagger` strikes once for each machine.
 //! A second stop may be the work of an earlier fault that still lasts: then it counts only for a fault that strikes in turns.
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
@@ -17,8 +18,10 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
+use super::in_sync::{Step, steps};
 use super::pauses::Pauses;
-use super::{Availability, Span};
+use super::strikes::{brokers, gone, later_turns, next_fault};
+use super::{Availability, Span, UNDER_WAY};
 use crate::checker::Violation;
 use crate::evidence::history::RecordId;
 use crate::evidence::view::{ClusterView, What};
@@ -36,6 +39,14 @@ pub struct FaultRecovery {
     pub label: String,
     /// When it began.
     pub began: Instant,
+    /// Of a fault with `stagger`: from each strike after the first until that machine was back.
+    pub later_turns: Vec<Span>,
+    /// When it had ended, and the old session of a broker that started again was over.
+    pub gone: Instant,
+    /// Whether it makes machines or links slower and stops nothing.
+    pub only_slows: bool,
+    /// The brokers it hit; none if it only slows all of them alike.
+    pub singled_out: Vec<NodeId>,
     /// The partitions it hit.
     pub partitions: Vec<TopicPartition>,
     /// When the controller fenced a broker it hit.
@@ -51,7 +62,7 @@ pub struct FaultRecovery {
     pub stopped: bool,
     /// When every partition it hit had its whole ISR back, having lost a part of it.
     pub isr_full: Option<Instant>,
-    /// Whether anything was wanted after it began; otherwise there is nothing to recover.
+    /// Whether anything was wanted in vain after it began; otherwise nothing shows that writes did not go on.
     pub wanted: bool,
 }
 
@@ -63,6 +74,14 @@ impl FaultRecovery {
             Some(at) => Some(at.since(self.counts_from)),
             None => self.wanted.then_some(Duration::MAX),
         }
+    }
+
+    /// When it struck last before an outage, or while the first send of that was under way; `None` if it had not begun. A turn
+    /// that was over by then does not count.
+    pub(super) fn last_strike(&self, outage: Span) -> Option<Instant> {
+        let turns = self.later_turns.iter().filter(|turn| outage.start <= turn.end);
+        let strikes = turns.map(|turn| turn.start).chain([self.began]);
+        strikes.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()
     }
 }
 
@@ -76,11 +95,6 @@ pub fn leaders_at(view: &ClusterView, at: Instant) -> BTreeMap<&TopicPartition, 
         }
     }
     leaders
-}
-
-fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
-    let ids = fault.targets.iter().filter_map(|target| target.strip_prefix("broker "));
-    ids.filter_map(|id| id.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(NodeId)).collect()
 }
 
 fn hit(run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Vec<TopicPartition> {
@@ -126,11 +140,17 @@ pub(super) fn measure(
     let lost = lost(plan, run);
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
-    fired
-        .map(|(fault, began)| {
-            let mut recovery = of_fault(plan, run, fault, began, (usual, &lost, pauses));
+    let (faults, all): (Vec<&FaultRecord>, Vec<FaultRecovery>) = fired
+        .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &lost, pauses), outages)))
+        .unzip();
+    let steps = steps(&run.view, |partition| outages.contains_key(partition));
+    faults
+        .into_iter()
+        .zip(all.iter().cloned())
+        .map(|(fault, mut recovery)| {
             let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
-            if let Some((partition, later)) = stopped_later(run, fault, &recovery, outages, longer_than)
+            if let Some((partition, later)) =
+                stopped_later(fault, &recovery, &all, (outages, &steps), longer_than)
                 && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
             {
                 recovery.counts_from = later.start;
@@ -154,27 +174,45 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
             .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
 }
 
-/// When the next fault began.
-fn next_fault(run: &RunOutcome, after: Instant) -> Option<Instant> {
-    run.faults.iter().filter_map(|other| other.began).filter(|other| *other > after).min()
-}
-
-/// The longest time without an answer that began while a fault lasted, and before another one did, and in which partition.
+/// The longest time without an answer that began while a fault lasted, and in which partition. Of several faults that are felt
+/// it belongs to one whose broker left the ISR in it, and otherwise to the one that struck last.
 fn stopped_later<'a>(
-    run: &RunOutcome,
     fault: &FaultRecord,
     recovery: &FaultRecovery,
-    outages: &'a BTreeMap<TopicPartition, Availability>,
+    all: &[FaultRecovery],
+    (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &BTreeMap<&TopicPartition, Vec<Step<'_>>>),
     longer_than: Duration,
 ) -> Option<(&'a TopicPartition, Span)> {
-    let began = recovery.began;
-    let next = next_fault(run, began);
-    let until = next.into_iter().chain(fault.ended).min().unwrap_or(Instant::from_nanos(u64::MAX));
+    let is_own = |name: &TopicPartition, outage: Span| {
+        let left = left_in(steps.get(name).map_or(&[], Vec::as_slice), outage);
+        let blame = |one: &FaultRecovery| {
+            let has_left = one.singled_out.iter().any(|broker| left.contains(broker));
+            // One that only slows, and made nobody wait when it began, is the last to be blamed.
+            Some((has_left, one.stopped || !one.only_slows, one.last_strike(outage)?))
+        };
+        let is_felt = |other: &&FaultRecovery| {
+            outage.start <= other.gone || other.first_ack.is_some_and(|ack| outage.start < ack)
+        };
+        // An earlier fault takes no outage of a partition that it has not hit: that would be nobody's.
+        let may_own =
+            |other: &&FaultRecovery| other.began > recovery.began || other.partitions.contains(name);
+        recovery.began < outage.start
+            && fault.ended.is_none_or(|ended| outage.start < ended)
+            && all.iter().filter(is_felt).filter(may_own).all(|other| blame(other) <= blame(recovery))
+    };
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
-    let all = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
-    let own = all
-        .filter(|(_, outage)| began < outage.start && outage.start < until && outage.length() > longer_than);
+    let found = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
+    let own = found.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
     own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+}
+
+/// Who left the ISR in an outage, or left the partition without a leader before it: clients may hear of that late.
+fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
+    let (before, since) =
+        steps.split_at(steps.partition_point(|step| step.at.after(UNDER_WAY) < outage.start));
+    let leaderless = before.iter().rev().take_while(|step| step.leader.is_none());
+    let within = since.iter().take_while(|step| step.at <= outage.end);
+    leaderless.chain(within).flat_map(|step| &step.gone).map(|(broker, _)| *broker).collect()
 }
 
 /// The first acknowledgement of a partition from `from` on.
@@ -220,7 +258,10 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
         }
     }
     let of_brokers = run.faults.iter().filter(|fault| !brokers(fault).is_empty());
-    let mut faults: Vec<Instant> = of_brokers.filter_map(|fault| fault.began).collect();
+    let mut faults: Vec<Instant> = Vec::new();
+    for (fault, began) in of_brokers.filter_map(|fault| Some((fault, fault.began?))) {
+        faults.extend(later_turns(plan, run, fault, began).iter().map(|turn| turn.start).chain([began]));
+    }
     faults.sort_unstable();
     let next =
         |times: &[Instant], after: Instant| times.get(times.partition_point(|at| *at <= after)).copied();
@@ -240,15 +281,23 @@ fn of_fault(
     fault: &FaultRecord,
     began: Instant,
     (usual, lost, pauses): (Duration, &BTreeSet<RecordId>, &Pauses),
+    outages: &BTreeMap<TopicPartition, Availability>,
 ) -> FaultRecovery {
     let partitions = hit(run, fault, began);
+    let gone = gone(plan, run, fault, began);
+    // What happens when it is gone and another one has begun is not its work.
+    let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
     let mut first: BTreeMap<&TopicPartition, Option<Back>> =
         partitions.iter().map(|partition| (partition, None)).collect();
-    let mut wanted = false;
+    // A partition that records without a key avoid to the end was wanted all the same.
+    let (_, load_end) = run.load();
+    let mut last = partitions.iter().filter_map(|name| outages.get(name)?.outages.last());
+    let mut wanted = last.any(|outage| outage.start <= until && outage.end >= load_end);
     for (producer, send) in run.history.load_sends().filter(|(_, send)| send.intended >= began) {
         // A client that is switched off at once cannot tell whether it would have had an answer.
         let waited = send.abandoned().is_none_or(|end| end.since(send.intended) > usual);
-        wanted |= waited;
+        let is_written = send.acknowledged().is_some() && !lost.contains(&send.record);
+        wanted |= waited && !is_written && send.intended <= until;
         let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) else { continue };
         let at = Some(at).filter(|_| !lost.contains(&send.record));
         if let Some(known) = first.get_mut(partition) {
@@ -258,13 +307,22 @@ fn of_fault(
             *back = Back { acked, wanted: back.wanted.min(since) };
         }
     }
+    for (partition, back) in &mut first {
+        // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
+        let own = outages.get(*partition).into_iter().flat_map(|found| &found.outages);
+        let own_until = own.filter(|it| it.start <= until).map(|it| it.end).fold(until, Instant::max);
+        back.take_if(|back| {
+            back.wanted > own_until && back.acked.is_none_or(|acked| acked.since(back.wanted) > usual)
+        });
+    }
     // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
     let back = || first.values().flatten().filter_map(|back| Some((back.acked?, back.wanted)));
     let held_up = back().filter(|(acked, wanted)| acked.since(*wanted) > usual);
     let last_held_up = held_up.map(|(acked, _)| (acked, began)).max();
     let first_ack = last_held_up.or_else(|| back().min());
     let brokers = brokers(fault);
-    let after = || run.view.happenings.iter().filter(move |happening| happening.at >= began);
+    let after =
+        || run.view.happenings.iter().filter(move |happening| (began..=until).contains(&happening.at));
     let detected = after().find_map(|happening| match &happening.what {
         What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
         _ => None,
@@ -282,11 +340,20 @@ fn of_fault(
     let of_clients = fault.targets.iter().all(|target| target.starts_with("client "));
     let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
     let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
+    let only_slows = fault.planned(plan).is_some_and(|(_, strike)| strike.action.only_slows());
     FaultRecovery {
         fault: fault.name.clone(),
         firing: fault.firing,
         label: fault.label(),
         began,
+        later_turns: later_turns(plan, run, fault, began),
+        gone,
+        only_slows,
+        singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {
+            Vec::new()
+        } else {
+            brokers
+        },
         partitions,
         detected,
         new_leader,

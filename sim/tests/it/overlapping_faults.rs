@@ -1,0 +1,109 @@
+//! Which of several faults an outage belongs to: in the recovery times, and in the headline.
+
+use std::time::Duration;
+
+use tribunal_sim::measure::{Measured, measure};
+use tribunal_sim::run::{RunOptions, run};
+use tribunal_sim::scenario::parse;
+
+const ONE_PARTITION: &str = r#"partitions = 1, replication = 3, config = { "min.insync.replicas" = 2 }"#;
+const SIX_PARTITIONS: &str = r#"partitions = 6, replication = 3, config = { "min.insync.replicas" = 2 }"#;
+
+const SLOW: &str = r#"action = "slow-link", target = "link(producer shop, all-brokers)", latency = "1ms""#;
+/// Clients never talk to controllers.
+const IDLE_CUT: &str = r#"action = "partition", side-a = "producer shop", side-b = "all-controllers""#;
+
+/// These two stop writes some seconds after they begin.
+const DISK_FILLS: &str =
+    r#"at = "2s", for = "24s", action = "disk-full", target = "disk(leader(orders/0))", free = "20KiB""#;
+const LEADER_CUT_OFF: &str = r#"at = "2s", for = "25s", action = "partition", side-a = "leader(orders/0)", side-b = "all-controllers""#;
+
+/// A run with the faults `cause` and `harmless`.
+fn measured(topic: &str, cause: &str, harmless: &str) -> Measured {
+    let text = format!(
+        r#"format = 1
+name = "Two faults"
+run = {{ duration = "30s" }}
+topic.orders = {{ {topic} }}
+producer.shop = {{ topic = "orders", rate = "20/s" }}
+fault.cause = {{ {cause} }}
+fault.harmless = {{ {harmless} }}
+"#
+    );
+    let (scenario, _) =
+        parse("two.toml", &text).unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
+    let plan = &scenario.variants[0];
+    measure(plan, &run(plan, 1, RunOptions::default()))
+}
+
+#[track_caller]
+fn assert_blames_the_cause(topic: &str, cause: &str, harmless: &str) {
+    let measured = measured(topic, cause, harmless);
+    let (_, outage) = measured.longest_outage().expect("writes stop");
+    assert_eq!(measured.fault_behind(outage), Some("cause"), "{cause}");
+    assert!(measured.rto("cause") > Some(Duration::from_secs(5)), "{cause}: {:?}", measured.recoveries);
+    let harmless = measured.rto("harmless").expect("writes go on");
+    assert!(harmless < Duration::from_secs(1), "{cause}: {:?}", measured.recoveries);
+}
+
+#[test]
+fn a_second_turn_strikes_later_than_a_fault_that_began_in_between() {
+    for action in ["crash", "pause", "power-loss", "restart"] {
+        let roll = format!(
+            r#"at = "2s", for = "7s", stagger = "12s", action = "{action}", target = ["any(all-controllers)", "leader(orders/0)"]"#
+        );
+        let harmless = format!(r#"at = "8s", for = "20s", {IDLE_CUT}"#);
+        assert_blames_the_cause("partitions = 1, replication = 1", &roll, &harmless);
+    }
+}
+
+#[test]
+fn a_turn_that_is_over_does_not_take_a_later_outage() {
+    let naps = r#"at = "1s", for = "100ms", stagger = "5s", action = "pause", target = "all-controllers""#;
+    assert_blames_the_cause(ONE_PARTITION, LEADER_CUT_OFF, naps);
+}
+
+#[test]
+fn a_fault_that_is_over_does_not_hide_an_outage_that_begins_late() {
+    for cause in [DISK_FILLS, LEADER_CUT_OFF] {
+        assert_blames_the_cause(ONE_PARTITION, cause, &format!(r#"at = "3s", for = "200ms", {IDLE_CUT}"#));
+    }
+}
+
+#[test]
+fn a_fault_that_is_over_has_no_part_in_what_a_later_one_does() {
+    let crash = r#"at = "10s", for = "15s", action = "crash", target = "all-brokers""#;
+    assert_blames_the_cause(SIX_PARTITIONS, crash, &format!(r#"at = "2s", for = "1s", {SLOW}"#));
+}
+
+#[test]
+fn a_fault_that_only_slows_is_blamed_last() {
+    assert_blames_the_cause(ONE_PARTITION, DISK_FILLS, &format!(r#"at = "3s", for = "20s", {SLOW}"#));
+    let crash = r#"at = "5s", for = "15s", action = "crash", target = "leader(orders/0)""#;
+    let together = measured(ONE_PARTITION, crash, &format!(r#"at = "5s", for = "10s", {SLOW}"#));
+    let (_, outage) = together.longest_outage().expect("writes stop");
+    assert_eq!(together.fault_behind(outage), Some("cause"));
+}
+
+#[test]
+fn a_fault_whose_broker_leaves_the_isr_comes_before_all_others() {
+    let naps = r#"at = "1s", for = "3s", stagger = "4s", action = "pause", target = "all-controllers""#;
+    let measured = measured(ONE_PARTITION, DISK_FILLS, naps);
+    assert!(measured.rto("cause") > Some(Duration::from_secs(5)), "{:?}", measured.recoveries);
+}
+
+#[test]
+fn partitions_that_nobody_writes_to_again_are_not_away_for_ever() {
+    let crash = r#"at = "8s", for = "15s", action = "crash", target = "broker 1""#;
+    let measured = measured(SIX_PARTITIONS, crash, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
+    assert!(measured.recoveries[0].new_leader.is_some());
+    assert_eq!(measured.rto("cause"), None);
+}
+
+#[test]
+fn the_only_copy_decides_how_long_an_outage_lasts_also_if_it_is_moved_afterwards() {
+    let stop = r#"at = "2s", for = "20s", action = "restart", target = "leader(orders/0)""#;
+    let moved = r#"at = "5s", action = "reassign", partition = "orders/0", replicas = [3]"#;
+    let measured = measured("partitions = 1, replication = 1", stop, moved);
+    assert_eq!(measured.outage_setting.as_deref(), Some("replication.factor=1"));
+}
