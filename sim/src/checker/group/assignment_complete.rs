@@ -7,8 +7,8 @@
 //!
 //! Why not stricter: cooperative assignors leave a partition to nobody for one round, until its old owner has given it
 //! up (KIP-429). It does so when it polls, so a run can end between the rounds; if it dies, its session has to end first.
-//! If the coordinator goes down before the second round, the time counts anew from the last one that has taken over.
 //! If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
+//! If the coordinator goes down before the second round, the time counts anew from the last one that has taken over.
 
 use std::collections::{BTreeMap, BTreeSet};
 
