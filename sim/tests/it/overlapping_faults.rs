@@ -20,12 +20,16 @@ const LEADER_CUT_OFF: &str = r#"at = "2s", for = "25s", action = "partition", si
 
 /// A run with the faults `cause` and `harmless`.
 fn measured(topic: &str, cause: &str, harmless: &str) -> Measured {
+    measured_with("all", topic, cause, harmless)
+}
+
+fn measured_with(acks: &str, topic: &str, cause: &str, harmless: &str) -> Measured {
     let text = format!(
         r#"format = 1
 name = "Two faults"
 run = {{ duration = "30s" }}
 topic.orders = {{ {topic} }}
-producer.shop = {{ topic = "orders", rate = "20/s" }}
+producer.shop = {{ topic = "orders", rate = "20/s", config = {{ acks = "{acks}" }} }}
 fault.cause = {{ {cause} }}
 fault.harmless = {{ {harmless} }}
 "#
@@ -90,6 +94,18 @@ fn a_fault_whose_broker_leaves_the_isr_comes_before_all_others() {
     let naps = r#"at = "1s", for = "3s", stagger = "4s", action = "pause", target = "all-controllers""#;
     let measured = measured(ONE_PARTITION, DISK_FILLS, naps);
     assert!(measured.rto("cause") > Some(Duration::from_secs(5)), "{:?}", measured.recoveries);
+}
+
+#[test]
+fn a_fault_that_stops_writes_at_once_comes_before_a_broker_that_leaves_the_isr_meanwhile() {
+    let cut =
+        r#"at = "5s", for = "10s", action = "partition", side-a = "producer shop", side-b = "all-brokers""#;
+    let crash = r#"at = "2s", for = "20s", action = "crash", target = "any(followers(orders/0))""#;
+    let measured = measured_with("1", ONE_PARTITION, cut, crash);
+    let (_, outage) = measured.longest_outage().expect("writes stop");
+    assert!(!measured.left_in_outage.is_empty());
+    assert_eq!(measured.fault_behind(outage), Some("cause"));
+    assert!(measured.rto("harmless") < Some(Duration::from_secs(1)), "{:?}", measured.recoveries);
 }
 
 #[test]

@@ -12,6 +12,7 @@
 //! Nothing here judges. What cannot be known because nothing of the kind happened is absent, never zero.
 
 mod availability;
+mod blame;
 mod down;
 mod facts;
 mod group;
@@ -30,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
 pub use availability::Availability;
@@ -152,6 +153,8 @@ pub struct Measured {
     pub partitions: BTreeMap<TopicPartition, Availability>,
     /// What decided how long the longest of these times was, if anything explains it: a setting, or machines that were down.
     pub outage_setting: Option<String>,
+    /// The brokers that left the ISR in the longest of these times.
+    pub left_in_outage: Vec<NodeId>,
     /// When clients could not write, by client.
     pub clients: BTreeMap<String, Availability>,
     /// When consumers without a group read nothing although there was something to read, by consumer.
@@ -201,24 +204,12 @@ impl Measured {
         groups.chain(alone).max().map(|(time, setting)| (time, setting.to_owned()))
     }
 
-    /// The fault that an outage began with: the last that had struck by then, or did while the first send was under way, and that
-    /// was not over for the cluster. One whose recovery time counts from this outage comes first.
+    /// The fault behind an outage of writes or reads; `None` if all were over by then.
     #[must_use]
     pub fn fault_behind(&self, outage: Span) -> Option<&str> {
-        let is_felt = |recovery: &&FaultRecovery| {
-            let over = recovery.first_ack.max(recovery.isr_full);
-            over.is_none_or(|over| outage.start <= over)
-                || recovery.last_strike(outage).is_some_and(|at| at > recovery.began)
-        };
-        let felt = self.recoveries.iter().filter(is_felt);
-        let struck = felt.filter_map(|recovery| Some((recovery.last_strike(outage)?, recovery)));
-        let last = struck.max_by_key(|(at, recovery)| {
-            // Of two that strike together, one that only slows did not stop the writes.
-            let at = if recovery.only_slows { *at } else { at.after(UNDER_WAY) };
-            let is_own = recovery.stopped && recovery.counts_from == outage.start;
-            (is_own, at, !recovery.only_slows, recovery.began)
-        });
-        last.map(|(_, recovery)| recovery.label.as_str())
+        let is_longest = self.longest_outage().is_some_and(|(_, longest)| longest == outage);
+        let left = if is_longest { self.left_in_outage.as_slice() } else { &[] };
+        blame::behind(&self.recoveries, outage, left).map(|fault| fault.label.as_str())
     }
 
     /// What followed one time that a fault fired; `None` if it did not.
@@ -258,7 +249,9 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let end = end_of(run);
     let pauses = Pauses::of(plan, run, end);
     let (partitions, clients) = availability::measure(plan, run, load, &pauses);
-    let recoveries = recovery::measure(plan, run, end, (&pauses, &partitions));
+    let usual = recovery::usual(run);
+    let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions));
+    let recoveries = blame::with_late_outages(plan, run, at_once, &partitions, usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
     let mut measured = Measured {
         load,
@@ -267,6 +260,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         latency: latency_of(plan, run, end, (&recoveries, &partitions)),
         partitions,
         outage_setting: None,
+        left_in_outage: Vec::new(),
         clients,
         readers: availability::readers(plan, run, load),
         refusals: refusals::measure(plan, run),
@@ -276,9 +270,10 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
     };
-    let longest = measured.longest_outage();
-    measured.outage_setting =
-        longest.and_then(|(partition, span)| outage_setting::of(plan, run, partition, span));
+    if let Some((partition, span)) = measured.longest_outage() {
+        (measured.outage_setting, measured.left_in_outage) =
+            (outage_setting::of(plan, run, partition, span), blame::left(run, partition, span));
+    }
     measured
 }
 

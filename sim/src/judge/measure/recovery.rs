@@ -3,10 +3,7 @@
 //! The recovery time (RTO) of a fault: from its start until, on every partition it hit, a send that was *wanted after
 //! the fault began* is acknowledged. The last partition where one had to wait decides: producers without keys write to
 //! one partition for a while, so another can be back long before anybody finds out. If none had to wait, it is what the
-//! first of these sends took. Some faults stop writes only after a while, as a disk does that fills up, or once more and for
-//! longer, as a rolling restart may: then the time counts from the moment they stopped, unless that is the work of another fault
-//! (`stopped_later`). A fault with `stagger` strikes once for each machine.
-//! A second stop may be the work of an earlier fault that still lasts: then it counts only for a fault that strikes in turns.
+//! first of these sends took. An outage that begins later may count instead ([`super::blame`]).
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
 //! other fault hits every partition.
@@ -18,10 +15,9 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
-use super::in_sync::{Step, steps};
 use super::pauses::Pauses;
-use super::strikes::{brokers, gone, later_turns, next_fault};
-use super::{Availability, Span, UNDER_WAY};
+use super::strikes::{brokers, during, gone, later_turns, next_fault};
+use super::{Availability, Span};
 use crate::checker::Violation;
 use crate::evidence::history::RecordId;
 use crate::evidence::view::{ClusterView, What};
@@ -67,21 +63,14 @@ pub struct FaultRecovery {
 }
 
 impl FaultRecovery {
-    /// The recovery time. `None` if nobody wanted to write afterwards; without end if nobody could.
+    /// The recovery time. `None` if nothing was written to its partitions afterwards, and nothing was wanted in vain; without end if
+    /// nobody could write again.
     #[must_use]
     pub fn rto(&self) -> Option<Duration> {
         match self.first_ack {
             Some(at) => Some(at.since(self.counts_from)),
             None => self.wanted.then_some(Duration::MAX),
         }
-    }
-
-    /// When it struck last before an outage, or while the first send of that was under way; `None` if it had not begun. A turn
-    /// that was over by then does not count.
-    pub(super) fn last_strike(&self, outage: Span) -> Option<Instant> {
-        let turns = self.later_turns.iter().filter(|turn| outage.start <= turn.end);
-        let strikes = turns.map(|turn| turn.start).chain([self.began]);
-        strikes.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()
     }
 }
 
@@ -119,7 +108,7 @@ fn hit(run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Vec<TopicPartit
 }
 
 /// The most that an acknowledgement takes when nothing is in its way: twice what the fastest tenth take, and a little.
-fn usual(run: &RunOutcome) -> Duration {
+pub(super) fn usual(run: &RunOutcome) -> Duration {
     const A_LITTLE: Duration = Duration::from_millis(100);
     let acked = run.history.load_sends().filter(|(_, send)| send.acknowledged().is_some());
     let mut took: Vec<Duration> =
@@ -129,97 +118,19 @@ fn usual(run: &RunOutcome) -> Duration {
     fast * 2 + A_LITTLE
 }
 
-/// Measures every time a fault fired, in the order of the plan, then of time.
-pub(super) fn measure(
+/// Every time a fault fired, in the order of the plan, then of time, and what followed at once.
+pub(super) fn measure<'a>(
     plan: &Plan,
-    run: &RunOutcome,
-    end: Instant,
+    run: &'a RunOutcome,
+    (end, usual): (Instant, Duration),
     (pauses, outages): (&Pauses, &BTreeMap<TopicPartition, Availability>),
-) -> Vec<FaultRecovery> {
-    let usual = usual(run);
+) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
     let lost = lost(plan, run);
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
-    let (faults, all): (Vec<&FaultRecord>, Vec<FaultRecovery>) = fired
+    fired
         .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &lost, pauses), outages)))
-        .unzip();
-    let steps = steps(&run.view, |partition| outages.contains_key(partition));
-    faults
-        .into_iter()
-        .zip(all.iter().cloned())
-        .map(|(fault, mut recovery)| {
-            let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
-            if let Some((partition, later)) =
-                stopped_later(fault, &recovery, &all, (outages, &steps), longer_than)
-                && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
-            {
-                recovery.counts_from = later.start;
-                recovery.first_ack = first_ack_from(run, later.end, partition);
-                recovery.stopped = true;
-            }
-            recovery
-        })
-        .collect()
-}
-
-/// Whether it is this fault's work that writes stop once more at a time: it strikes in turns, or no other fault lasts.
-fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Instant) -> bool {
-    let lasts = |other: &FaultRecord| {
-        other.began.is_some_and(|began| began <= at) && other.ended.is_none_or(|ended| at <= ended)
-    };
-    fault.planned(plan).is_some_and(|(_, strike)| strike.stagger.is_some())
-        || !run
-            .faults
-            .iter()
-            .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
-}
-
-/// The longest time without an answer that began while a fault lasted, and in which partition. Of several faults that are felt
-/// it belongs to one whose broker left the ISR in it, and otherwise to the one that struck last.
-fn stopped_later<'a>(
-    fault: &FaultRecord,
-    recovery: &FaultRecovery,
-    all: &[FaultRecovery],
-    (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &BTreeMap<&TopicPartition, Vec<Step<'_>>>),
-    longer_than: Duration,
-) -> Option<(&'a TopicPartition, Span)> {
-    let is_own = |name: &TopicPartition, outage: Span| {
-        let left = left_in(steps.get(name).map_or(&[], Vec::as_slice), outage);
-        let blame = |one: &FaultRecovery| {
-            let has_left = one.singled_out.iter().any(|broker| left.contains(broker));
-            // One that only slows, and made nobody wait when it began, is the last to be blamed.
-            Some((has_left, one.stopped || !one.only_slows, one.last_strike(outage)?))
-        };
-        let is_felt = |other: &&FaultRecovery| {
-            outage.start <= other.gone || other.first_ack.is_some_and(|ack| outage.start < ack)
-        };
-        // An earlier fault takes no outage of a partition that it has not hit: that would be nobody's.
-        let may_own =
-            |other: &&FaultRecovery| other.began > recovery.began || other.partitions.contains(name);
-        recovery.began < outage.start
-            && fault.ended.is_none_or(|ended| outage.start < ended)
-            && all.iter().filter(is_felt).filter(may_own).all(|other| blame(other) <= blame(recovery))
-    };
-    let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
-    let found = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
-    let own = found.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
-    own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
-}
-
-/// Who left the ISR in an outage, or left the partition without a leader before it: clients may hear of that late.
-fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
-    let (before, since) =
-        steps.split_at(steps.partition_point(|step| step.at.after(UNDER_WAY) < outage.start));
-    let leaderless = before.iter().rev().take_while(|step| step.leader.is_none());
-    let within = since.iter().take_while(|step| step.at <= outage.end);
-    leaderless.chain(within).flat_map(|step| &step.gone).map(|(broker, _)| *broker).collect()
-}
-
-/// The first acknowledgement of a partition from `from` on.
-fn first_ack_from(run: &RunOutcome, from: Instant, partition: &TopicPartition) -> Option<Instant> {
-    let acked =
-        run.history.load_sends().filter_map(|(_, send)| Some((send.acknowledged()?.0, send.completed?)));
-    acked.filter(|(name, at)| *at >= from && *name == partition).map(|(_, at)| at).min()
+        .unzip()
 }
 
 /// The first acknowledgement of a partition that was hit; none of a record that was lost.
@@ -321,8 +232,7 @@ fn of_fault(
     let last_held_up = held_up.map(|(acked, _)| (acked, began)).max();
     let first_ack = last_held_up.or_else(|| back().min());
     let brokers = brokers(fault);
-    let after =
-        || run.view.happenings.iter().filter(move |happening| (began..=until).contains(&happening.at));
+    let after = || during(run, began, until);
     let detected = after().find_map(|happening| match &happening.what {
         What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
         _ => None,

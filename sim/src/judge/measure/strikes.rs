@@ -6,7 +6,7 @@ use tribunal_engine::time::Instant;
 
 use super::Span;
 use crate::evidence::view::{Happening, What};
-use crate::run::cluster::host_name;
+use crate::run::cluster::Host;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 
@@ -21,12 +21,18 @@ pub(super) fn next_fault(run: &RunOutcome, after: Instant) -> Option<Instant> {
     run.faults.iter().filter_map(|other| other.began).filter(|other| *other > after).min()
 }
 
+/// What happened from one time to another, both included.
+pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Iterator<Item = &Happening> {
+    let all = &run.view.happenings;
+    all[all.partition_point(|one| one.at < from)..].iter().take_while(move |one| one.at <= to)
+}
+
 /// When a fault had ended, and the old session of a broker that started again meanwhile was over.
 pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Instant {
     let end = fault.ended.unwrap_or(Instant::from_nanos(u64::MAX));
     let brokers = brokers(fault);
-    let during = run.view.happenings.iter().filter(|one| (began..=end).contains(&one.at));
-    let mut started = during.filter(|one| one.what == What::Started).filter_map(|one| one.node);
+    let started = during(run, began, end).filter(|one| one.what == What::Started);
+    let mut started = started.filter_map(|one| one.node);
     match started.any(|node| brokers.contains(&node)) {
         true => end.after(plan.cluster.config.broker_session_timeout),
         false => end,
@@ -44,12 +50,10 @@ pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, be
         matches!(what, What::Crashed | What::PowerLost | What::Paused | What::Stopped)
             || matches!(what, What::Event(Event::ShutdownBegan { .. }))
     };
-    let moves = run.view.happenings.iter().filter(|one| {
-        (began..=end).contains(&one.at)
-            && (is_strike(&one.what) || matches!(one.what, What::Started | What::Resumed))
-    });
+    let moves = during(run, began, end)
+        .filter(|one| is_strike(&one.what) || matches!(one.what, What::Started | What::Resumed));
     let moves: Vec<(String, &Happening)> =
-        moves.filter_map(|one| Some((host_name(one.node?).replace('-', " "), one))).collect();
+        moves.filter_map(|one| Some((Host::Node(one.node?).in_words(), one))).collect();
     let mut earliest = began;
     let turns = fault.targets.iter().skip(1).filter_map(|target| {
         // What befell a machine before its turn could come was the work of another fault.

@@ -6,7 +6,7 @@ use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
-use super::{Cluster, models};
+use super::{Cluster, host_name, models};
 use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
 use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
@@ -26,6 +26,16 @@ pub enum Host {
     Node(NodeId),
     /// A client, by the name of its host.
     Client(String),
+}
+
+impl Host {
+    /// What the record of a fault calls it: `broker 1`.
+    pub(crate) fn in_words(&self) -> String {
+        match self {
+            Host::Node(node) => host_name(*node).replace('-', " "),
+            Host::Client(name) => format!("client {name}"),
+        }
+    }
 }
 
 /// A network fault that can be ended.

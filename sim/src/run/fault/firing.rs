@@ -10,7 +10,7 @@ use super::target::resolve_in_turn;
 use super::turns::Turns;
 use crate::evidence::view::{Happening, What};
 use crate::run::FaultRecord;
-use crate::run::cluster::{Cluster, Host, World, host_name};
+use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
 use crate::scenario::plan::{FaultPlan, Strike};
 
@@ -67,7 +67,7 @@ impl Firing {
             strike: index,
             began: Some(now),
             ended: None,
-            targets: hits.iter().map(describe).collect(),
+            targets: hits.iter().map(Host::in_words).collect(),
             struck: struck(&strike),
         };
         cluster.note_fault(What::FaultBegan {
@@ -236,11 +236,4 @@ fn at_once(strike: &Strike, rng: &mut Rng, cluster: &mut Cluster, holds: &mut Ho
         }
     };
     (struck, state)
-}
-
-fn describe(host: &Host) -> String {
-    match host {
-        Host::Node(node) => host_name(*node).replace('-', " "),
-        Host::Client(name) => format!("client {name}"),
-    }
 }

@@ -1,0 +1,150 @@
+//! Which of several faults an outage belongs to. The headline and the recovery times go by the same order ([`Suspicion`]).
+//!
+//! Some faults stop writes only after a while, as a disk does that fills up, or once more and for longer, as a rolling restart
+//! may. Then the recovery time counts from the moment they stopped, unless that is the work of another fault. A second stop may be
+//! the work of an earlier fault that still lasts: then it counts only for a fault that strikes in turns.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::Instant;
+
+use super::in_sync::{Step, steps};
+use super::{Availability, FaultRecovery, Span, UNDER_WAY};
+use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::Plan;
+
+/// How soon after a fault the first send must be wanted for it to show what the fault did.
+const AT_ONCE: Duration = Duration::from_secs(1);
+
+/// What speaks against a fault, the weightiest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Suspicion {
+    /// It was not over for the cluster, apart from replicas that catch up.
+    is_felt: bool,
+    /// It stopped writes when it began, and the outage began then.
+    at_once: bool,
+    /// A broker that it hit left the ISR.
+    has_left: bool,
+    /// One that only slows, and made nobody wait when it began, is the last to be blamed.
+    can_stop: bool,
+    /// When it struck last. Of two that strike together, one that only slows did not stop the writes.
+    struck: Instant,
+}
+
+impl Suspicion {
+    /// `None` if the fault had not begun. A turn that was over by then does not count.
+    fn of(fault: &FaultRecovery, outage: Span, left: &[NodeId]) -> Option<Suspicion> {
+        let turns = fault.later_turns.iter().filter(|turn| outage.start <= turn.end);
+        let strikes = turns.map(|turn| turn.start).chain([fault.began]);
+        let struck = strikes.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()?;
+        Some(Suspicion {
+            is_felt: outage.start <= fault.gone || fault.first_ack.is_some_and(|ack| outage.start < ack),
+            at_once: fault.stopped && !fault.only_slows && outage.start <= fault.began.after(AT_ONCE),
+            has_left: fault.singled_out.iter().any(|broker| left.contains(broker)),
+            can_stop: fault.stopped || !fault.only_slows,
+            struck: if fault.only_slows { struck } else { struck.after(UNDER_WAY) },
+        })
+    }
+}
+
+/// The fault behind an outage, in which these brokers left the ISR.
+pub(super) fn behind<'a>(
+    faults: &'a [FaultRecovery],
+    outage: Span,
+    left: &[NodeId],
+) -> Option<&'a FaultRecovery> {
+    let suspects = faults.iter().filter_map(|fault| {
+        let suspicion = Suspicion::of(fault, outage, left)?;
+        let is_recovering = fault.first_ack.max(fault.isr_full).is_none_or(|over| outage.start <= over);
+        (suspicion.is_felt || is_recovering).then_some((suspicion, fault))
+    });
+    suspects.max_by_key(|(suspicion, fault)| (*suspicion, fault.began)).map(|(_, fault)| fault)
+}
+
+/// Who left the ISR of a partition in one of its outages.
+pub(super) fn left(run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Vec<NodeId> {
+    let steps = steps(&run.view, |other| other == partition);
+    left_in(steps.get(partition).map_or(&[], Vec::as_slice), outage)
+}
+
+/// Who left the ISR in an outage, or left the partition without a leader before it: clients may hear of that late.
+fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
+    let (before, since) =
+        steps.split_at(steps.partition_point(|step| step.at.after(UNDER_WAY) < outage.start));
+    let leaderless = before.iter().rev().take_while(|step| step.leader.is_none());
+    let within = since.iter().take_while(|step| step.at <= outage.end);
+    leaderless.chain(within).flat_map(|step| &step.gone).map(|(broker, _)| *broker).collect()
+}
+
+/// Lets the recovery time of each fault count from its longest outage, if that began late. `usual` is no outage yet.
+pub(super) fn with_late_outages(
+    plan: &Plan,
+    run: &RunOutcome,
+    (faults, all): (Vec<&FaultRecord>, Vec<FaultRecovery>),
+    outages: &BTreeMap<TopicPartition, Availability>,
+    usual: Duration,
+) -> Vec<FaultRecovery> {
+    let steps = steps(&run.view, |partition| outages.contains_key(partition));
+    faults
+        .into_iter()
+        .zip(all.iter().cloned())
+        .map(|(fault, mut recovery)| {
+            let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
+            if let Some((partition, later)) =
+                stopped_later(fault, &recovery, &all, (outages, &steps), longer_than)
+                && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
+            {
+                recovery.counts_from = later.start;
+                recovery.first_ack = first_ack_from(run, later.end, partition);
+                recovery.stopped = true;
+            }
+            recovery
+        })
+        .collect()
+}
+
+/// Whether it is this fault's work that writes stop once more at a time: it strikes in turns, or no other fault lasts.
+fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Instant) -> bool {
+    let lasts = |other: &FaultRecord| {
+        other.began.is_some_and(|began| began <= at) && other.ended.is_none_or(|ended| at <= ended)
+    };
+    fault.planned(plan).is_some_and(|(_, strike)| strike.stagger.is_some())
+        || !run
+            .faults
+            .iter()
+            .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
+}
+
+/// The longest outage that began while a fault lasted and that no other is more suspected of, and its partition.
+fn stopped_later<'a>(
+    fault: &FaultRecord,
+    recovery: &FaultRecovery,
+    all: &[FaultRecovery],
+    (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &BTreeMap<&TopicPartition, Vec<Step<'_>>>),
+    longer_than: Duration,
+) -> Option<(&'a TopicPartition, Span)> {
+    let is_own = |name: &TopicPartition, outage: Span| {
+        let left = left_in(steps.get(name).map_or(&[], Vec::as_slice), outage);
+        let own = Suspicion::of(recovery, outage, &left);
+        // An earlier fault takes no outage of a partition that it has not hit: that would be nobody's.
+        let may_own =
+            |other: &&FaultRecovery| other.began > recovery.began || other.partitions.contains(name);
+        all.iter().filter(may_own).all(|other| Suspicion::of(other, outage, &left) <= own)
+    };
+    let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
+    let found = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
+    let during = found.filter(|(_, outage)| {
+        recovery.began < outage.start && fault.ended.is_none_or(|ended| outage.start < ended)
+    });
+    let own = during.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
+    own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+}
+
+/// The first acknowledgement of a partition from `from` on.
+fn first_ack_from(run: &RunOutcome, from: Instant, partition: &TopicPartition) -> Option<Instant> {
+    let acked =
+        run.history.load_sends().filter_map(|(_, send)| Some((send.acknowledged()?.0, send.completed?)));
+    acked.filter(|(name, at)| *at >= from && *name == partition).map(|(_, at)| at).min()
+}
