@@ -334,7 +334,8 @@ pub const WORDS: &[Word] = &[
         word: "members stopped",
         also: &["stopped"],
         meaning: "The share of their time in which members of a consumer group could not work, because of a \
-                  rebalance or because the group had no coordinator.",
+                  rebalance, or because they waited a second or more for their coordinator to take a commit. A member \
+                  that the group has no work for is not stopped.",
         kafka: "",
     },
     Word {
@@ -578,7 +579,8 @@ pub const WORDS: &[Word] = &[
         also: &["takeover max", "takeover p50"],
         meaning: "From the death of a process that owned a partition of its group to the moment another member \
                   owns it. The session timeout is most of it. A static member that stops in good order counts, too: \
-                  its group waits for it. So does the time since an owner hung or was cut off, if its session ended by that.",
+                  its group waits for it. So does the time since an owner hung or was cut off, if its session ended by that, \
+                  and the time since a partition was assigned to a member that was dead already.",
         kafka: "`session.timeout.ms`",
     },
     Word {

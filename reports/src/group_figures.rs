@@ -32,7 +32,7 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     beside("rebalances", "rebalances", |group| Some(format::count(group.rebalances))),
     beside("rebalance p50", "rebalance p50", |group| time(&group.rebalance_time, |times| times.p50_ns)),
     beside("rebalance max", "rebalance max", |group| time(&group.rebalance_time, |times| times.max_ns)),
-    leading("members stopped", "time members were stopped by rebalances", |group| {
+    leading("members stopped", "time members could not work", |group| {
         group.stopped_millionths.map(format::millionths)
     }),
     leading(STANDSTILL, STANDSTILL, |group| group.standstill_ns.map(format::duration)),

@@ -326,6 +326,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(uncommitted)
         .chain(slow)
         .chain(readers::deserted(artifact, least))
+        .chain(readers::gave_up(artifact))
         .chain(readers::longest_wait(artifact, least))
         .chain(readers::too_slow(artifact))
         .chain(readers::repeated(artifact))

@@ -91,11 +91,12 @@ fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
         .iter()
         .map(|group| (group, group.rebalance_under_load_ns.unwrap_or(group.rebalance_time.max_ns)));
     let rebalanced = rebalances.filter(|(_, nanos)| *nanos >= REBALANCE_MIN).map(|(group, nanos)| {
-        let sentence = format!(
-            "A rebalance of group {} took {}{with}: it lasts until every member has polled again.",
-            group.group,
-            format::duration(nanos)
-        );
+        let why = match &group.rebalance_setting {
+            Some(session) => format!("it waited for a member that had gone without a word, for {session}"),
+            None => "it lasts until every member has polled again".to_owned(),
+        };
+        let sentence =
+            format!("A rebalance of group {} took {}{with}: {why}.", group.group, format::duration(nanos));
         Wait { nanos, setting: None, sentence }
     });
     rebalanced.reduce(longer)
@@ -127,11 +128,31 @@ pub(crate) fn deserted(artifact: &RunArtifact, least: u64) -> Option<String> {
     Some(format!("Group {} had no running member for {time}{}.", group.group, with(variant)))
 }
 
+/// A group that stands still has a reason of its own, which its verdict names.
+fn stands_still(variant: &Variant) -> bool {
+    variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0)
+}
+
+/// Members that gave up break no guarantee while others do their work.
+pub(crate) fn gave_up(artifact: &RunArtifact) -> Option<String> {
+    let variants = artifact.variants.iter().filter(|variant| !stands_still(variant));
+    let groups =
+        variants.flat_map(|variant| variant.figures.groups.iter().map(move |group| (variant, group)));
+    let errors =
+        groups.flat_map(|(variant, group)| group.gave_up.iter().map(move |one| (variant, group, one)));
+    let (variant, group, (error, count)) = errors.max_by_key(|(_, _, (_, count))| **count)?;
+    let (members, runs) = (format::plural(*count, "member"), format::plural(variant.seeds, "run"));
+    Some(format!(
+        "{members} of group {} gave up in {runs}{}: the coordinator answered {error}.",
+        group.group,
+        with(variant)
+    ))
+}
+
 /// The group that is furthest behind, and by how many records in its worst run, if it is too slow for what is written.
 pub(crate) fn behind(variant: &Variant) -> Option<(&GroupFigures, u64)> {
     let written = variant.figures.acked / variant.seeds.max(1);
-    // A group that stands still has a reason of its own, which its verdict names.
-    let stands = variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0);
+    let stands = stands_still(variant);
     let groups = variant.figures.groups.iter().filter_map(|group| {
         let records =
             group.too_slow_for.or(group.lag_at_end.max(group.fell_behind)).filter(|records| *records > 0)?;

@@ -1,5 +1,7 @@
 //! Consumer groups: their figures over all seeds, and who owned what in the run that is shown.
 
+use std::collections::BTreeMap;
+
 use super::Percentiles;
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +14,8 @@ pub struct GroupFigures {
     pub rebalances: u64,
     /// How long those that ended took.
     pub rebalance_time: Percentiles,
-    /// Share of their time in which members owned nothing because of a rebalance, in millionths; absent if no member ever
-    /// owned anything.
+    /// Share of their time in which members could not work because of a rebalance or a commit that hung, in millionths; absent
+    /// if no member ever owned anything.
     pub stopped_millionths: Option<u32>,
     /// Partitions that got another owner.
     pub moved: u64,
@@ -50,6 +52,12 @@ pub struct GroupFigures {
     /// The longest rebalance that began under load. Absent in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance_under_load_ns: Option<u64>,
+    /// The timeout of a dead member's session, if that rebalance waited for it: `session.timeout.ms=45000`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance_setting: Option<String>,
+    /// How often a member gave up because its coordinator refused it for good, by the name of the error.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub gave_up: BTreeMap<String, u64>,
     /// What the group lacks if it has more work than it can do, as a sentence; absent otherwise, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overload: Option<String>,
@@ -59,7 +67,7 @@ pub struct GroupFigures {
     /// The timeout that decided how long that was: `session.timeout.ms=45000`; absent if none did.
     #[serde(default)]
     pub standstill_setting: Option<String>,
-    /// What says how long a dead member is missed: `session.timeout.ms=45000`; absent in older files.
+    /// What says how long a dead member is missed: `session.timeout.ms=45000`; absent if none was, and in older files.
     #[serde(default)]
     pub session: Option<String>,
     /// Bytes a second that each broker gives to each member; absent without a quota, and in older files.

@@ -37,8 +37,8 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                 }
                 p.muted {
                     "All seeds of a variant together. A member is stopped while a rebalance leaves it nothing to work "
-                    "on. A zombie is a member that the coordinator has given up and that does not know it yet: what it "
-                    "finishes is processed again by its successor."
+                    "on, or its coordinator takes no commit. A zombie is a member that the coordinator has given up "
+                    "and that does not know it yet: what it finishes is processed again by its successor."
                 }
             }
         }

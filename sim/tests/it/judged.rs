@@ -604,6 +604,29 @@ fn no_session_decides_how_long_a_whole_group_is_cut_off() {
 }
 
 #[test]
+fn a_rebalance_that_waits_for_a_dead_member_names_its_session() {
+    let faults = r#"dies = { at = "10s", action = "crash", target = "any(consumer billing)" }
+        joins = { at = "12s", action = "add", target = "consumer billing" }"#;
+    let artifact = small_group(faults, &[("\"earliest\"", "\"earliest\", \"session.timeout.ms\" = 30000")]);
+    let group = &artifact.variants[0].figures.groups[0];
+    assert_eq!(group.rebalance_setting.as_deref(), Some("session.timeout.ms=30000"));
+    let cause = headline(&artifact).cause;
+    assert_says(&cause, "session.timeout.ms=30000");
+    assert!(!cause.contains("every member has polled"), "{cause}");
+}
+
+#[test]
+fn members_that_give_up_are_told_of_although_others_do_their_work() {
+    // They cannot say that they leave, so their instance ids are still taken when they come back.
+    let faults = r#"away = { at = "9s", action = "crash", target = "coordinator(billing)", for = "30s" }
+        roll = { at = "10s", action = "restart", target = "consumer billing", for = "2s", stagger = "8s" }"#;
+    let statics = r#""earliest", "group.protocol" = "consumer", "group.instance.id" = "x""#;
+    let changes = [("\"earliest\"", statics), ("members = 2", "members = 3"), ("\"50s\"", "\"60s\"")];
+    let cause = headline(&small_group(faults, &changes)).cause;
+    assert_says(&cause, "the coordinator answered UNRELEASED_INSTANCE_ID");
+}
+
+#[test]
 fn a_group_that_can_never_keep_up_is_the_headline() {
     assert_eq!(headline(&judged("too-slow-and-a-crash.toml", &[], &[1])).word, "TOO SLOW");
 }

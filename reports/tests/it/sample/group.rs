@@ -24,6 +24,8 @@ pub(crate) fn figures(shape: &Shape) -> GroupFigures {
         too_slow_for: None,
         without_members_ns: None,
         rebalance_under_load_ns: None,
+        rebalance_setting: None,
+        gave_up: std::collections::BTreeMap::new(),
         standstill_ns: Some(70 * S),
         standstill_setting: Some("session.timeout.ms=45000".to_owned()),
         session: None,

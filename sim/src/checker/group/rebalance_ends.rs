@@ -83,15 +83,15 @@ fn changes(view: &GroupView, cluster: &ClusterView, absences: &[Absence]) -> Vec
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
 #[derive(Clone, Copy)]
-pub(super) struct Absence {
-    pub(super) from: Instant,
-    pub(super) until: Instant,
+pub(crate) struct Absence {
+    pub(crate) from: Instant,
+    pub(crate) until: Instant,
 }
 
 /// When the group had no coordinator, by time: from the end of its process, or the time it stood still, until a broker
 /// had read the group's log, the process went on, or everything was healed. After a power loss, at least until its
 /// members have given up their requests.
-pub(super) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Duration) -> Vec<Absence> {
+pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Duration) -> Vec<Absence> {
     let mut absences = Vec::new();
     let mut coordinator: Option<NodeId> = None;
     let mut down: Option<Instant> = None;

@@ -33,6 +33,8 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         too_slow_for: figures.too_slow_for,
         without_members_ns: figures.without_members.and_then(|time| time.as_nanos().try_into().ok()),
         rebalance_under_load_ns: figures.rebalance_under_load.as_nanos().try_into().ok(),
+        rebalance_setting: figures.session.clone().filter(|_| figures.rebalance_waited_for_session),
+        gave_up: figures.gave_up.clone(),
         overload: figures.overload.as_ref().map(measure::Overload::reason),
         standstill_ns: figures
             .longest_standstill

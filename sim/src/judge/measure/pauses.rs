@@ -30,6 +30,11 @@ impl Pauses {
         Pauses(pauses)
     }
 
+    /// Those of one client.
+    pub(super) fn of_client(&self, client: &str) -> &[Span] {
+        self.0.get(client).map_or(&[], Vec::as_slice)
+    }
+
     /// From when on a client last waited for a send: it wants it again when it goes on.
     pub(super) fn since(&self, client: &str, send: &Send) -> Instant {
         match self.0.contains_key(client) {

@@ -169,7 +169,7 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Share,
         false,
-        "share of their time in which members could not work because of rebalances or a missing coordinator"
+        "share of their time in which members could not work because of rebalances, or waited a second or more for their coordinator to take a commit"
     ),
     row!(
         "rebalance-duration",
@@ -177,7 +177,7 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Duration,
         false,
-        "longest time from the start of a rebalance to its end. If another rebalance replaces it, to the end of that one"
+        "longest time from the start of a rebalance to its end. If another rebalance replaces it, to the end of that one. The first counts, too: it waits for `group.initial.rebalance.delay.ms`"
     ),
     row!(
         "repeated",

@@ -2,14 +2,11 @@
 //!
 //! - A **rebalance** lasts from the coordinator's word that it began to its word that everybody has what it should have.
 //! - A group is **rebalancing** from the beginning of a rebalance to the end of it, or of the one that took its place.
-//! - A member is **stopped** while it owns nothing between two stretches of owning something, if a rebalance was under
-//!   way in that time, and while its group stands still without a coordinator; its share is taken of the time since it
-//!   first owned something. One that joins a group at work is stopped, too, while it waits for what a dead member owned;
-//!   what others hand over to it they work on until then.
+//! - A member is **stopped** while it cannot work for a rebalance or for its coordinator: see [`stopped`].
 //! - A partition **moved** when another member than before owns it.
 //! - A **takeover** is the time from the death of a process that owned a partition to the moment another one owns it; for a static
 //!   member that stops in good order, too: its group waits for it. One that a fault stops or cuts off until its session has passed is
-//!   missed from the start of the fault on.
+//!   missed from the start of the fault on. What is assigned to a member that is dead already waits from then on.
 //! - A record is **redelivered** as often as a member was given it beyond the first time, and processed by a **zombie**
 //!   if its processing ended after the coordinator had counted its member out.
 //! - It is **repeated** as often as its processing ended beyond the first time: what members write elsewhere is written again.
@@ -24,6 +21,7 @@ mod capacity;
 mod moves;
 mod results;
 mod standstill;
+mod stopped;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,9 +34,10 @@ pub use crate::checker::group::lag::{Lag, LagStep};
 pub use capacity::Overload;
 pub(super) use standstill::held_up_by_a_transaction;
 
+use super::pauses::Pauses;
 use super::{Latencies, Span};
 use crate::checker::Case;
-use crate::checker::group::groups_progress::{Reason, only_aborted};
+use crate::checker::group::groups_progress::only_aborted;
 use crate::checker::group::{Group, groups};
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
@@ -88,6 +87,12 @@ pub struct GroupFigures {
     /// The longest rebalance that began under load. The one before waits for members to start.
     #[serde(default)]
     pub rebalance_under_load: Duration,
+    /// Whether that one waited for the session of a dead member for most of its time.
+    #[serde(default)]
+    pub rebalance_waited_for_session: bool,
+    /// How often a member gave up because its coordinator refused it for good, by the name of the error.
+    #[serde(default)]
+    pub gave_up: BTreeMap<String, u64>,
     /// What it lacks, if it fell behind because it has more work than it can do. Of many runs the worst.
     #[serde(default)]
     pub overload: Option<Overload>,
@@ -95,7 +100,7 @@ pub struct GroupFigures {
     pub longest_standstill: Option<Duration>,
     /// The timeout that decided how long that was: `session.timeout.ms=45000`.
     pub standstill_setting: Option<String>,
-    /// What says how long a dead member is missed: `session.timeout.ms=45000`.
+    /// What says how long a dead member is missed, if one was: `session.timeout.ms=45000`.
     #[serde(default)]
     pub session: Option<String>,
     /// Bytes a second that each broker gives to each member.
@@ -136,7 +141,10 @@ impl GroupFigures {
         self.fell_behind = self.fell_behind.max(other.fell_behind);
         self.too_slow_for = self.too_slow_for.max(other.too_slow_for);
         self.without_members = self.without_members.max(other.without_members);
-        self.rebalance_under_load = self.rebalance_under_load.max(other.rebalance_under_load);
+        self.note_rebalance_under_load(other.rebalance_under_load, other.rebalance_waited_for_session);
+        for (error, count) in &other.gave_up {
+            *self.gave_up.entry(error.clone()).or_default() += count;
+        }
         self.overload = self.overload.take().max(other.overload.clone());
         let longer = |one: &GroupFigures| (one.longest_standstill, one.standstill_setting.clone());
         (self.longest_standstill, self.standstill_setting) = longer(self).max(longer(other));
@@ -144,11 +152,17 @@ impl GroupFigures {
         self.quota = other.quota.or(self.quota);
         self.results.add(&other.results);
     }
+
+    fn note_rebalance_under_load(&mut self, time: Duration, waited_for_session: bool) {
+        (self.rebalance_under_load, self.rebalance_waited_for_session) =
+            (self.rebalance_under_load, self.rebalance_waited_for_session).max((time, waited_for_session));
+    }
 }
 
 /// The figures of every group of a run, by the name of its table.
 pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<String, GroupFigures> {
-    let of = |group: Group<'_>| (group.table.name.clone(), figures(&group, plan, run, end));
+    let pauses = Pauses::of(plan, run, end);
+    let of = |group: Group<'_>| (group.table.name.clone(), figures(&group, plan, run, &pauses, end));
     groups(plan, &run.history, &run.view).map(of).collect()
 }
 
@@ -189,32 +203,23 @@ fn cases(run: &RunOutcome) -> impl Iterator<Item = &Case> {
     run.findings.iter().flat_map(|finding| &finding.violations).map(|violation| &violation.case)
 }
 
-fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, end: Instant) -> GroupFigures {
+fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, end: Instant) -> GroupFigures {
     let mut figures = GroupFigures::default();
     for rebalance in group.view.into_iter().flat_map(|view| &view.rebalances) {
         figures.rebalances += 1;
         if let Some(ended) = rebalance.ended {
             figures.rebalance_time.record(ended.since(rebalance.began));
             if rebalance.began >= run.load().0 {
-                figures.rebalance_under_load = figures.rebalance_under_load.max(ended.since(rebalance.began));
+                let time = Span { start: rebalance.began, end: ended };
+                let waited = standstill::waited_for_a_dead_member(group, time);
+                figures.note_rebalance_under_load(time.length(), waited > time.length() / 2);
             }
         }
     }
     figures.longest_rebalance = group.view.and_then(|view| longest_rebalance(view, end));
-    let rebalances = rebalances(group, end);
-    let (at_work, _) = run.load();
-    // Without a coordinator nobody can commit, and members that wait for their commits do nothing else.
-    let uncoordinated = cases(run).filter_map(|case| match case {
-        Case::Standstill(one) if one.group == group.table.name && one.reason == Reason::NoCoordinator => {
-            Some(Span { start: one.from, end: one.until })
-        }
-        _ => None,
-    });
-    let uncoordinated: Vec<Span> = uncoordinated.collect();
-    for life in &group.lives {
-        let (stopped, lived) = moves::stopped(group, life, &rebalances, &uncoordinated, at_work, end);
-        figures.stopped += stopped;
-        figures.member_time += lived;
+    stopped::measure(group, run, (&rebalances(group, end), pauses), end, &mut figures);
+    for error in group.lives.iter().filter_map(|life| life.refused) {
+        *figures.gave_up.entry(error.to_string()).or_default() += 1;
     }
     let finished = run.finished(plan);
     standstill::measure(group, &finished, &mut figures);

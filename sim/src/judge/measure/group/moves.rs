@@ -1,4 +1,4 @@
-//! What rebalances cost the members: time, partitions that moved, records given twice.
+//! Partitions that moved or had no owner, and records that were given twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,58 +10,13 @@ use tribunal_engine::time::Instant;
 use super::GroupFigures;
 use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
-use crate::judge::measure::Span;
 use crate::run::RunOutcome;
 
 /// How long a member may take to close: it gives up its partitions first.
 const CLOSE_MAX: Duration = Duration::from_secs(30);
 
-/// How long a member owned nothing because of rebalances or had no coordinator, and how long it was there for work. Both count
-/// from when it first owned something; for one that joined a group at work, from the death of the member whose work it got.
-pub(super) fn stopped(
-    group: &Group<'_>,
-    life: &MemberLife,
-    rebalances: &[Span],
-    uncoordinated: &[Span],
-    at_work: Instant,
-    end: Instant,
-) -> (Duration, Duration) {
-    let last = life.ended.unwrap_or(end);
-    let mut owned: Vec<Span> = life
-        .ownerships
-        .iter()
-        .map(|one| Span { start: one.from, end: one.until.unwrap_or(last).min(last) })
-        .collect();
-    owned.sort();
-    let joined = life.began > at_work;
-    let Some(first) = owned.first().copied() else {
-        // It may be one more than there is work for: only what lies idle in a rebalance keeps it waiting.
-        let waits = joined && rebalances.iter().any(|one| one.start <= last && last <= one.end);
-        let partitions = group.partitions.iter().filter(|_| waits);
-        let idle = partitions.filter_map(|partition| idle_since(group, partition, last)).min();
-        let waited = idle.map_or(Duration::ZERO, |idle| last.since(idle.max(life.began)));
-        return (waited, waited);
-    };
-    let got = life.ownerships.iter().filter(|one| one.from == first.start && joined);
-    let idle = got.filter_map(|one| idle_since(group, life.partition(one.partition)?, first.start)).min();
-    let here = idle.map_or(first.start, |idle| idle.max(life.began));
-    let without_coordinator = |start: Instant, end: Instant| -> Duration {
-        uncoordinated.iter().map(|span| span.end.min(end).since(span.start.max(start))).sum()
-    };
-    let mut stopped = without_coordinator(here, last);
-    let mut until = here;
-    for next in owned {
-        let gap = Span { start: until, end: next.start };
-        if gap.start < gap.end && rebalances.iter().any(|rebalance| rebalance.overlaps(&gap)) {
-            stopped += gap.length().saturating_sub(without_coordinator(gap.start, gap.end));
-        }
-        until = until.max(next.end);
-    }
-    (stopped, last.since(here))
-}
-
 /// Since when a partition had no owner at `at` because the last one had died.
-fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Instant> {
+pub(super) fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Instant> {
     let never = Instant::from_nanos(u64::MAX);
     let owned = group.lives.iter().flat_map(|life| {
         let here = life.ownerships.iter().filter(|one| life.partition(one.partition) == Some(partition));
@@ -87,6 +42,26 @@ fn silent_since(
     };
     let began = spans.filter(lasted).map(|(began, _)| began).min()?;
     (left.why == LeaveReason::SessionTimedOut).then_some(began.max(ownership.from))
+}
+
+/// Since when a partition that was given up at `free` lay idle because it was assigned to a member that had gone without a word
+/// before it could own it.
+fn held_for_the_dead(group: &Group<'_>, partition: &TopicPartition, free: Instant) -> Option<Instant> {
+    let view = group.view?;
+    let later = &view.departures[view.departures.partition_point(|left| left.at <= free)..];
+    let mut missed = later.iter().filter(|left| left.why == LeaveReason::SessionTimedOut).peekable();
+    missed.peek()?;
+    let next = group.lives.iter().flat_map(|life| {
+        life.ownerships
+            .iter()
+            .filter(move |one| one.from >= free && life.partition(one.partition) == Some(partition))
+    });
+    let next = next.map(|one| one.from).min()?;
+    missed.take_while(|left| left.at <= next).find_map(|left| {
+        let assigned = view.assignments.iter().rfind(|one| one.at < left.at)?;
+        let mut own = assigned.assignments.iter().filter(|(member, _)| *member == left.member);
+        own.any(|(_, partitions)| partitions.contains(partition)).then_some(free.max(assigned.at))
+    })
 }
 
 /// From when on, who, and when that one was gone without a word, if it was.
@@ -121,6 +96,7 @@ fn owners<'a>(group: &'a Group<'_>, run: &RunOutcome) -> BTreeMap<&'a TopicParti
             };
             let died = life.ended.filter(|ended| ownership.until.is_none() || stopped(*ended));
             let gone = silent_since(group, run, life, ownership).or(died);
+            let gone = gone.or_else(|| held_for_the_dead(group, partition, ownership.until?));
             owners.entry(partition).or_default().push((ownership.from, life, gone));
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
@@ -18,7 +19,9 @@ use crate::scenario::plan::ConsumerPlan;
 /// Fills in how long the group stood still, and the setting that explains at least half of it.
 pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut GroupFigures) {
     let session = session(group, run);
-    figures.session = session.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
+    // A static member may be back before it is missed: then its session has decided nothing.
+    let expired = session.filter(|_| missed(group).next().is_some());
+    figures.session = expired.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
     let spans =
         gaps(group, run.view, run.end, true).into_iter().map(|gap| Span { start: gap.from, end: gap.until });
     let Some(longest) = spans.reduce(|best, next| if next.length() > best.length() { next } else { best })
@@ -39,7 +42,8 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
     let cause = cause.or_else(waits_for_more);
     let cause = cause.or_else(|| {
         let (name, timeout) = session?;
-        (waited_for_a_dead_owner(group, longest) >= half.max(timeout / 2)).then_some((name, timeout))
+        let waited = waited_for_a_dead_owner(group, longest).max(waited_for_a_dead_member(group, longest));
+        (waited >= half.max(timeout / 2)).then_some((name, timeout))
     });
     figures.longest_standstill = Some(longest.length());
     let cause = cause.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
@@ -136,6 +140,22 @@ fn waited_for_a_dead_owner(group: &Group<'_>, time: Span) -> Duration {
         let removed = group.view.and_then(|view| view.left(&dead.member, dead.from)).map(|left| left.at);
         let next = next.min(removed.unwrap_or(next));
         Some(next.min(time.end).since(death.max(time.start)))
+    });
+    waits.max().unwrap_or_default()
+}
+
+/// When sessions of members ended.
+fn missed(group: &Group<'_>) -> impl Iterator<Item = Instant> {
+    let departures = group.view.into_iter().flat_map(|view| &view.departures);
+    departures.filter(|left| left.why == LeaveReason::SessionTimedOut).map(|left| left.at)
+}
+
+/// The longest part of this time in which a rebalance waited for a member whose session then ended.
+pub(super) fn waited_for_a_dead_member(group: &Group<'_>, time: Span) -> Duration {
+    let waits = missed(group).filter_map(|at| {
+        let rebalance = group.view?.rebalances.iter().rfind(|one| one.began < at)?;
+        let waited = at.min(time.end).since(rebalance.began.max(time.start));
+        rebalance.ended.is_none_or(|ended| at <= ended).then_some(waited)
     });
     waits.max().unwrap_or_default()
 }

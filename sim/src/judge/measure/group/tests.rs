@@ -59,6 +59,76 @@ fn a_member_that_nobody_needed_is_not_stopped() {
     assert_eq!(measured(&sample).stopped, Duration::ZERO);
 }
 
+#[test]
+fn a_member_is_stopped_until_the_group_has_given_all_the_work_to_others() {
+    let stopped = |others: &[i32]| {
+        let mut sample = GroupSample::new();
+        let life = sample.life("billing-0", "a");
+        sample.joined(900, "a", None);
+        sample.joined(900, "b", None);
+        sample.owns(life, 0, 1, (1_000, Some(2_000)));
+        sample.rebalances(1_900, Some(2_500));
+        sample.assigned(2_500, 2, &[("a", &[]), ("b", others)]);
+        sample.rebalances(30_000, Some(31_000));
+        sample.owns(life, 0, 3, (31_000, None));
+        measured(&sample).stopped
+    };
+    assert_eq!(stopped(&[0, 1]), millis(500));
+    assert_eq!(stopped(&[1]), millis(29_000), "one partition waits for a second round");
+}
+
+#[test]
+fn a_member_that_ends_in_a_rebalance_was_stopped_until_then() {
+    let mut sample = GroupSample::new();
+    let life = sample.life("billing-0", "a");
+    sample.owns(life, 0, 1, (1_000, Some(4_000)));
+    sample.rebalances(3_000, Some(40_000));
+    sample.dies(life, 11_000);
+    assert_eq!(measured(&sample).stopped, millis(7_000));
+}
+
+#[test]
+fn a_member_is_stopped_while_its_coordinator_takes_no_commit() {
+    let mut sample = GroupSample::new();
+    let life = sample.life("billing-0", "a");
+    sample.owns(life, 0, 1, (1_000, None));
+    sample.commits(life, 0, 1, (2_000, Some(2_900)));
+    sample.commits(life, 0, 2, (3_000, Some(12_000)));
+    sample.commits(life, 1, 2, (3_000, Some(12_000)));
+    sample.commits(life, 0, 3, (58_000, None));
+    assert_eq!(measured(&sample).stopped, millis(9_000 + 2_000));
+}
+
+#[test]
+fn what_is_assigned_to_a_dead_member_waits_for_its_session() {
+    let mut sample = GroupSample::new();
+    let life = sample.life("billing-0", "a");
+    sample.joined(900, "a", None);
+    sample.owns(life, 1, 1, (1_000, Some(2_000)));
+    sample.joined(1_900, "b", None);
+    sample.assigned(2_500, 2, &[("a", &[0]), ("b", &[1])]);
+    sample.expelled(12_500, "b");
+    sample.owns(life, 1, 3, (13_000, None));
+    let figures = measured(&sample);
+    assert_eq!(figures.takeovers.max(), Some(millis(10_500)));
+    assert!(figures.session.is_some());
+}
+
+#[test]
+fn a_session_is_named_only_where_one_has_ended() {
+    let figures = |is_missed: bool| {
+        let mut sample = GroupSample::new();
+        sample.joined(900, "a", None);
+        sample.rebalances(2_000, Some(12_000));
+        if is_missed {
+            sample.expelled(11_900, "a");
+        }
+        let figures = measured(&sample);
+        (figures.session.is_some(), figures.rebalance_waited_for_session)
+    };
+    assert_eq!((figures(false), figures(true)), ((false, false), (true, true)));
+}
+
 /// A member that joins a group at work, `until` it owns a partition whose owner left or died at 9 s.
 fn joins_late(died: bool, until: Option<u64>) -> GroupFigures {
     let mut sample = GroupSample::new();
