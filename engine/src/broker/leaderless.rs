@@ -133,13 +133,16 @@ impl Broker {
         let log_end = |replica: &Replica| {
             // One without its start is as good as none: who follows it would delete its own.
             let log = Some(replica.log()).filter(|log| !log.lacks_start());
-            let proven = log.filter(|_| self.leaderless.whole.prove(replica)).map(PartitionLog::reach);
+            let last_epoch = log.and_then(PartitionLog::latest_epoch).unwrap_or(LeaderEpoch::NONE);
+            let end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
+            // Not its `reach`, which has the epoch of deleted records, too: what differs from these two is taken for a loss.
+            let proven = self.leaderless.whole.prove(replica).then_some(Reach { last_epoch, end });
             LogEnd {
                 topic: replica.topic_id(),
                 partition: replica.partition().partition,
                 leader_epoch: replica.leader_epoch(),
-                last_epoch: log.and_then(PartitionLog::latest_epoch).unwrap_or(LeaderEpoch::NONE),
-                end: log.map_or(Offset::ZERO, PartitionLog::end_offset),
+                last_epoch,
+                end,
                 had: proven.or_else(|| {
                     // One that goes as far again proves nothing: others may have gone on without it since.
                     let had = self.leaderless.had.get(replica.partition()).copied();

@@ -101,11 +101,7 @@ impl WholeLogs {
     pub(super) fn prove(&self, replica: &Replica) -> bool {
         let (log, key) = (replica.log(), (replica.topic_id(), replica.partition().partition));
         self.logs.get(&key).is_some_and(|(epoch, whole)| {
-            let reach = log.reach();
-            *epoch == replica.leader_epoch()
-                && reach >= *whole
-                && reach.end >= whole.end
-                && !log.lacks_start()
+            *epoch == replica.leader_epoch() && log.reach().covers(*whole) && !log.lacks_start()
         })
     }
 }

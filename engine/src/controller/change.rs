@@ -195,7 +195,7 @@ impl<'a> ChangeBuilder<'a> {
 
     /// No more than there are replicas: under Kafka's rule, those before the change.
     fn effective_min_isr(&self) -> usize {
-        let replicas = if self.logs.is_some() { self.replicas.len() } else { self.partition.replicas.len() };
+        let replicas = if self.goes_by_logs() { self.replicas.len() } else { self.partition.replicas.len() };
         self.min_insync_replicas.min(replicas)
     }
 
@@ -226,7 +226,7 @@ impl<'a> ChangeBuilder<'a> {
         // One that is added again has an empty log.
         let is_kept = |broker: &NodeId| match self.replicas.contains(broker) {
             true => self.partition.replicas.contains(broker),
-            false => self.logs.is_none(),
+            false => !self.goes_by_logs(),
         };
         eligible.retain(|broker| {
             !self.isr.contains(broker) && is_kept(broker) && self.stopped_uncleanly != Some(*broker)
@@ -239,7 +239,7 @@ impl<'a> ChangeBuilder<'a> {
     /// Who was in sync or eligible and stopped uncleanly may have lost something, but nothing was committed without it
     /// since, while the ISR is too small.
     fn find_suspects(&mut self) {
-        if self.logs.is_none() || self.isr.len() >= self.effective_min_isr() {
+        if !self.goes_by_logs() || self.isr.len() >= self.effective_min_isr() {
             return;
         }
         let before = self.partition;
@@ -354,7 +354,12 @@ impl<'a> ChangeBuilder<'a> {
         }
         let whole = self.suspects.iter().filter_map(|it| self.had(*it)).min()?;
         let longest = self.longest(&self.replicas);
-        longest.filter(|(_, log)| *log >= whole && log.end >= whole.end).map(|(leader, _)| leader)
+        longest.filter(|(_, log)| log.covers(whole)).map(|(leader, _)| leader)
+    }
+
+    /// Whether the rules are those of `LastResort::LongestLog`, and not Kafka's.
+    fn goes_by_logs(&self) -> bool {
+        self.logs.is_some()
     }
 
     /// Whether the logs decide who leads.
@@ -426,7 +431,7 @@ impl<'a> ChangeBuilder<'a> {
 
     /// With nobody in sync and nobody eligible, the last leader may come back, if it is alive (KAFKA-19522).
     fn last_known_leader(&self) -> Option<NodeId> {
-        if self.logs.is_some() {
+        if self.goes_by_logs() {
             return None;
         }
         match self.partition.last_known_elr.as_slice() {
@@ -440,7 +445,7 @@ impl<'a> ChangeBuilder<'a> {
     /// The leader under which the ISR became empty is remembered until there is a leader again; or all suspects are, until
     /// the ISR is large enough.
     fn last_known(&self, change: &PartitionChange) -> Option<Vec<NodeId>> {
-        if self.logs.is_some() {
+        if self.goes_by_logs() {
             return differs(&self.suspects, &self.partition.last_known_elr);
         }
         let leader = change.leader.unwrap_or(self.partition.leader);

@@ -17,7 +17,7 @@ use crate::epoch::BrokerEpoch;
 use crate::event::Event;
 use crate::id::{Endpoint, IncarnationId, TopicName, TopicPartition};
 use crate::log::{
-    CleanShutdown, ClosedLog, PartitionLog, RecoveryPoints, Shutdown, name_before_stray, stray_directory,
+    CleanShutdown, ClosedLog, Found, PartitionLog, RecoveryPoints, name_before_stray, stray_directory,
 };
 use crate::message::Reach;
 use crate::offset::Offset;
@@ -58,11 +58,10 @@ pub async fn start_broker<P: Platform>(
 ) -> Result<(), BootError> {
     let defaults = settings.config.topic_defaults;
     let left = CleanShutdown::take(platform.disk()).await?;
-    let last_shutdown = if left.is_some() { Shutdown::Clean } else { Shutdown::Unclean };
+    let found = if left.is_some() { Found::Closed } else { Found::Open };
     let points = RecoveryPoints::read(platform.disk()).await?;
     let partitions = find_logs(&platform, settings.incarnation, &*observer).await?;
-    let (mut logs, cut) =
-        recover_logs(&platform, &partitions, defaults, last_shutdown, &points, &*observer).await?;
+    let (mut logs, cut) = recover_logs(&platform, &partitions, defaults, found, &points, &*observer).await?;
     let believed = left.as_ref().filter(|left| !has_cut_whole_log(left, &logs, &cut));
     let mut previous_epoch = believed.map_or(BrokerEpoch::NONE, |left| left.broker_epoch);
     let mut high_watermarks = HighWatermarks::read(platform.disk()).await?;
@@ -85,9 +84,8 @@ pub async fn start_broker<P: Platform>(
             previous_epoch = BrokerEpoch::NONE;
             let there = logs.extract_if(.., |log| changed.contains(log.partition()));
             let there: Vec<TopicPartition> = there.map(|log| log.partition().clone()).collect();
-            let all = RecoveryPoints::default();
             logs.extend(
-                recover_logs(&platform, &there, defaults, Shutdown::Unclean, &all, &*observer).await?.0,
+                recover_logs(&platform, &there, defaults, Found::Changed, &points, &*observer).await?.0,
             );
             tell_lost(left, &logs, platform.clock().now(), &*observer);
         }
@@ -99,12 +97,11 @@ pub async fn start_broker<P: Platform>(
         high_watermarks.forget(&changed);
     }
     // Kafka opens no log before the registration, and leaves the mark until then: a crash while it waits is no unclean stop.
-    let kept = left.as_ref().filter(|left| !is_strict && left.broker_epoch == previous_epoch);
-    if let Some(left) = kept {
-        // If the disk refuses, a crash is an unclean stop, and no more.
-        let _ = platform.disk().execute(left.leave()).await;
+    let mark = left.filter(|left| left.broker_epoch == previous_epoch);
+    let has_mark = !is_strict && mark.is_some();
+    if has_mark {
+        put_back(platform.disk(), mark.as_ref()).await;
     }
-    let has_mark = kept.is_some();
     let others = settings.config.other_listeners.iter().map(|(_, endpoint)| endpoint);
     let endpoints = [&settings.endpoint].into_iter().chain(others).cloned().collect();
     let frame_bytes_max = settings.config.socket_request_max_bytes;
@@ -125,13 +122,18 @@ pub async fn start_broker<P: Platform>(
         .await;
     // A broker that never registered has not touched its logs: its last stop is still a clean one, as in Kafka, which takes
     // the mark only after the registration.
-    if !ended.as_ref().is_ok_and(Broker::has_registered)
-        && let Some(left) = left.filter(|left| left.broker_epoch == previous_epoch)
-    {
-        // If the disk refuses, the next start is an unclean one, and no more.
-        let _ = platform.disk().execute(left.leave()).await;
+    if !ended.as_ref().is_ok_and(Broker::has_registered) {
+        put_back(platform.disk(), mark.as_ref()).await;
     }
     ended?.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
+}
+
+/// Leaves the mark of the last clean stop on the disk again.
+async fn put_back<D: Disk>(disk: &D, mark: Option<&CleanShutdown>) {
+    if let Some(mark) = mark {
+        // If the disk refuses, the next start is an unclean one, and no more.
+        let _ = disk.execute(mark.leave()).await;
+    }
 }
 
 /// Recovers the metadata log and runs the controller until `shutdown` was requested and it has stopped. In combined
@@ -187,14 +189,14 @@ async fn recover_logs<P: Platform>(
     platform: &P,
     partitions: &[TopicPartition],
     defaults: TopicConfig,
-    shutdown: Shutdown,
+    found: Found,
     points: &RecoveryPoints,
     observer: &dyn Observer<Broker>,
 ) -> Result<(Vec<PartitionLog>, BTreeMap<TopicPartition, u64>), DiskError> {
     let (mut logs, mut cuts) = (Vec::new(), BTreeMap::new());
     for partition in partitions {
         let (disk, partition) = (platform.disk(), partition.clone());
-        let recovered = PartitionLog::recover_noted(disk, partition.clone(), defaults.log, shutdown, points);
+        let recovered = PartitionLog::recover_found(disk, partition.clone(), defaults.log, found, points);
         let (log, cut) = recovered.await?;
         if let Some(cut) = cut {
             cuts.insert(partition.clone(), cut.bytes);

@@ -7,14 +7,15 @@
 //!
 //! The log ends before the first batch that is torn, damaged, not where the one before ended, or of an epoch that
 //! cannot be; the rest of that segment is removed, and all later segments are renamed. What is left is synced, because the
-//! cursors then call it durable. Gaps between batches are legal where the cleaner was.
+//! cursors then call it durable. Gaps between batches are legal where the cleaner was. What takes the place of no record
+//! ends nothing and is removed: an empty file between segments, and bytes behind a segment that reaches the next one.
 //!
 //! The epoch cache is rebuilt from the batches and compared with the checkpoint file. The CRC does not cover a
 //! batch's epoch, so the checkpoint is the only witness against a damaged one. It is written before the first batch of
 //! an epoch, synced before that batch is, and written durably after a cut: a batch that contradicts it is damaged, was
 //! never synced, or was cut before a power loss and is back. Either way the log ends before it. Entries at the end of the log or beyond are dropped, as
 //! Kafka does at boot. But the checkpoint has no checksum either: if it is missing or unreadable, or refuted by batches
-//! that agree with each other, the batches alone decide. It is written anew wherever it differs from them, but for an
+//! that agree with each other or were synced, the batches alone decide. It is written anew wherever it differs from them, but for an
 //! epoch that begins at the end. The price: if a disk lies about the sync of a cut, old batches can come back before new ones
 //! unnoticed, as in Kafka. That looks the same as a checkpoint that has rotted.
 
@@ -48,6 +49,26 @@ pub enum Shutdown {
     Unclean,
 }
 
+/// What is known of a log's files before they are read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Found {
+    /// They were synced and closed.
+    Closed,
+    /// They were, and somebody has changed them since: every batch is read.
+    Changed,
+    /// Only what lies before the recovery point was synced for certain.
+    Open,
+}
+
+impl From<Shutdown> for Found {
+    fn from(shutdown: Shutdown) -> Found {
+        match shutdown {
+            Shutdown::Clean => Found::Closed,
+            Shutdown::Unclean => Found::Open,
+        }
+    }
+}
+
 /// What recovery removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecoveryCut {
@@ -74,6 +95,8 @@ struct Notes {
     epochs: Option<EpochCache>,
     /// There is a file of epochs, whether it can be read or not.
     has_epoch_file: bool,
+    /// Everything before was synced: no power loss can have touched it.
+    synced_before: Offset,
     /// Everything before needs no scan.
     scan_from: Offset,
     /// The highest recovery point that a file has: a cut below it must be noted.
@@ -118,11 +141,27 @@ impl PartitionLog {
         shutdown: Shutdown,
         points: &RecoveryPoints,
     ) -> Result<(PartitionLog, Option<RecoveryCut>), DiskError> {
+        PartitionLog::recover_found(disk, partition, settings, shutdown.into(), points).await
+    }
+
+    /// As [`PartitionLog::recover_noted`].
+    pub(crate) async fn recover_found<D: Disk>(
+        disk: &D,
+        partition: TopicPartition,
+        settings: LogSettings,
+        found: Found,
+        points: &RecoveryPoints,
+    ) -> Result<(PartitionLog, Option<RecoveryCut>), DiskError> {
         let mut log = PartitionLog::new(partition, settings);
         log.settle_compaction(disk).await?;
         let owner = log.read_owner(disk).await?;
         let start = log.read_checkpoint(disk, Checkpoint::LogStart).await?.unwrap_or(Offset::ZERO);
         let mut files = log.segment_files(disk).await?;
+        // The first one says where the log begins, and the last one where it ends. One between them only misleads.
+        if files.len() > 2 {
+            let empty: Vec<_> = files.extract_if(1..files.len() - 1, |(_, length)| *length == 0).collect();
+            log.delete_segments(disk, &empty).await?;
+        }
         // A segment ends where the next one begins: those wholly before the log start were deleted.
         while let [(_, _), (next, _), ..] = files.as_slice()
             && *next <= start
@@ -131,7 +170,7 @@ impl PartitionLog {
             log.delete_segments(disk, &[gone]).await?;
         }
         let noted = owner.and_then(|topic| points.of(&log.partition, topic));
-        let mut notes = log.read_notes(disk, start, shutdown, noted).await?;
+        let mut notes = log.read_notes(disk, start, found, noted).await?;
         let mut cut = None;
         if log.has_lost_first_segment(disk, &files, &notes).await? {
             let bytes = log.set_segments_aside(disk, &std::mem::take(&mut files)).await?;
@@ -230,13 +269,15 @@ impl PartitionLog {
         &self,
         disk: &D,
         start: Offset,
-        shutdown: Shutdown,
+        found: Found,
         noted: Option<Offset>,
     ) -> Result<Notes, DiskError> {
         let file = FileName::new(&self.directory, EPOCH_CHECKPOINT);
         let content = read_file(disk, &file).await?;
         let has_epoch_file = content.is_some();
-        let epochs = content.and_then(|content| EpochCache::decode(&content).ok());
+        // After a crash, one without an epoch disowns batches that were cut. A log that was closed has none such.
+        let says_something = |epochs: &EpochCache| found == Found::Open || epochs.latest().is_some();
+        let epochs = content.and_then(|content| EpochCache::decode(&content).ok()).filter(says_something);
         let own_point = self.read_checkpoint(disk, Checkpoint::RecoveryPoint).await?;
         let points = || [own_point, noted].into_iter().flatten();
         let recovery_point = points().min().unwrap_or(Offset::ZERO);
@@ -247,15 +288,14 @@ impl PartitionLog {
             Checkpoint::decode(&content).filter(|offset| *offset <= OFFSET_MAX)
         });
         let compacted_before = self.read_checkpoint(disk, Checkpoint::Cleaner).await?.unwrap_or(Offset::ZERO);
-        let scan_from = match shutdown {
-            _ if epochs.is_none() => Offset::ZERO,
-            Shutdown::Clean => OFFSET_MAX,
-            Shutdown::Unclean => recovery_point,
-        };
+        let synced_before = if found == Found::Open { recovery_point } else { OFFSET_MAX };
+        let scan_from =
+            if epochs.is_none() || found == Found::Changed { Offset::ZERO } else { synced_before };
         Ok(Notes {
             start,
             epochs,
             has_epoch_file,
+            synced_before,
             scan_from,
             highest_point,
             own_point,
@@ -274,7 +314,7 @@ impl PartitionLog {
         notes: &Notes,
     ) -> Result<bool, DiskError> {
         match files.first() {
-            Some((base, _)) if *base > notes.start && notes.scan_from <= notes.start => {
+            Some((base, _)) if *base > notes.start && notes.synced_before <= notes.start => {
                 Ok(read_file(disk, &self.snapshot_file(*base)).await?.is_none())
             }
             _ => Ok(false),
@@ -297,7 +337,9 @@ impl PartitionLog {
                 return Ok(Reading::Done(Some(RecoveryCut { at: end, bytes, reason: GAP_BETWEEN_SEGMENTS })));
             }
             let next = later.first().map(|(base, _)| *base);
-            if let Some(segment) = self.load(disk, *base, *length, next, notes).await? {
+            // The name of an empty file does not prove where the segment before it ends.
+            let is_bounded = later.first().is_none_or(|(_, length)| *length > 0);
+            if is_bounded && let Some(segment) = self.load(disk, *base, *length, next, notes).await? {
                 end = segment.end;
                 self.segments.push(segment);
                 continue;
@@ -321,6 +363,10 @@ impl PartitionLog {
                     && self.refutes_epochs(disk, files, notes, end).await?
                 {
                     return Ok(Reading::EpochsRefuted);
+                }
+                if next == Some(end) {
+                    disk.execute(DiskOp::Truncate { file, length: kept }).await?;
+                    continue;
                 }
                 let bytes = length.saturating_sub(kept) + self.set_segments_aside(disk, later).await?;
                 disk.execute(DiskOp::Truncate { file, length: kept }).await?;
@@ -359,9 +405,12 @@ impl PartitionLog {
             }
         }
         found.truncate_before(notes.start);
-        // A checkpoint that only lacks the last epochs is not damaged: they were cut, or never synced.
-        if found.entries().starts_with(stored.entries()) {
-            return Ok(false);
+        // A checkpoint that only lacks the last epochs is not damaged if they were cut, or never synced.
+        if let Some(lacking) = found.entries().strip_prefix(stored.entries()) {
+            let Some(first) = lacking.first() else { return Ok(false) };
+            // One head alone may be what is damaged.
+            let has_witnesses = tail.iter().filter(|batch| batch.base >= first.start).count() > 1;
+            return Ok(has_witnesses && first.start < notes.synced_before);
         }
         // Nothing behind the last batch shows that its epoch is far too high.
         let latest = found.latest().zip(stored.latest());

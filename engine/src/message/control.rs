@@ -294,6 +294,12 @@ pub struct Reach {
 impl Reach {
     /// Further than any log: that of a log of which nobody knows how far it went.
     pub(crate) const UNKNOWN: Reach = Reach { last_epoch: LeaderEpoch(i32::MAX), end: Offset(i64::MAX) };
+
+    /// Whether a log that goes this far has all that counts of one that goes as far as `whole`. One without an epoch has
+    /// deleted everything up to its end, which it does only with what is committed.
+    pub(crate) fn covers(self, whole: Reach) -> bool {
+        self.end >= whole.end && (self.last_epoch >= whole.last_epoch || self.last_epoch == LeaderEpoch::NONE)
+    }
 }
 
 /// How far a replica of a partition without a leader goes.

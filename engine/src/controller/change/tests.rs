@@ -206,6 +206,8 @@ fn a_copy_that_goes_as_far_as_a_lost_log_went_leads() {
     assert_eq!(lost((4, 90)), Some(NodeId(1)));
     assert_eq!(lost((4, 89)), None, "a record is missing");
     assert_eq!(lost((3, 95)), None, "these are of a leader that lost");
+    assert_eq!(lost((-1, 90)), Some(NodeId(1)), "retention has emptied it");
+    assert_eq!(lost((-1, 89)), None, "of all but a record that it never had");
 }
 
 #[test]

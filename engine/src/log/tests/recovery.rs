@@ -6,6 +6,7 @@ use std::rc::Rc;
 use proptest::prelude::*;
 
 use super::*;
+use crate::log::checkpoint::Checkpoint;
 use crate::storage::{Disk, DiskError, DiskOutcome};
 
 const SEGMENTS: [&str; 3] =
@@ -265,6 +266,100 @@ fn a_missing_segment_is_noticed_where_no_batch_is_scanned_and_the_records_behind
     let (log, cut) = block_on(recovered).expect("nothing fails");
     assert_eq!((log.end_offset(), cut.map(|cut| cut.reason)), (Offset(4), Some("gap between segments")));
     assert!(last.is_some() && bench.disk.content(DIRECTORY, &format!("{}.behind-gap", SEGMENTS[2])) == last);
+}
+
+/// The log as it is read back from a copy of the disk.
+fn found_as(bench: &Bench, found: Found) -> (PartitionLog, Option<RecoveryCut>) {
+    let (disk, points) = (bench.disk.fork(), RecoveryPoints::default());
+    let recovered = PartitionLog::recover_found(&disk, partition(), bench.settings, found, &points);
+    let (log, cut) = block_on(recovered).expect("nothing fails");
+    log.invariants();
+    (log, cut)
+}
+
+/// Three segments with an index entry each.
+fn closed() -> Bench {
+    let segment_bytes = 2 * batch(2, 0).size();
+    let mut bench =
+        Bench::with(LogSettings { segment_bytes, index_interval_bytes: 1, ..LogSettings::default() });
+    for salt in 0..6 {
+        bench.append(2, salt, if salt < 3 { 1 } else { 3 });
+    }
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    bench
+}
+
+const EVERY_WAY: [Found; 3] = [Found::Closed, Found::Changed, Found::Open];
+
+#[test]
+fn an_empty_file_with_the_name_of_a_segment_costs_no_record() {
+    for base in [1, 2, 3, 5, 6, 7, 9, 10, 11, 12, 20] {
+        let bench = closed();
+        bench.disk.write(DIRECTORY, &format!("{base:020}.log"), b"");
+        for found in EVERY_WAY {
+            let (log, _) = found_as(&bench, found);
+            assert_eq!(
+                (log.end_offset(), log.size_bytes()),
+                (Offset(12), bench.log.size_bytes()),
+                "{base} {found:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn bytes_behind_a_segment_that_reaches_the_next_one_cost_no_record() {
+    for (name, byte) in [(SEGMENTS[0], 0), (SEGMENTS[1], 0), (SEGMENTS[1], 7)] {
+        let bench = closed();
+        bench.disk.damage(DIRECTORY, name, |content| content.extend([byte; 100]));
+        for found in EVERY_WAY {
+            let (log, cut) = found_as(&bench, found);
+            assert_eq!((log.end_offset(), cut), (Offset(12), None), "{name} {found:?}");
+        }
+        assert_eq!(recovers_for_good(&bench.disk, bench.settings).0.size_bytes(), bench.log.size_bytes());
+    }
+}
+
+#[test]
+fn a_closed_log_that_was_changed_is_read_whole_and_counts_as_synced() {
+    let bench = closed();
+    bench.disk.remove(DIRECTORY, SEGMENTS[0]);
+    for snapshot in &bench.log.snapshots {
+        bench.disk.remove(DIRECTORY, &bench.log.snapshot_file(*snapshot).name);
+    }
+    let (log, cut) = found_as(&bench, Found::Changed);
+    assert_eq!(
+        (log.start_offset(), log.end_offset(), log.lacks_start(), cut),
+        (Offset(4), Offset(12), true, None)
+    );
+    bench.disk.damage(DIRECTORY, SEGMENTS[1], |content| content[70] ^= 1);
+    assert_eq!(found_as(&bench, Found::Closed).1, None);
+    assert_eq!(found_as(&bench, Found::Changed).1.map(|cut| cut.at), Some(Offset(4)));
+}
+
+#[test]
+fn an_outdated_checkpoint_disowns_only_batches_that_may_never_have_been_synced() {
+    for (outdated, known) in [("0\n1\n1 0\n", 6), ("0\n0\n", 0)] {
+        let bench = closed();
+        bench.disk.write(DIRECTORY, EPOCH_CHECKPOINT, outdated.as_bytes());
+        let is_whole = |found: Found| {
+            let (log, cut) = found_as(&bench, found);
+            (log.end_offset(), log.epochs(), cut) == (Offset(12), bench.log.epochs(), None)
+        };
+        assert!(is_whole(Found::Changed));
+        assert_eq!(found_as(&bench, Found::Open).0.end_offset(), Offset(known), "nothing proves a sync");
+        let point = Checkpoint::RecoveryPoint.operation(&DIRECTORY.into(), &partition(), Offset(8));
+        bench.disk.perform(point).expect("nothing fails");
+        assert!(is_whole(Found::Open));
+    }
+}
+
+#[test]
+fn a_closed_log_does_not_believe_a_checkpoint_without_epochs() {
+    let bench = closed();
+    bench.disk.write(DIRECTORY, EPOCH_CHECKPOINT, b"0\n0\n");
+    assert_eq!(bench.recover_clean().epochs(), bench.log.epochs());
 }
 
 #[test]

@@ -14,7 +14,8 @@ use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::driver::real::{FileDisk, LocalSpawner, RealPlatform, TcpNetwork};
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::{Endpoint, PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::message::NewTopic;
+use tribunal_engine::message::{NewTopic, RecordsToDelete};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
 
 /// Longest any wait of a test may take.
@@ -820,6 +821,34 @@ fn a_node_of_its_own_does_not_lead_with_a_log_that_was_deleted() {
     let mut stream = connect(&served.bootstrap[0]);
     stream.write_all(&request(1, 4, 1, &fetch_of_orders(0))).expect("sent");
     assert_eq!(answer(&mut stream)[28..30], 6_i16.to_be_bytes(), "the error is NOT_LEADER_OR_FOLLOWER");
+}
+
+/// The loss of one log makes the stop an unclean one for all of them, and a log without records has no epoch to show.
+#[test]
+fn a_log_whose_records_were_all_deleted_leads_again_though_another_was_lost() {
+    let (file, data) = lone_node(&folder("emptied-log"));
+    let arguments = ["--node", "1", "--config", file.to_str().expect("UTF-8")];
+    let served = Served::start(&arguments);
+    client(async |platform| {
+        for topic in ["orders", "other"] {
+            create_one(&platform, &served.bootstrap, topic).await;
+            // Enough for an index: without one the segment is scanned, and its epochs are found.
+            produce(&platform, &served.bootstrap, topic, &values(&"long".repeat(100))).await;
+        }
+        let config = ClusterConfig::default();
+        let admin = Admin::start(platform, served.bootstrap.clone(), "test", config, Rng::from_seed(1));
+        let all = RecordsToDelete { partition: TopicPartition::new("orders", 0), before: Offset(20) };
+        let deleted = admin.delete_records(vec![all]).await;
+        assert!(deleted.values().all(|start| matches!(start, Outcome::Ok(Offset(20)))), "{deleted:?}");
+    });
+    served.stop();
+    fs::remove_dir_all(data.join("other-0")).expect("removed");
+    let served = Served::start(&arguments);
+    let read = client(async |platform| {
+        produce(&platform, &served.bootstrap, "orders", &values("two")).await;
+        consume(&platform, &served.bootstrap, "orders", 20).await
+    });
+    assert_eq!(read, values("two"));
 }
 
 #[test]
