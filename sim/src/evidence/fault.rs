@@ -1,5 +1,7 @@
 //! What the faults of the plan did in a run: when each fired, and whom it hit.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::time::Instant;
 
 use crate::scenario::Plan;
@@ -39,5 +41,38 @@ impl FaultRecord {
     pub fn planned<'p>(&self, plan: &'p Plan) -> Option<(&'p FaultPlan, &'p Strike)> {
         let fault = plan.faults.iter().find(|fault| fault.name == self.name)?;
         Some((fault, fault.strikes.get(self.strike)?))
+    }
+}
+
+/// The part of a fault with `stagger` that fell to one target.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Turn {
+    /// Whom it hit, as in [`FaultRecord::targets`].
+    pub target: String,
+    /// When it was struck.
+    pub from: Instant,
+    /// When it was let go.
+    pub until: Instant,
+}
+
+/// Whom faults hit and when, where their records do not say it. A fault goes by its [`FaultRecord::label`].
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Hits {
+    /// The turns of each fault with `stagger`, in order. A target whose turn never came has none.
+    pub turns: BTreeMap<String, Vec<Turn>>,
+    /// Side b of each partition that names it. The record's targets are side a.
+    pub far_sides: BTreeMap<String, Vec<String>>,
+}
+
+impl Hits {
+    /// When a fault began for one target, and when it ended if it did; `None` if it did not hit that one.
+    #[must_use]
+    pub fn time_of(&self, fault: &FaultRecord, target: &str) -> Option<(Instant, Option<Instant>)> {
+        let label = fault.label();
+        if let Some(turns) = self.turns.get(&label) {
+            return turns.iter().find(|turn| turn.target == target).map(|turn| (turn.from, Some(turn.until)));
+        }
+        let mut hit = fault.targets.iter().chain(self.far_sides.get(&label).into_iter().flatten());
+        Some((fault.began?, fault.ended)).filter(|_| hit.any(|name| name == target))
     }
 }

@@ -35,7 +35,7 @@ use crate::evidence::history::{
     CommitOutcome, MemberLife, ProducerInfo, Progress, SendOutcome, TransactionEnd,
 };
 use crate::evidence::view::ClusterView;
-use crate::scenario::plan::{Action, Commit, ConsumerPlan, Strike};
+use crate::scenario::plan::{Action, Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
@@ -465,16 +465,16 @@ fn has_slow_poll(
     interval: Duration,
     (from, until): (Instant, Instant),
 ) -> bool {
-    let during_faults = |from: Instant, until: Instant, of: &dyn Fn(&FaultRecord) -> bool| -> Duration {
-        let faults = run.faults.iter().filter(|fault| of(fault));
-        let spans = faults.filter_map(|fault| Some((fault.began?, fault.ended.unwrap_or(run.end))));
-        spans.map(|(began, ended)| ended.min(until).since(began.max(from))).sum()
+    let overlap = |from: Instant, until: Instant, times: &[(Instant, Option<Instant>)]| -> Duration {
+        times.iter().map(|(began, ended)| ended.unwrap_or(run.end).min(until).since(*began.max(&from))).sum()
     };
-    let pauses_it = |fault: &FaultRecord| {
-        let is_pause = |(_, strike): (_, &Strike)| matches!(strike.action, Action::Pause);
-        fault.planned(run.plan).is_some_and(is_pause)
-            && fault.targets.iter().any(|target| target.split(' ').next_back() == Some(&life.name))
+    let faults: Vec<_> = run.faults.iter().filter_map(|fault| Some((fault.began?, fault.ended))).collect();
+    let pause_of_it = |fault: &FaultRecord| {
+        fault.planned(run.plan).filter(|(_, strike)| strike.action == Action::Pause)?;
+        let own = fault.targets.iter().find(|target| target.split(' ').next_back() == Some(&life.name))?;
+        run.view.hits.time_of(fault, own)
     };
+    let pauses: Vec<_> = run.faults.iter().filter_map(pause_of_it).collect();
     let last = life.ended.unwrap_or(until).min(until);
     let during = life.deliveries.iter().filter(|delivery| from <= delivery.at && delivery.at < until);
     let mut times = during.map(|delivery| {
@@ -485,8 +485,8 @@ fn has_slow_poll(
         let answered = commit.and_then(|commit| commit.answered).unwrap_or(processed);
         let worked = processed.since(delivery.at);
         let committed = answered.since(processed);
-        worked.saturating_sub(during_faults(delivery.at, processed, &pauses_it))
-            + committed.saturating_sub(during_faults(processed, answered, &|_| true))
+        worked.saturating_sub(overlap(delivery.at, processed, &pauses))
+            + committed.saturating_sub(overlap(processed, answered, &faults))
     });
     times.any(|time| time >= interval)
 }

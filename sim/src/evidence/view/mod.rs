@@ -524,6 +524,8 @@ pub struct ClusterView {
     pub happenings: Vec<Happening>,
     /// Where bits rotted, by time.
     pub rot: Vec<Rot>,
+    /// Whom faults hit and when, beyond their records.
+    pub hits: super::fault::Hits,
 }
 
 impl ClusterView {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::time::Instant;
 
-use super::{Span, active};
+use super::Span;
 use crate::evidence::history::Send;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
@@ -21,8 +21,13 @@ impl Pauses {
         for fault in &run.faults {
             let is_pause =
                 fault.planned(plan).is_some_and(|(_, strike)| matches!(strike.action, Action::Pause));
-            let Some(span) = active(fault, end).filter(|_| is_pause) else { continue };
-            for client in fault.targets.iter().filter_map(|target| target.strip_prefix("client ")) {
+            for target in fault.targets.iter().filter(|_| is_pause) {
+                let Some((client, (start, ended))) =
+                    target.strip_prefix("client ").zip(run.view.hits.time_of(fault, target))
+                else {
+                    continue;
+                };
+                let span = Span { start, end: ended.unwrap_or(end).max(start) };
                 pauses.entry(client.to_owned()).or_default().push(span);
             }
         }

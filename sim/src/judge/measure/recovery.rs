@@ -171,7 +171,7 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
     let of_brokers = run.faults.iter().filter(|fault| !brokers(fault).is_empty());
     let mut faults: Vec<Instant> = Vec::new();
     for (fault, began) in of_brokers.filter_map(|fault| Some((fault, fault.began?))) {
-        faults.extend(later_turns(plan, run, fault, began).iter().map(|turn| turn.start).chain([began]));
+        faults.extend(later_turns(plan, run, fault).iter().map(|turn| turn.start).chain([began]));
     }
     faults.sort_unstable();
     let next =
@@ -256,7 +256,7 @@ fn of_fault(
         firing: fault.firing,
         label: fault.label(),
         began,
-        later_turns: later_turns(plan, run, fault, began),
+        later_turns: later_turns(plan, run, fault),
         gone,
         only_slows,
         singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {

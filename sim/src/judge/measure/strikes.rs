@@ -1,14 +1,14 @@
 //! When a fault struck, and when it was gone: that decides which of several faults an outage belongs to.
 
-use tribunal_engine::event::Event;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::Instant;
 
 use super::Span;
+use crate::evidence::fault::Turn;
 use crate::evidence::view::{Happening, What};
-use crate::run::cluster::Host;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
+use crate::scenario::plan::Action;
 
 /// The brokers among its targets.
 pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
@@ -39,34 +39,18 @@ pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: In
     }
 }
 
-/// When a fault with `stagger` struck its second broker or controller, its third and so on, each until it was back. A broker
-/// that starts again is kept out until its old session is over.
-pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Vec<Span> {
-    let Some(stagger) = fault.planned(plan).and_then(|(_, strike)| strike.stagger) else {
-        return Vec::new();
+/// When a fault with `stagger` struck its second target, its third and so on, each until it was back. A broker that starts again
+/// is kept out until its old session is over.
+pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Span> {
+    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+    let back = |turn: &Turn| match action {
+        Some(Action::Remove) => fault.ended.unwrap_or(turn.until),
+        Some(Action::Pause) => turn.until,
+        _ if turn.target.starts_with("broker ") => {
+            turn.until.after(plan.cluster.config.broker_session_timeout)
+        }
+        _ => turn.until,
     };
-    let end = fault.ended.unwrap_or(Instant::from_nanos(u64::MAX));
-    let is_strike = |what: &What| {
-        matches!(what, What::Crashed | What::PowerLost | What::Paused | What::Stopped)
-            || matches!(what, What::Event(Event::ShutdownBegan { .. }))
-    };
-    let moves = during(run, began, end)
-        .filter(|one| is_strike(&one.what) || matches!(one.what, What::Started | What::Resumed));
-    let moves: Vec<(String, &Happening)> =
-        moves.filter_map(|one| Some((Host::Node(one.node?).in_words(), one))).collect();
-    let mut earliest = began;
-    let turns = fault.targets.iter().skip(1).filter_map(|target| {
-        // What befell a machine before its turn could come was the work of another fault.
-        earliest = earliest.after(stagger.min);
-        let mut own = moves.iter().filter(|(name, _)| name == target).map(|(_, one)| *one);
-        let start = own.find(|one| one.at >= earliest && is_strike(&one.what))?.at;
-        let back = own.find(|one| !is_strike(&one.what)).map(|one| match one.what {
-            What::Started if target.starts_with("broker ") => {
-                one.at.after(plan.cluster.config.broker_session_timeout)
-            }
-            _ => one.at,
-        });
-        Some(Span { start, end: back.unwrap_or(end) })
-    });
-    turns.collect()
+    let turns = run.view.hits.turns.get(&fault.label()).into_iter().flatten();
+    turns.skip(1).map(|turn| Span { start: turn.from, end: back(turn) }).collect()
 }

@@ -36,6 +36,7 @@ use crate::runtime::{
 use crate::scenario::Plan;
 use crate::scenario::plan::{ConsumerPlan, FIRST_CONTROLLER};
 
+use crate::evidence::fault::Hits;
 use crate::evidence::view::{Happening, What};
 use crate::run::workload::Members;
 
@@ -276,6 +277,11 @@ impl Cluster {
     /// Writes down what the scenario does.
     pub fn note_fault(&self, what: What) {
         self.note(None, what);
+    }
+
+    /// Notes whom a fault hit, where its record cannot say it.
+    pub(super) fn note_hits(&self, note: impl FnOnce(&mut Hits)) {
+        self.recorder.take_hits(note);
     }
 
     fn note(&self, node: Option<NodeId>, what: What) {

@@ -5,6 +5,7 @@ use std::cell::{Cell, Ref, RefCell};
 use tribunal_engine::event::Event;
 
 use crate::checker::Checker;
+use crate::evidence::fault::Hits;
 use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
 
 /// The record of a run. Shared by everybody who has something to say.
@@ -44,6 +45,11 @@ impl Recorder {
     /// Notes where a bit has rotted.
     pub(super) fn take_rot(&self, rot: Rot) {
         self.view.borrow_mut().rot.push(rot);
+    }
+
+    /// Notes whom a fault hit.
+    pub(super) fn take_hits(&self, note: impl FnOnce(&mut Hits)) {
+        note(&mut self.view.borrow_mut().hits);
     }
 
     /// What the happenings add up to.

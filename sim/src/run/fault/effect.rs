@@ -13,7 +13,8 @@ use crate::scenario::target::Target;
 pub(super) enum Undo {
     Nothing,
     Process(Held),
-    Network(NetworkFault),
+    /// With side b, if it is a partition that names it.
+    Network(NetworkFault, Vec<Host>),
     Disks(DiskFault),
     Work(Vec<(Host, SlowWork)>),
     /// Nothing: it ends when the operator is done.
@@ -98,16 +99,13 @@ pub(super) fn begin(
         }
         Action::Partition { side_a, side_b, cut } => {
             let a = resolve(side_a, cluster, rng);
-            let b = if side_b.0.contains(&Target::Rest) {
-                rest(&a, cluster)
-            } else {
-                resolve(side_b, cluster, rng)
-            };
+            let is_rest = side_b.0.contains(&Target::Rest);
+            let b = if is_rest { rest(&a, cluster) } else { resolve(side_b, cluster, rng) };
             if a.is_empty() || b.is_empty() {
                 return nobody();
             }
             hits.clone_from(&a);
-            Undo::Network(cluster.partition(&a, &b, *cut))
+            Undo::Network(cluster.partition(&a, &b, *cut), if is_rest { Vec::new() } else { b })
         }
         Action::SlowLink { link: (one, other), .. } | Action::StallConnections { link: (one, other) } => {
             let a = resolve_one(one, cluster, rng);
@@ -116,10 +114,11 @@ pub(super) fn begin(
                 return nobody();
             }
             hits = a.iter().chain(&b).cloned().collect();
-            Undo::Network(match &strike.action {
+            let fault = match &strike.action {
                 Action::SlowLink { latency, .. } => cluster.slow_link(&a, &b, *latency),
                 _ => cluster.stall_connections(&a, &b),
-            })
+            };
+            Undo::Network(fault, Vec::new())
         }
         Action::Add => {
             hits.iter().for_each(|host| cluster.start(host));

@@ -75,6 +75,10 @@ impl Firing {
             action: strike.action.name().to_owned(),
             targets: record.targets.join(", "),
         });
+        if let State::Active { undo: Undo::Network(_, far_side), .. } = &state {
+            let far_side = far_side.iter().map(Host::in_words).collect();
+            cluster.note_hits(|hits| _ = hits.far_sides.insert(record.label(), far_side));
+        }
         Some(Firing { strike, state, record })
     }
 
@@ -117,7 +121,10 @@ impl Firing {
     }
 
     fn maybe_all_had_their_turn(&mut self, cluster: &Cluster) {
-        if matches!(&self.state, State::InTurn(turns) if turns.is_over()) {
+        if let State::InTurn(turns) = &self.state
+            && turns.is_over()
+        {
+            cluster.note_hits(|hits| _ = hits.turns.insert(self.record.label(), turns.taken()));
             self.state = State::Done;
             self.over(cluster);
         }
@@ -203,7 +210,7 @@ impl Firing {
         match undo {
             Undo::Process(held) => hits.iter().for_each(|host| held.release(host, cluster, holds)),
             Undo::Nothing | Undo::Operation(_) => {}
-            Undo::Network(network) => cluster.heal(network),
+            Undo::Network(network, _) => cluster.heal(network),
             Undo::Work(slow) => {
                 slow.into_iter().for_each(|(host, slow)| cluster.work_as_planned(&host, slow));
             }

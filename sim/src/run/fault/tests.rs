@@ -180,6 +180,10 @@ fn a_staggered_fault_strikes_one_member_after_the_other_each_for_its_time() {
             let lasted =
                 played.records[0].ended.expect("over").since(played.records[0].began.expect("fired"));
             assert_eq!(lasted, Duration::from_secs(2 + 2 + 3));
+            let (record, first) = (&played.records[0], played.records[0].began.expect("fired"));
+            let second = played.cluster.observe(|view| view.hits.time_of(record, &record.targets[1]));
+            let after = |seconds| first.after(Duration::from_secs(seconds));
+            assert_eq!(second, Some((after(2), Some(after(5)))));
             played.starts[3..].to_vec()
         })
         .collect();
@@ -290,4 +294,15 @@ proptest! {
         prop_assert_eq!(times, both.began("f"));
         prop_assert_eq!(&records[..], &both.records[..records.len()]);
     }
+}
+
+#[test]
+fn a_partition_hits_side_b_if_it_names_it() {
+    let hits_member = |side_b: &str| {
+        let fault = "[fault.f]\nat = \"5s\"\naction = \"partition\"\nfor = \"3s\"\nside-a = \"broker 1\"\n";
+        let played = play(&format!("{fault}side-b = \"{side_b}\"\n"), 1);
+        played.cluster.observe(|view| view.hits.time_of(&played.records[0], "client billing-0")).is_some()
+    };
+    assert!(hits_member("consumer billing"));
+    assert!(!hits_member("rest"));
 }

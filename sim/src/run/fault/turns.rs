@@ -5,6 +5,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::effect::{self, Held};
 use super::holds::Holds;
+use crate::evidence::fault;
 use crate::run::cluster::{Cluster, Host, World};
 use crate::scenario::plan::{Action, Strike};
 use crate::scenario::units::DurationRange;
@@ -20,6 +21,8 @@ struct Turn {
     /// `None`: until the end of load, and for a restart no pause at all.
     lasts: Option<Duration>,
     state: State,
+    struck_at: Option<Instant>,
+    released_at: Option<Instant>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,7 +51,7 @@ impl Turns {
                 at = at.after(stagger.at(rng.unit()));
             }
             let lasts = strike.duration.map(|range| range.at(rng.unit()));
-            Turn { host: host.clone(), lasts, state: State::Waiting(at) }
+            Turn { host: host.clone(), lasts, state: State::Waiting(at), struck_at: None, released_at: None }
         });
         Turns { turns: turns.collect(), action: strike.action.clone() }
     }
@@ -100,6 +103,18 @@ impl Turns {
         stopping.map(|turn| turn.host.clone()).collect()
     }
 
+    /// Who was struck and let go, and when.
+    pub(super) fn taken(&self) -> Vec<fault::Turn> {
+        let taken = |turn: &Turn| {
+            Some(fault::Turn {
+                target: turn.host.in_words(),
+                from: turn.struck_at?,
+                until: turn.released_at?,
+            })
+        };
+        self.turns.iter().filter_map(taken).collect()
+    }
+
     pub(super) fn is_over(&self) -> bool {
         self.turns.iter().all(|turn| turn.state == State::Over)
     }
@@ -112,6 +127,7 @@ impl Turn {
             self.state = State::Over;
             return;
         }
+        self.struck_at = Some(cluster.now());
         self.state = match effect::strike(action, &self.host, cluster, holds) {
             Some(Held::Stopping) => State::Stopping,
             Some(held) => State::Struck(held, self.lasts.map(|lasts| cluster.now().after(lasts))),
@@ -121,6 +137,7 @@ impl Turn {
 
     fn release(&mut self, held: Held, cluster: &mut Cluster, holds: &mut Holds) {
         held.release(&self.host, cluster, holds);
+        self.released_at = Some(cluster.now());
         self.state = State::Over;
     }
 }

@@ -13,6 +13,7 @@ use tribunal_engine::time::Instant;
 use super::{Lag, moves};
 use crate::checker::group::Group;
 use crate::run::RunOutcome;
+use crate::scenario::Plan;
 use crate::scenario::distribution::Distribution;
 
 /// How long a member that keeps up may work on the records of one poll.
@@ -111,6 +112,7 @@ fn mean(work: Distribution) -> Duration {
 /// By how many records the group fell behind, with its lag as it commits.
 pub(super) fn fell_behind(
     group: &Group<'_>,
+    plan: &Plan,
     run: &RunOutcome,
     lag: &Lag,
     is_overloaded: bool,
@@ -119,7 +121,7 @@ pub(super) fn fell_behind(
     let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < end));
     let calm = faults.map(|fault| fault.ended.unwrap_or(end)).fold(start, Instant::max);
     // A member that died in a fault is missed until its session has passed. An overloaded group needs no fault to fall behind.
-    let calm = if is_overloaded { start } else { calm.max(moves::orphaned_until(group, run, end)?) };
+    let calm = if is_overloaded { start } else { calm.max(moves::orphaned_until(group, plan, run, end)?) };
     if end.since(calm) < end.since(start) / 2 {
         return None;
     }

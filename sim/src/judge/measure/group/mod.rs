@@ -231,7 +231,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     let deserted = standstill::without_members(group, run.load());
     figures.without_members = deserted.iter().map(Span::length).max();
     figures.quota = group.table.quota;
-    moves::between_owners(group, run, &mut figures);
+    moves::between_owners(group, plan, run, &mut figures);
     moves::deliveries(group, &mut figures);
     let skipped = |case: &&Case| matches!(case, Case::Unprocessed(one) if one.group == group.id);
     figures.skipped = cases(run).filter(skipped).count() as u64;
@@ -240,7 +240,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     figures.max_lag = lag.max(end);
     figures.lag_at_end = lag.steps.last().map(|step| step.records);
     let overload = capacity::overload(group, run);
-    figures.fell_behind = capacity::fell_behind(group, run, &lag, overload.is_some());
+    figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
     figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
     let is_not_why = deserted.last().is_some_and(|last| last.end == run.load().1)
         || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
@@ -10,10 +11,14 @@ use tribunal_engine::time::Instant;
 use super::GroupFigures;
 use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
-use crate::run::RunOutcome;
+use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::Plan;
+use crate::scenario::plan::Action;
 
 /// How long a member may take to close: it gives up its partitions first.
 const CLOSE_MAX: Duration = Duration::from_secs(30);
+/// How long after a cut a heartbeat may still arrive that was on its way.
+const IN_FLIGHT: Duration = Duration::from_secs(1);
 
 /// Since when a partition had no owner at `at` because the last one had died.
 pub(super) fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Instant> {
@@ -26,22 +31,64 @@ pub(super) fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Inst
     last.filter(|(end, died, _)| *died && *end <= at).map(|(end, ..)| end)
 }
 
-/// From when on a member did nothing, if a fault kept it from its group until its session had passed.
+/// From when on a member did nothing, if faults kept it from its group until its session had passed.
 fn silent_since(
     group: &Group<'_>,
+    plan: &Plan,
     run: &RunOutcome,
     life: &MemberLife,
     ownership: &Ownership,
 ) -> Option<Instant> {
     let left = group.view?.left(&ownership.member, ownership.from)?;
+    if left.why != LeaveReason::SessionTimedOut {
+        return None;
+    }
     let client = format!("client {}", life.name);
-    let own = run.faults.iter().filter(|fault| fault.targets.contains(&client));
-    let spans = own.filter_map(|fault| Some((fault.began?, fault.ended)));
-    let lasted = |(began, ended): &(Instant, Option<Instant>)| {
-        *began <= left.at && ended.is_none_or(|ended| left.at <= ended)
+    let times = |is_of_kind: fn(&Action) -> bool| {
+        let is_such =
+            move |fault: &&FaultRecord| fault.planned(plan).is_some_and(|(_, it)| is_of_kind(&it.action));
+        run.faults.iter().filter(is_such).filter_map(|fault| run.view.hits.time_of(fault, &client))
     };
-    let began = spans.filter(lasted).map(|(began, _)| began).min()?;
-    (left.why == LeaveReason::SessionTimedOut).then_some(began.max(ownership.from))
+    let lasts = |(began, ended): &(Instant, Option<Instant>), at: Instant| {
+        *began <= at && ended.is_none_or(|ended| at <= ended)
+    };
+    // A fault of the network during which the coordinator still heard the member was somewhere else, or too mild.
+    let (_, session) = session(group, plan)?;
+    let was_unheard = |(began, _): &(Instant, Option<Instant>)| left.at.since(*began) <= session + IN_FLIGHT;
+    let silencing: Vec<_> = times(stops_process).chain(times(is_of_network).filter(was_unheard)).collect();
+    let earliest =
+        |at: Instant| silencing.iter().filter(|time| lasts(time, at)).map(|(began, _)| *began).min();
+    // What befalls the next process on its machine is nothing to a member that has died.
+    let died = life.ended.filter(|ended| *ended <= left.at);
+    let Some(mut since) = earliest(died.unwrap_or(left.at)) else {
+        // A new coordinator begins the session anew, and a slow link brings old heartbeats.
+        let latest = times(is_of_network).filter(|time| died.is_none() && lasts(time, left.at)).max();
+        return latest.map(|(began, _)| began.max(ownership.from));
+    };
+    // One fault may take over from another, so that the member is never heard in between.
+    while let Some(before) = earliest(since).filter(|before| *before < since) {
+        since = before;
+    }
+    Some(since.max(ownership.from))
+}
+
+fn stops_process(action: &Action) -> bool {
+    matches!(action, Action::Crash | Action::PowerLoss | Action::Restart | Action::Remove | Action::Pause)
+}
+
+fn is_of_network(action: &Action) -> bool {
+    matches!(action, Action::Partition { .. } | Action::SlowLink { .. } | Action::StallConnections { .. })
+}
+
+/// What says how long the group waits for a member that is gone.
+pub(super) fn session(group: &Group<'_>, plan: &Plan) -> Option<(&'static str, Duration)> {
+    let membership = group.table.config.membership.as_ref()?;
+    Some(match membership.group_protocol {
+        GroupProtocol::Classic => ("session.timeout.ms", membership.session_timeout),
+        GroupProtocol::Consumer => {
+            ("group.consumer.session.timeout.ms", plan.cluster.config.group.consumer_session_timeout)
+        }
+    })
 }
 
 /// Since when a partition that was given up at `free` lay idle because it was assigned to a member that had gone without a word
@@ -68,11 +115,16 @@ fn held_for_the_dead(group: &Group<'_>, partition: &TopicPartition, free: Instan
 type Owner<'a> = (Instant, &'a MemberLife, Option<Instant>);
 
 /// When the last partition got another owner whose own was gone without a word; `None` if one still waits for that at `end`.
-pub(super) fn orphaned_until(group: &Group<'_>, run: &RunOutcome, end: Instant) -> Option<Instant> {
+pub(super) fn orphaned_until(
+    group: &Group<'_>,
+    plan: &Plan,
+    run: &RunOutcome,
+    end: Instant,
+) -> Option<Instant> {
     if group.partitions.iter().any(|partition| idle_since(group, partition, end).is_some()) {
         return None;
     }
-    let owners = owners(group, run);
+    let owners = owners(group, plan, run);
     let pairs = owners.values().flat_map(|owners| owners.windows(2));
     let taken = pairs.filter_map(|pair| match pair {
         [(_, _, Some(gone)), (from, ..)] if gone <= from && *from <= end => Some(*from),
@@ -82,7 +134,11 @@ pub(super) fn orphaned_until(group: &Group<'_>, run: &RunOutcome, end: Instant) 
 }
 
 /// The owners of each partition, one after the other.
-fn owners<'a>(group: &'a Group<'_>, run: &RunOutcome) -> BTreeMap<&'a TopicPartition, Vec<Owner<'a>>> {
+fn owners<'a>(
+    group: &'a Group<'_>,
+    plan: &Plan,
+    run: &RunOutcome,
+) -> BTreeMap<&'a TopicPartition, Vec<Owner<'a>>> {
     let is_static =
         group.table.config.membership.as_ref().is_some_and(|member| member.group_instance_id.is_some());
     let mut owners: BTreeMap<&TopicPartition, Vec<Owner<'_>>> = BTreeMap::new();
@@ -95,7 +151,7 @@ fn owners<'a>(group: &'a Group<'_>, run: &RunOutcome) -> BTreeMap<&'a TopicParti
                     && ownership.until.is_some_and(|until| until <= ended && ended.since(until) < CLOSE_MAX)
             };
             let died = life.ended.filter(|ended| ownership.until.is_none() || stopped(*ended));
-            let gone = silent_since(group, run, life, ownership).or(died);
+            let gone = silent_since(group, plan, run, life, ownership).or(died);
             let gone = gone.or_else(|| held_for_the_dead(group, partition, ownership.until?));
             owners.entry(partition).or_default().push((ownership.from, life, gone));
         }
@@ -106,8 +162,8 @@ fn owners<'a>(group: &'a Group<'_>, run: &RunOutcome) -> BTreeMap<&'a TopicParti
 
 /// Partitions that got another owner, and how long those waited whose owner died, or was cut off or stood still until its session
 /// had passed.
-pub(super) fn between_owners(group: &Group<'_>, run: &RunOutcome, figures: &mut GroupFigures) {
-    for owners in owners(group, run).into_values() {
+pub(super) fn between_owners(group: &Group<'_>, plan: &Plan, run: &RunOutcome, figures: &mut GroupFigures) {
+    for owners in owners(group, plan, run).into_values() {
         for pair in owners.windows(2) {
             let [(_, before, gone), (from, after, _)] = pair else { continue };
             figures.moved += u64::from(before.name != after.name);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::config::GroupProtocol;
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
@@ -16,9 +15,12 @@ use crate::judge::measure::Span;
 use crate::judge::measure::outage_setting::{Awaited, below_minimum};
 use crate::scenario::plan::ConsumerPlan;
 
+/// What the others may take to end a rebalance once a dead member is counted out: two heartbeats of KIP-848.
+const WIND_UP: Duration = Duration::from_secs(10);
+
 /// Fills in how long the group stood still, and the setting that explains at least half of it.
 pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut GroupFigures) {
-    let session = session(group, run);
+    let session = super::moves::session(group, run.plan);
     // A static member may be back before it is missed: then its session has decided nothing.
     let expired = session.filter(|_| missed(group).next().is_some());
     figures.session = expired.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
@@ -113,17 +115,6 @@ fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) 
     offsets.decides(run.plan, run.view, time)
 }
 
-/// What says how long the group waits for a member that is gone.
-fn session(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(&'static str, Duration)> {
-    let membership = group.table.config.membership.as_ref()?;
-    Some(match membership.group_protocol {
-        GroupProtocol::Classic => ("session.timeout.ms", membership.session_timeout),
-        GroupProtocol::Consumer => {
-            ("group.consumer.session.timeout.ms", run.plan.cluster.config.group.consumer_session_timeout)
-        }
-    })
-}
-
 /// The longest part of this time in which a partition belonged to a process that had died.
 fn waited_for_a_dead_owner(group: &Group<'_>, time: Span) -> Duration {
     let owned = || {
@@ -155,7 +146,8 @@ pub(super) fn waited_for_a_dead_member(group: &Group<'_>, time: Span) -> Duratio
     let waits = missed(group).filter_map(|at| {
         let rebalance = group.view?.rebalances.iter().rfind(|one| one.began < at)?;
         let waited = at.min(time.end).since(rebalance.began.max(time.start));
-        rebalance.ended.is_none_or(|ended| at <= ended).then_some(waited)
+        // One that goes on for long after that waits for somebody else, and a shorter session would not shorten it.
+        rebalance.ended.is_none_or(|ended| at <= ended && ended.since(at) <= WIND_UP).then_some(waited)
     });
     waits.max().unwrap_or_default()
 }

@@ -8,6 +8,7 @@ use super::*;
 use crate::checker::group::sample::GroupSample;
 use crate::checker::sample::Sample;
 use crate::checker::transaction::sample::TransactionSample;
+use crate::evidence::fault::Turn;
 use crate::evidence::view::Phase;
 use crate::run::FaultRecord;
 
@@ -129,6 +130,15 @@ fn a_session_is_named_only_where_one_has_ended() {
     assert_eq!((figures(false), figures(true)), ((false, false), (true, true)));
 }
 
+#[test]
+fn a_session_does_not_explain_a_rebalance_that_goes_on_long_after_it() {
+    let mut sample = GroupSample::new();
+    sample.joined(900, "a", None);
+    sample.rebalances(2_000, Some(47_000));
+    sample.expelled(31_000, "a");
+    assert!(!measured(&sample).rebalance_waited_for_session);
+}
+
 /// A member that joins a group at work, `until` it owns a partition whose owner left or died at 9 s.
 fn joins_late(died: bool, until: Option<u64>) -> GroupFigures {
     let mut sample = GroupSample::new();
@@ -166,6 +176,77 @@ fn a_takeover_lasts_from_the_death_of_the_owner_to_the_next() {
     sample.owns(other, 0, 2, (12_500, None));
     let figures = measured(&sample);
     assert_eq!((figures.moved, figures.takeovers.max()), (1, Some(millis(10_500))));
+}
+
+/// Lets a fault strike `billing-0`. Its action is `pause`, `crash`, `partition` or `slow-work`.
+fn strikes(sample: &mut GroupSample, action: &str, (from, until): (u64, u64)) {
+    let name = format!("f{}", sample.sample.faults.len());
+    let keys = match action {
+        "partition" => "side-a = \"consumer audit\", side-b = \"broker 1\"",
+        "slow-work" => "target = \"consumer audit\", factor = 2",
+        _ => "target = \"consumer audit\"",
+    };
+    let fault = format!("members = 2\n[fault]\n{name} = {{ at = \"1s\", action = \"{action}\", {keys} }}");
+    let group = format!("topics = [\"orders\"]\n{fault}");
+    let plan = crate::checker::sample::plan(&[("topics = [\"orders\"]", group.as_str())]);
+    sample.sample.plan.faults.extend(plan.faults);
+    sample.sample.faults.push(FaultRecord {
+        name,
+        began: Some(at(from)),
+        ended: Some(at(until)),
+        targets: vec!["client billing-0".to_owned()],
+        ..crate::sample::outcome(1).faults.remove(0)
+    });
+}
+
+#[test]
+fn a_takeover_counts_from_the_first_fault_that_silenced_the_owner() {
+    let takeover = |action: &str, time: (u64, u64)| {
+        let mut sample = GroupSample::new();
+        let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+        sample.joined(900, "a", None);
+        sample.owns(one, 0, 1, (1_000, None));
+        strikes(&mut sample, "crash", (20_000, 22_000));
+        strikes(&mut sample, action, time);
+        sample.dies(one, 20_000);
+        sample.expelled(29_000, "a");
+        sample.owns(other, 0, 2, (30_000, None));
+        measured(&sample).takeovers.max()
+    };
+    assert_eq!(takeover("pause", (19_000, 21_000)), Some(millis(11_000)));
+    assert_eq!(takeover("pause", (5_000, 6_000)), Some(millis(10_000)), "it was heard in between");
+    assert_eq!(takeover("pause", (28_000, 30_000)), Some(millis(10_000)), "that hit its next process");
+    assert_eq!(takeover("slow-work", (2_000, 50_000)), Some(millis(10_000)), "it worked on");
+}
+
+#[test]
+fn a_cut_during_which_the_owner_was_still_heard_is_no_part_of_a_takeover() {
+    let takeover = |cut: u64| {
+        let mut sample = GroupSample::new();
+        let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+        sample.joined(900, "a", None);
+        sample.owns(one, 0, 1, (1_000, None));
+        strikes(&mut sample, "partition", (cut, 59_000));
+        strikes(&mut sample, "crash", (12_000, 59_000));
+        sample.dies(one, 12_000);
+        // It was last heard one session earlier, at 10 s.
+        sample.expelled(20_000, "a");
+        sample.owns(other, 0, 2, (21_000, None));
+        measured(&sample).takeovers.max()
+    };
+    assert_eq!((takeover(10_500), takeover(2_000)), (Some(millis(10_500)), Some(millis(9_000))));
+}
+
+#[test]
+fn a_pause_in_turns_excuses_a_member_only_for_its_own_turn() {
+    let mut sample = GroupSample::new();
+    let life = sample.life("billing-0", "a");
+    sample.owns(life, 0, 1, (1_000, None));
+    sample.commits(life, 0, 1, (3_000, Some(12_000)));
+    strikes(&mut sample, "pause", (2_000, 21_000));
+    let turn = Turn { target: "client billing-0".to_owned(), from: at(20_000), until: at(21_000) };
+    sample.sample.view.hits.turns.insert("f0".to_owned(), vec![turn]);
+    assert_eq!(measured(&sample).stopped, millis(9_000));
 }
 
 #[test]
