@@ -72,7 +72,9 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let Lead { outcome, word, sentence, cause } = lead;
     // A group that cannot keep up is news whatever else went wrong.
     let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER", "TOO SLOW"].contains(&word));
-    let also = also.or(failed).into_iter().chain(slow).collect::<Vec<_>>().join(" ");
+    // So is a member that gave up: it stays away until somebody starts it again.
+    let gave_up = readers::gave_up(artifact, &cause);
+    let also = also.or(failed).into_iter().chain(gave_up).chain(slow).collect::<Vec<_>>().join(" ");
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
 }
 
@@ -326,7 +328,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(uncommitted)
         .chain(slow)
         .chain(readers::deserted(artifact, least))
-        .chain(readers::gave_up(artifact))
+        .chain(readers::gave_up(artifact, ""))
         .chain(readers::longest_wait(artifact, least))
         .chain(readers::too_slow(artifact))
         .chain(readers::repeated(artifact))

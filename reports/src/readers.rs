@@ -133,13 +133,14 @@ fn stands_still(variant: &Variant) -> bool {
     variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0)
 }
 
-/// Members that gave up break no guarantee while others do their work.
-pub(crate) fn gave_up(artifact: &RunArtifact) -> Option<String> {
-    let variants = artifact.variants.iter().filter(|variant| !stands_still(variant));
+/// Members that gave up break no guarantee while others do their work. An error that `told` names already is left out.
+pub(crate) fn gave_up(artifact: &RunArtifact, told: &str) -> Option<String> {
+    let variants = artifact.variants.iter();
     let groups =
         variants.flat_map(|variant| variant.figures.groups.iter().map(move |group| (variant, group)));
     let errors =
         groups.flat_map(|(variant, group)| group.gave_up.iter().map(move |one| (variant, group, one)));
+    let errors = errors.filter(|(_, _, (error, _))| !told.contains(error.as_str()));
     let (variant, group, (error, count)) = errors.max_by_key(|(_, _, (_, count))| **count)?;
     let (members, runs) = (format::plural(*count, "member"), format::plural(variant.seeds, "run"));
     Some(format!(
