@@ -60,7 +60,8 @@ pub struct Turn {
 pub struct Hits {
     /// The turns of each fault with `stagger`, in order. A target whose turn never came has none.
     pub turns: BTreeMap<String, Vec<Turn>>,
-    /// Side b of each partition that names it. The record's targets are side a.
+    /// Side b of each partition. The record's targets are side a. A `rest` that has at least half of the nodes is the cluster
+    /// from which side a is cut off, and is not hit.
     pub far_sides: BTreeMap<String, Vec<String>>,
 }
 

@@ -567,6 +567,61 @@ fn a_reader_that_waits_for_its_quota_is_told_so() {
 }
 
 #[test]
+fn an_owner_is_missed_on_either_side_of_a_cut_and_when_a_rebalance_counts_it_out() {
+    let takeover = |faults: &str, setting: &str| {
+        let config = format!("\"earliest\", {setting}");
+        let changes = [("\"earliest\"", config.as_str()), ("partitions = 2", "partitions = 6")];
+        let artifact = small_group(faults, &changes);
+        artifact.variants[0].figures.groups[0].takeover.max_ns / 1_000_000_000
+    };
+    let cut = r#"cut = { at = "5s", for = "30s", action = "partition", side-b = "rest", side-a = ["all-brokers", "all-controllers", "producer shop", "any(consumer billing)"] }"#;
+    let seconds = takeover(cut, "\"session.timeout.ms\" = 10000");
+    assert!((7..=14).contains(&seconds), "{seconds}");
+    let nap = r#"nap = { at = "5s", for = "30s", action = "pause", target = "any(consumer billing)" }
+more = { at = "6s", action = "add", target = "consumer billing" }"#;
+    let seconds = takeover(nap, "\"max.poll.interval.ms\" = 5000");
+    assert!((5..=8).contains(&seconds), "{seconds}");
+}
+
+#[test]
+fn a_new_owner_waits_for_offsets_in_an_open_transaction() {
+    let writes = "members = 2\ncommit = \"transaction\"\nto = { topic = \"invoices\", config = { \"transaction.timeout.ms\" = 25000 } }";
+    let changes = [
+        ("members = 2", writes),
+        ("[producer.shop]", "[topic.invoices]\npartitions = 1\nreplication = 3\n[producer.shop]"),
+        ("\"earliest\"", "\"earliest\", \"session.timeout.ms\" = 6000"),
+    ];
+    // The slow link keeps offsets in the transaction for long enough that some of these crashes find them there.
+    let waited = (0..8).filter_map(|step| {
+        let faults = format!(
+            r#"slow = {{ at = "2s", for = "5s", action = "slow-link", target = "link(consumer billing, all-brokers)", latency = "100ms" }}
+dies = {{ at = "{}ms", action = "crash", target = "any(consumer billing)" }}"#,
+            5_000 + step * 100
+        );
+        let group = small_group(&faults, &changes).variants.remove(0).figures.groups.remove(0);
+        group.standstill_ns.filter(|_| group.standstill_setting.as_deref() == Some("transaction.timeout.ms=25000"))
+    });
+    let seconds = waited.max().expect("a crash leaves offsets open") / 1_000_000_000;
+    assert!((12..=32).contains(&seconds), "{seconds}");
+}
+
+#[test]
+fn a_member_that_gave_up_is_named_whatever_leads_the_headline() {
+    let faults = r#"dies = { at = "5s", action = "crash", target = "any(consumer billing)", for = "3s" }
+[consumer.stuck]
+topics = ["orders"]
+members = 1
+work = "1s"
+config = { "max.poll.interval.ms" = 5000, "auto.offset.reset" = "earliest" }"#;
+    let named = r#""earliest", "group.protocol" = "consumer", "group.instance.id" = "till" }
+
+"#;
+    let headline = headline(&small_group(faults, &[("\"earliest\" }\n\n", named)]));
+    assert_ne!(headline.word, "HELD");
+    assert_says(&format!("{} {}", headline.cause, headline.also), "UNRELEASED_INSTANCE_ID");
+}
+
+#[test]
 fn a_group_without_members_or_without_committed_records_is_not_too_slow() {
     let gone = headline(&small_group(
         r#"all = { at = "10s", action = "remove", target = "consumer billing" }"#,

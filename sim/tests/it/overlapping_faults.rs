@@ -81,6 +81,12 @@ fn a_fault_that_is_over_has_no_part_in_what_a_later_one_does() {
 }
 
 #[test]
+fn a_broker_on_side_b_is_hit_like_one_on_side_a() {
+    let cut = r#"at = "2s", for = "25s", action = "partition", side-a = "all-controllers", side-b = "leader(orders/0)""#;
+    assert_blames_the_cause(ONE_PARTITION, cut, &format!(r#"at = "3s", for = "20s", {IDLE_CUT}"#));
+}
+
+#[test]
 fn a_fault_that_only_slows_is_blamed_last() {
     assert_blames_the_cause(ONE_PARTITION, DISK_FILLS, &format!(r#"at = "3s", for = "20s", {SLOW}"#));
     let crash = r#"at = "5s", for = "15s", action = "crash", target = "leader(orders/0)""#;
@@ -122,4 +128,40 @@ fn the_only_copy_decides_how_long_an_outage_lasts_also_if_it_is_moved_afterwards
     let moved = r#"at = "5s", action = "reassign", partition = "orders/0", replicas = [3]"#;
     let measured = measured("partitions = 1, replication = 1", stop, moved);
     assert_eq!(measured.outage_setting.as_deref(), Some("replication.factor=1"));
+}
+
+#[test]
+fn a_short_fault_is_not_blamed_for_what_a_later_one_made_long() {
+    let pause = r#"at = "5.5s", for = "20s", action = "pause", target = "leader(orders/0)""#;
+    let cut = r#"at = "5s", for = "2s", action = "partition", side-a = "producer shop", side-b = "rest""#;
+    let measured = measured(ONE_PARTITION, pause, cut);
+    let (_, outage) = measured.longest_outage().expect("writes stop");
+    assert_eq!(measured.fault_behind(outage), Some("cause"));
+}
+
+#[test]
+fn a_fault_that_only_stops_clients_is_blamed_last() {
+    let cut = r#"at = "5s", for = "15s", action = "partition", side-a = "producer shop", side-b = "rest""#;
+    let nap = r#"at = "5s", for = "10ms", action = "pause", target = "producer shop""#;
+    let measured = measured(ONE_PARTITION, cut, nap);
+    let (_, outage) = measured.longest_outage().expect("writes stop");
+    assert_eq!(measured.fault_behind(outage), Some("cause"));
+}
+
+#[test]
+fn a_follower_is_silent_only_if_the_cut_lies_between_it_and_its_leader() {
+    let setting = |a: &str, b: &str| {
+        let cut = format!(r#"at = "5s", for = "5s", action = "partition", side-a = {a}, side-b = {b}"#);
+        let measured = measured(ONE_PARTITION, &cut, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
+        measured.outage_setting.expect("a setting")
+    };
+    let (leader, followers) = (r#""leader(orders/0)""#, r#""followers(orders/0)""#);
+    for (a, b, says) in [
+        (r#""all-brokers""#, r#""producer shop""#, "clients waited for an answer"),
+        (leader, followers, "the leader waited for a silent follower"),
+    ] {
+        for said in [setting(a, b), setting(b, a)] {
+            assert!(said.starts_with(says), "{a} and {b}: {said}");
+        }
+    }
 }

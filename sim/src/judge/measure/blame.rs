@@ -27,9 +27,9 @@ struct Suspicion {
     at_once: bool,
     /// A broker that it hit left the ISR.
     has_left: bool,
-    /// One that only slows, and made nobody wait when it began, is the last to be blamed.
+    /// One that only slows or only stops clients, and made nobody wait when it began, is the last to be blamed.
     can_stop: bool,
-    /// When it struck last. Of two that strike together, one that only slows did not stop the writes.
+    /// When it struck last. Of two that strike together, such a one did not stop the writes.
     struck: Instant,
 }
 
@@ -39,12 +39,13 @@ impl Suspicion {
         let turns = fault.later_turns.iter().filter(|turn| outage.start <= turn.end);
         let strikes = turns.map(|turn| turn.start).chain([fault.began]);
         let struck = strikes.filter(|at| *at <= outage.start.after(UNDER_WAY)).max()?;
+        let is_mild = fault.only_slows || fault.only_stops_clients;
         Some(Suspicion {
             is_felt: outage.start <= fault.gone || fault.first_ack.is_some_and(|ack| outage.start < ack),
-            at_once: fault.stopped && !fault.only_slows && outage.start <= fault.began.after(AT_ONCE),
+            at_once: fault.stopped && !is_mild && outage.start <= fault.began.after(AT_ONCE),
             has_left: fault.singled_out.iter().any(|broker| left.contains(broker)),
-            can_stop: fault.stopped || !fault.only_slows,
-            struck: if fault.only_slows { struck } else { struck.after(UNDER_WAY) },
+            can_stop: fault.stopped || !is_mild,
+            struck: if is_mild { struck } else { struck.after(UNDER_WAY) },
         })
     }
 }
@@ -60,7 +61,15 @@ pub(super) fn behind<'a>(
         let is_recovering = fault.first_ack.max(fault.isr_full).is_none_or(|over| outage.start <= over);
         (suspicion.is_felt || is_recovering).then_some((suspicion, fault))
     });
-    suspects.max_by_key(|(suspicion, fault)| (*suspicion, fault.began)).map(|(_, fault)| fault)
+    let (_, first) = suspects.max_by_key(|(suspicion, fault)| (*suspicion, fault.began))?;
+    // TCP at most doubles an outage, so a fault that was gone before the middle does not explain its length. But one that
+    // began meanwhile may be harmless: only a broker that left the ISR shows that it was not.
+    let middle = outage.start.after(outage.length() / 2);
+    let took_over = faults.iter().filter(|fault| {
+        let lasted = outage.start < fault.began && fault.began <= middle && middle <= fault.gone;
+        first.gone < middle && lasted && fault.singled_out.iter().any(|broker| left.contains(broker))
+    });
+    Some(took_over.min_by_key(|fault| fault.began).unwrap_or(first))
 }
 
 /// Who left the ISR of a partition in one of its outages.

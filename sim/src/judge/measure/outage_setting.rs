@@ -17,9 +17,11 @@ use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
+use tribunal_engine::time::Instant;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
+use super::strikes::{far_side, is_client};
 use super::{Span, UNDER_WAY};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
@@ -88,7 +90,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return of_transactions;
     }
     let lag = plan.cluster.config.replica_lag_time_max;
-    if awaited.waits_for_all && silent_follower(run, &steps, outage) {
+    if awaited.waits_for_all && silent_follower(plan, run, &steps, outage) {
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
         return Some(format!(
@@ -234,7 +236,8 @@ fn silent_leader(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span
     match own.map(|one| &one.what).rfind(|what| is_move(what)) {
         Some(What::PowerLost) => Some(leader),
         Some(What::Crashed | What::Stopped) => None,
-        _ => (is_held_up(run, &[leader], outage) || clients_cut_off(plan, run, outage)).then_some(leader),
+        _ => (holding_up(run, leader, outage).next().is_some() || clients_cut_off(plan, run, outage))
+            .then_some(leader),
     }
 }
 
@@ -251,35 +254,49 @@ fn silent_controller(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Opti
 }
 
 /// Whether a fault held up a follower that counted as in sync all the time: its leader waits for it.
-fn silent_follower(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> bool {
+fn silent_follower(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> bool {
     let Some(last) = steps.iter().rfind(|step| step.at <= outage.start) else { return false };
-    let followers = last.isr.iter().filter(|replica| Some(**replica) != last.leader);
-    let followers: Vec<NodeId> = followers.copied().collect();
-    is_held_up(run, &followers, outage)
+    let Some(leader) = last.leader else { return false };
+    let mut followers = last.isr.iter().filter(|replica| **replica != leader);
+    followers.any(|follower| {
+        holding_up(run, *follower, outage).any(|fault| parts(plan, run, fault, (leader, *follower)))
+    })
 }
 
-/// Whether one fault lasted for most of an outage and struck one of these brokers.
-fn is_held_up(run: &RunOutcome, brokers: &[NodeId], outage: Span) -> bool {
-    let names: Vec<String> = brokers.iter().map(|broker| format!("broker {broker}")).collect();
-    lasting(run, outage).any(|fault| fault.targets.iter().any(|target| names.contains(target)))
+/// Whether a fault that has struck a follower keeps it from its leader. One of the network may lie somewhere else.
+fn parts(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, (leader, follower): (NodeId, NodeId)) -> bool {
+    let has = |side: &[String], broker: NodeId| side.contains(&format!("broker {broker}"));
+    let (near, far) = (fault.targets.as_slice(), far_side(run, fault));
+    match fault.planned(plan).map(|(_, strike)| &strike.action) {
+        Some(Action::SlowLink { .. } | Action::StallConnections { .. }) => {
+            has(near, leader) && !near.iter().any(|target| is_client(target))
+        }
+        Some(Action::Partition { .. }) if has(far, follower) => has(near, leader),
+        Some(Action::Partition { .. }) => has(far, leader) || far.is_empty() && !has(near, leader),
+        _ => true,
+    }
+}
+
+/// The faults that struck a broker for most of an outage.
+fn holding_up(run: &RunOutcome, broker: NodeId, outage: Span) -> impl Iterator<Item = &FaultRecord> {
+    let name = format!("broker {broker}");
+    run.faults.iter().filter(move |fault| {
+        let time = run.view.hits.time_of(fault, &name);
+        time.is_some_and(|(began, ended)| is_most_of(outage, began, ended))
+    })
+}
+
+fn is_most_of(outage: Span, began: Instant, ended: Option<Instant>) -> bool {
+    ended.unwrap_or(outage.end).min(outage.end).since(began.max(outage.start)) >= outage.length() / 2
 }
 
 /// Whether clients were cut off for most of an outage.
 fn clients_cut_off(plan: &Plan, run: &RunOutcome, outage: Span) -> bool {
-    lasting(run, outage).any(|fault| {
+    run.faults.iter().any(|fault| {
         let strike = fault.planned(plan).map(|(_, strike)| &strike.action);
-        let is_cut = matches!(strike, Some(Action::Partition { .. } | Action::StallConnections { .. }));
-        is_cut && fault.targets.iter().any(|target| target.starts_with("client "))
-    })
-}
-
-/// The faults that lasted for most of an outage.
-fn lasting(run: &RunOutcome, outage: Span) -> impl Iterator<Item = &FaultRecord> {
-    run.faults.iter().filter(move |fault| {
-        let span = fault
-            .began
-            .map(|began| fault.ended.unwrap_or(outage.end).min(outage.end).since(began.max(outage.start)));
-        span.is_some_and(|span| span >= outage.length() / 2)
+        matches!(strike, Some(Action::Partition { .. } | Action::StallConnections { .. }))
+            && fault.began.is_some_and(|began| is_most_of(outage, began, fault.ended))
+            && fault.targets.iter().any(|target| is_client(target))
     })
 }
 

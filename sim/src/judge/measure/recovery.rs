@@ -16,12 +16,13 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::pauses::Pauses;
-use super::strikes::{brokers, during, gone, later_turns, next_fault};
+use super::strikes::{brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process};
 use super::{Availability, Span};
 use crate::checker::Violation;
 use crate::evidence::history::RecordId;
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::plan::Action;
 use crate::scenario::{Guarantee, Plan};
 
 /// What followed a fault, one of the times it fired.
@@ -41,6 +42,8 @@ pub struct FaultRecovery {
     pub gone: Instant,
     /// Whether it makes machines or links slower and stops nothing.
     pub only_slows: bool,
+    /// Whether it stops or pauses clients and nothing else: that seldom keeps another from writing.
+    pub only_stops_clients: bool,
     /// The brokers it hit; none if it only slows all of them alike.
     pub singled_out: Vec<NodeId>,
     /// The partitions it hit.
@@ -231,7 +234,7 @@ fn of_fault(
     let held_up = back().filter(|(acked, wanted)| acked.since(*wanted) > usual);
     let last_held_up = held_up.map(|(acked, _)| (acked, began)).max();
     let first_ack = last_held_up.or_else(|| back().min());
-    let brokers = brokers(fault);
+    let brokers = set_apart(run, fault);
     let after = || during(run, began, until);
     let detected = after().find_map(|happening| match &happening.what {
         What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
@@ -247,10 +250,11 @@ fn of_fault(
     }
     let new_leader = changed.values().max().copied();
     // A fault of clients takes no replica out of sync, and what others take out later is theirs.
-    let of_clients = fault.targets.iter().all(|target| target.starts_with("client "));
+    let of_clients = of_clients(fault);
     let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
     let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
-    let only_slows = fault.planned(plan).is_some_and(|(_, strike)| strike.action.only_slows());
+    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+    let only_slows = action.is_some_and(Action::only_slows);
     FaultRecovery {
         fault: fault.name.clone(),
         firing: fault.firing,
@@ -259,6 +263,7 @@ fn of_fault(
         later_turns: later_turns(plan, run, fault),
         gone,
         only_slows,
+        only_stops_clients: of_clients && action.is_some_and(stops_process),
         singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {
             Vec::new()
         } else {

@@ -12,8 +12,43 @@ use crate::scenario::plan::Action;
 
 /// The brokers among its targets.
 pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
-    let ids = fault.targets.iter().filter_map(|target| target.strip_prefix("broker "));
+    brokers_among(&fault.targets)
+}
+
+/// The brokers that it sets apart: its targets, and those on side b of a partition. But a side with most of the controllers is
+/// the cluster, and one that loses only clients stays in the ISR.
+pub(super) fn set_apart(run: &RunOutcome, fault: &FaultRecord) -> Vec<NodeId> {
+    let far = far_side(run, fault);
+    let is_far =
+        |id: &&NodeId| ["broker", "controller"].iter().any(|role| far.contains(&format!("{role} {id}")));
+    let is_the_cluster = run.view.voters.keys().filter(is_far).count() > run.view.voters.len() / 2;
+    match is_the_cluster || of_clients(fault) {
+        true => brokers(fault),
+        false => [brokers(fault), brokers_among(far)].concat(),
+    }
+}
+
+/// Side b, if it is a partition that hits it.
+pub(super) fn far_side<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> &'a [String] {
+    run.view.hits.far_sides.get(&fault.label()).map_or(&[], Vec::as_slice)
+}
+
+pub(super) fn is_client(target: &str) -> bool {
+    target.starts_with("client ")
+}
+
+/// Whether all its targets are clients.
+pub(super) fn of_clients(fault: &FaultRecord) -> bool {
+    fault.targets.iter().all(|target| is_client(target))
+}
+
+fn brokers_among(names: &[String]) -> Vec<NodeId> {
+    let ids = names.iter().filter_map(|target| target.strip_prefix("broker "));
     ids.filter_map(|id| id.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(NodeId)).collect()
+}
+
+pub(super) fn stops_process(action: &Action) -> bool {
+    matches!(action, Action::Crash | Action::PowerLoss | Action::Restart | Action::Remove | Action::Pause)
 }
 
 /// When the next fault began.
@@ -40,11 +75,10 @@ pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: In
 }
 
 /// When a fault with `stagger` struck its second target, its third and so on, each until it was back. A broker that starts again
-/// is kept out until its old session is over.
+/// is kept out until its old session is over. Turns of clients do not count: one that is stopped keeps no other from writing.
 pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Span> {
     let action = fault.planned(plan).map(|(_, strike)| &strike.action);
     let back = |turn: &Turn| match action {
-        Some(Action::Remove) => fault.ended.unwrap_or(turn.until),
         Some(Action::Pause) => turn.until,
         _ if turn.target.starts_with("broker ") => {
             turn.until.after(plan.cluster.config.broker_session_timeout)
@@ -52,5 +86,6 @@ pub(super) fn later_turns(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) ->
         _ => turn.until,
     };
     let turns = run.view.hits.turns.get(&fault.label()).into_iter().flatten();
-    turns.skip(1).map(|turn| Span { start: turn.from, end: back(turn) }).collect()
+    let of_nodes = turns.skip(1).filter(|turn| !is_client(&turn.target));
+    of_nodes.map(|turn| Span { start: turn.from, end: back(turn) }).collect()
 }

@@ -13,7 +13,7 @@ use crate::scenario::target::Target;
 pub(super) enum Undo {
     Nothing,
     Process(Held),
-    /// With side b, if it is a partition that names it.
+    /// With side b, if it is a partition that hits it: see `Hits::far_sides`.
     Network(NetworkFault, Vec<Host>),
     Disks(DiskFault),
     Work(Vec<(Host, SlowWork)>),
@@ -105,7 +105,10 @@ pub(super) fn begin(
                 return nobody();
             }
             hits.clone_from(&a);
-            Undo::Network(cluster.partition(&a, &b, *cut), if is_rest { Vec::new() } else { b })
+            let fault = cluster.partition(&a, &b, *cut);
+            let nodes = |side: &[Host]| side.iter().filter(|host| matches!(host, Host::Node(_))).count();
+            let is_the_cluster = is_rest && nodes(&b) >= nodes(&a);
+            Undo::Network(fault, if is_the_cluster { Vec::new() } else { b })
         }
         Action::SlowLink { link: (one, other), .. } | Action::StallConnections { link: (one, other) } => {
             let a = resolve_one(one, cluster, rng);

@@ -11,6 +11,7 @@ use tribunal_engine::time::Instant;
 use super::GroupFigures;
 use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
+use crate::judge::measure::strikes::stops_process;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 use crate::scenario::plan::Action;
@@ -31,7 +32,7 @@ pub(super) fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Inst
     last.filter(|(end, died, _)| *died && *end <= at).map(|(end, ..)| end)
 }
 
-/// From when on a member did nothing, if faults kept it from its group until its session had passed.
+/// From when on a member did nothing, if faults kept it from its group until it was counted out.
 fn silent_since(
     group: &Group<'_>,
     plan: &Plan,
@@ -40,7 +41,7 @@ fn silent_since(
     ownership: &Ownership,
 ) -> Option<Instant> {
     let left = group.view?.left(&ownership.member, ownership.from)?;
-    if left.why != LeaveReason::SessionTimedOut {
+    if ![LeaveReason::SessionTimedOut, LeaveReason::RebalanceTimedOut].contains(&left.why) {
         return None;
     }
     let client = format!("client {}", life.name);
@@ -52,6 +53,10 @@ fn silent_since(
     let lasts = |(began, ended): &(Instant, Option<Instant>), at: Instant| {
         *began <= at && ended.is_none_or(|ended| at <= ended)
     };
+    if left.why == LeaveReason::RebalanceTimedOut && !times(stops_process).any(|time| lasts(&time, left.at)) {
+        // It was heard, and busy with its records.
+        return None;
+    }
     // A fault of the network during which the coordinator still heard the member was somewhere else, or too mild.
     let (_, session) = session(group, plan)?;
     let was_unheard = |(began, _): &(Instant, Option<Instant>)| left.at.since(*began) <= session + IN_FLIGHT;
@@ -60,7 +65,12 @@ fn silent_since(
         |at: Instant| silencing.iter().filter(|time| lasts(time, at)).map(|(began, _)| *began).min();
     // What befalls the next process on its machine is nothing to a member that has died.
     let died = life.ended.filter(|ended| *ended <= left.at);
-    let Some(mut since) = earliest(died.unwrap_or(left.at)) else {
+    // TCP and the client try again only after a pause, so a session may end after the cut that it was lost in.
+    let healed = || {
+        let cuts = times(is_of_network).filter(was_unheard).map(|(began, _)| began);
+        cuts.filter(|began| died.is_none() && *began <= left.at).min()
+    };
+    let Some(mut since) = earliest(died.unwrap_or(left.at)).or_else(healed) else {
         // A new coordinator begins the session anew, and a slow link brings old heartbeats.
         let latest = times(is_of_network).filter(|time| died.is_none() && lasts(time, left.at)).max();
         return latest.map(|(began, _)| began.max(ownership.from));
@@ -70,10 +80,6 @@ fn silent_since(
         since = before;
     }
     Some(since.max(ownership.from))
-}
-
-fn stops_process(action: &Action) -> bool {
-    matches!(action, Action::Crash | Action::PowerLoss | Action::Restart | Action::Remove | Action::Pause)
 }
 
 fn is_of_network(action: &Action) -> bool {
@@ -160,8 +166,8 @@ fn owners<'a>(
     owners
 }
 
-/// Partitions that got another owner, and how long those waited whose owner died, or was cut off or stood still until its session
-/// had passed.
+/// Partitions that got another owner, and how long those waited whose owner died, or was cut off or stood still until it was
+/// counted out.
 pub(super) fn between_owners(group: &Group<'_>, plan: &Plan, run: &RunOutcome, figures: &mut GroupFigures) {
     for owners in owners(group, plan, run).into_values() {
         for pair in owners.windows(2) {

@@ -1,6 +1,6 @@
 //! The longest time in which a group got no further, and the timeout that decided how long it was.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::{TopicName, TopicPartition};
@@ -10,10 +10,10 @@ use super::GroupFigures;
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
 use crate::checker::group::groups_progress::{gaps, only_aborted, open_transaction, running};
-use crate::evidence::history::Progress;
+use crate::evidence::history::{Progress, TransactionEnd};
 use crate::judge::measure::Span;
 use crate::judge::measure::outage_setting::{Awaited, below_minimum};
-use crate::scenario::plan::ConsumerPlan;
+use crate::scenario::plan::{Commit, ConsumerPlan};
 
 /// What the others may take to end a rebalance once a dead member is counted out: two heartbeats of KIP-848.
 const WIND_UP: Duration = Duration::from_secs(10);
@@ -49,7 +49,9 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
     });
     figures.longest_standstill = Some(longest.length());
     let cause = cause.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
-    figures.standstill_setting = cause.or_else(|| waited_for_its_offsets(group, run, longest));
+    let open_offsets = || behind_open_offsets(group, run).filter(|(time, _)| *time >= half).map(|(_, it)| it);
+    figures.standstill_setting =
+        cause.or_else(|| waited_for_its_offsets(group, run, longest)).or_else(open_offsets);
 }
 
 /// The longest time for which brokers kept an acknowledged record from the group because too few replicas were in sync, and the
@@ -67,6 +69,37 @@ pub(super) fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Dura
     let (partition, wait) =
         waits.filter(|(_, wait)| wait.start < wait.end).max_by_key(|(_, wait)| wait.length())?;
     Some((wait.length(), below_minimum(run.plan, run.view, partition, wait)?))
+}
+
+/// The longest time for which a new owner could not read because a member had left offsets in an open transaction, and the
+/// setting. The coordinator tells no committed offset until that ends. If other partitions go on, the group shows no gap.
+pub(super) fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+    if group.table.group.as_ref()?.commit != Commit::InTransaction {
+        return None;
+    }
+    let timeout =
+        run.plan.writers().find(|writer| writer.name == group.table.name)?.config.transaction_timeout;
+    let is_own = |producer: u32| run.producer(producer).is_some_and(|writer| writer.name == group.table.name);
+    let transactions = run.history.transactions.iter();
+    let open = transactions.filter(|one| matches!(one.end, TransactionEnd::Open | TransactionEnd::Unknown));
+    let open: Vec<Instant> = open.filter(|one| is_own(one.producer)).map(|one| one.began).collect();
+    let waits = group.lives.iter().flat_map(|life| {
+        let mut seen = BTreeSet::new();
+        let firsts = life.deliveries.iter().filter(move |delivery| seen.insert(delivery.ownership));
+        firsts.filter_map(move |first| {
+            let owned = life.ownerships.get(first.ownership as usize)?.from;
+            // Until the record was written there was nothing to wait for.
+            let written = run.history.send(first.record?)?.completed?;
+            Some(Span { start: owned.max(written), end: first.at })
+        })
+    });
+    let looks = run.plan.cluster.config.transaction.abort_timed_out_interval;
+    let ends_with_a_timeout = |wait: &Span| {
+        let mut due = open.iter().map(|began| began.after(timeout));
+        due.any(|due| wait.start < due && due <= wait.end && wait.end <= due.after(looks + WIND_UP))
+    };
+    let longest = waits.filter(ends_with_a_timeout).map(|wait| wait.length()).max()?;
+    Some((longest, format!("transaction.timeout.ms={}", timeout.as_millis())))
 }
 
 /// The times of the load in which no member's process ran.

@@ -238,6 +238,18 @@ fn a_cut_during_which_the_owner_was_still_heard_is_no_part_of_a_takeover() {
 }
 
 #[test]
+fn a_takeover_counts_from_a_cut_that_healed_just_before_the_session_ended() {
+    let mut sample = GroupSample::new();
+    let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+    sample.joined(900, "a", None);
+    sample.owns(one, 0, 1, (1_000, None));
+    strikes(&mut sample, "partition", (10_500, 19_500));
+    sample.expelled(20_000, "a");
+    sample.owns(other, 0, 2, (21_000, None));
+    assert_eq!(measured(&sample).takeovers.max(), Some(millis(10_500)));
+}
+
+#[test]
 fn a_pause_in_turns_excuses_a_member_only_for_its_own_turn() {
     let mut sample = GroupSample::new();
     let life = sample.life("billing-0", "a");
