@@ -106,7 +106,7 @@ fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a Positio
 fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionReset) -> Option<Excuse> {
     let commits = run.view.groups.get(&one.group).map_or(&[][..], |view| view.commits.as_slice());
     let before = commits.get(..commits.partition_point(|commit| commit.at < jump.at))?;
-    // Auto-commit may commit the new position before the application sees it.
+    // Only a commit of less would have let the group begin earlier.
     let earlier = |commit: &&AcceptedCommit| commit.partition == one.partition && commit.offset < jump.to;
     let last = before.iter().rev().find(earlier);
     let Some(last) = last else {
@@ -306,13 +306,11 @@ pub(in crate::checker) fn began_again(
     };
     let explains = |reset: &PositionReset| {
         let Some(from) = reset.from.filter(|from| reset.to <= offset && offset < *from) else { return false };
-        // One reset is one step back. Auto-commit may commit the new position before the application sees it.
+        // One reset is one step back.
         let mut since = commits.iter().filter(|one| one.partition == *partition && reset.at < one.at);
         let is_next = !since.any(|one| one.at <= higher.since && one.offset != from);
         let deleted = deletions.iter().find(|one| one.log_start > from);
-        is_next
-            && (reset.at <= at || reset.to == offset)
-            && deleted.is_some_and(|one| elected_between(one.at, reset.at.min(at)))
+        is_next && reset.at <= at && deleted.is_some_and(|one| elected_between(one.at, reset.at))
     };
     let mut lives = run.history.members.iter().filter(|life| life.group == higher.group);
     let was_reset = lives.any(|life| {

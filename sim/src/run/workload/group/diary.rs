@@ -40,9 +40,6 @@ impl Drop for EndGuard {
     }
 }
 
-/// The group has no place for the member.
-pub(super) struct Refused;
-
 impl Diary {
     pub(super) fn begin(load: &Load, group: &str, host: &str, partitions: &[TopicPartition]) -> Diary {
         let mut history = load.history.borrow_mut();
@@ -200,16 +197,12 @@ impl Diary {
         });
     }
 
-    /// What the consumer went through besides.
-    ///
-    /// # Errors
-    /// The group refused the member for good, now or before.
-    pub(super) fn take_events(&self, events: Vec<ConsumerEvent>) -> Result<(), Refused> {
-        self.note_events(events);
-        if self.refused.get() { Err(Refused) } else { Ok(()) }
+    /// Whether the group has refused the member for good.
+    pub(super) fn was_refused(&self) -> bool {
+        self.refused.get()
     }
 
-    /// The same for a callback: what happened before it is written down before it.
+    /// What the consumer went through besides.
     pub(super) fn note_events(&self, events: Vec<ConsumerEvent>) {
         for event in events {
             match event {

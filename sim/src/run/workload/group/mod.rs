@@ -12,7 +12,7 @@ mod tests;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::ops::Range;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
@@ -185,8 +185,8 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
         worker.clone().work_aside();
     }
     let mut passed = Offsets::new();
-    while let Some(records) = poll(member, &consumer).await {
-        if diary.take_events(consumer.take_events()).is_err() {
+    while let Some(records) = poll(member, &consumer, &diary).await {
+        if diary.was_refused() {
             break;
         }
         let deliveries = diary.delivered(&records);
@@ -222,9 +222,21 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
 }
 
 /// The next records; `None` when the member is to leave.
-async fn poll(member: &Member, consumer: &Consumer<SimPlatform>) -> Option<Vec<ConsumedRecord>> {
+///
+/// What happens meanwhile is written down at once: auto-commit may commit a position that was reset, in a poll that never returns.
+async fn poll(
+    member: &Member,
+    consumer: &Consumer<SimPlatform>,
+    diary: &Diary,
+) -> Option<Vec<ConsumedRecord>> {
     let mut leave = pin!(member.members.leave_asked(&member.host).fuse());
-    let mut records = pin!(consumer.poll(POLL).fuse());
+    let mut polled = pin!(consumer.poll(POLL));
+    let mut records = poll_fn(|context| {
+        let step = polled.as_mut().poll(context);
+        diary.note_events(consumer.take_events());
+        step
+    })
+    .fuse();
     futures_util::select_biased! {
         () = leave => None,
         records = records => Some(records),

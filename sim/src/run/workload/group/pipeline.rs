@@ -189,7 +189,8 @@ pub(super) async fn exactly_once(
     let id = output.config.transactional_id.clone().unwrap_or_default();
     while !member.members.must_leave(&member.host) {
         let polled = session.poll(POLL).await;
-        if diary.take_events(session.consumer().take_events()).is_err() {
+        diary.note_events(session.consumer().take_events());
+        if diary.was_refused() {
             return Ended::Left;
         }
         let positions = session.consumer().positions();

@@ -211,7 +211,8 @@ fn positions_that_are_set_anew_and_automatic_commits_are_noted() {
         ConsumerEvent::Truncated { partition: partition(1), from: Offset(9), to: Offset(7) },
         ConsumerEvent::Committed { offsets: offsets(&[(1, 7)]), outcome: Outcome::Ok(()), automatic: true },
     ];
-    assert!(boot.diary.take_events(events).is_ok());
+    boot.diary.note_events(events);
+    assert!(!boot.diary.was_refused());
     let life = boot.life();
     let resets: Vec<_> = life.resets.iter().map(|reset| (reset.partition, reset.from, reset.to)).collect();
     assert_eq!(resets, [(0, None, Offset(3)), (1, Some(Offset(9)), Offset(7))]);
@@ -220,14 +221,12 @@ fn positions_that_are_set_anew_and_automatic_commits_are_noted() {
 
 #[test]
 fn a_group_that_refuses_its_member_ends_the_loop() {
-    let refused = || vec![ConsumerEvent::GroupFailed { error: ErrorCode::FencedInstanceId }];
     let boot = Boot::new();
-    assert!(boot.diary.take_events(refused()).is_err());
-    drop(boot);
-    let boot = Boot::new();
-    assert!(boot.diary.take_events(Vec::new()).is_ok());
-    boot.diary.note_events(refused());
-    assert!(boot.diary.take_events(Vec::new()).is_err(), "a callback heard of it first");
+    assert!(!boot.diary.was_refused());
+    boot.diary.note_events(vec![ConsumerEvent::GroupFailed { error: ErrorCode::FencedInstanceId }]);
+    assert!(boot.diary.was_refused());
+    boot.diary.note_events(Vec::new());
+    assert!(boot.diary.was_refused(), "a callback heard of it first");
 }
 
 #[test]
