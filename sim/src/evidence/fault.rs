@@ -55,14 +55,39 @@ pub struct Turn {
     pub until: Instant,
 }
 
+/// The two ends of a fault of the network, named as in [`FaultRecord::targets`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Sides {
+    /// Side a of a partition, or the first end of a link.
+    pub a: Vec<String>,
+    /// The other one.
+    pub b: Vec<String>,
+    /// Whether side b is the cluster from which side a is cut off, and so is not hit: a `rest` with at least half of the nodes.
+    pub b_is_the_cluster: bool,
+}
+
+impl Sides {
+    /// Whether the fault lies between these two, in either direction.
+    #[must_use]
+    pub fn separate(&self, one: &str, other: &str) -> bool {
+        let has = |side: &[String], host: &str| side.iter().any(|name| name == host);
+        has(&self.a, one) && has(&self.b, other) || has(&self.a, other) && has(&self.b, one)
+    }
+
+    /// Those on side b that count as hit.
+    #[must_use]
+    pub fn hit_on_b(&self) -> &[String] {
+        if self.b_is_the_cluster { &[] } else { &self.b }
+    }
+}
+
 /// Whom faults hit and when, where their records do not say it. A fault goes by its [`FaultRecord::label`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Hits {
     /// The turns of each fault with `stagger`, in order. A target whose turn never came has none.
     pub turns: BTreeMap<String, Vec<Turn>>,
-    /// Side b of each partition. The record's targets are side a. A `rest` that has at least half of the nodes is the cluster
-    /// from which side a is cut off, and is not hit.
-    pub far_sides: BTreeMap<String, Vec<String>>,
+    /// The sides of each fault of the network. The record's targets are side a of a partition, and both ends of a link.
+    pub sides: BTreeMap<String, Sides>,
 }
 
 impl Hits {
@@ -73,7 +98,8 @@ impl Hits {
         if let Some(turns) = self.turns.get(&label) {
             return turns.iter().find(|turn| turn.target == target).map(|turn| (turn.from, Some(turn.until)));
         }
-        let mut hit = fault.targets.iter().chain(self.far_sides.get(&label).into_iter().flatten());
+        let mut hit =
+            fault.targets.iter().chain(self.sides.get(&label).into_iter().flat_map(Sides::hit_on_b));
         Some((fault.began?, fault.ended)).filter(|_| hit.any(|name| name == target))
     }
 }

@@ -585,24 +585,34 @@ more = { at = "6s", action = "add", target = "consumer billing" }"#;
 
 #[test]
 fn a_new_owner_waits_for_offsets_in_an_open_transaction() {
-    let writes = "members = 2\ncommit = \"transaction\"\nto = { topic = \"invoices\", config = { \"transaction.timeout.ms\" = 25000 } }";
+    let seconds = waited_for_open_offsets(25_000, "transaction.timeout.ms=25000");
+    assert!((12..=32).contains(&seconds), "{seconds}");
+    let seconds =
+        waited_for_open_offsets(9_000, "transaction.abort.timed.out.transaction.cleanup.interval.ms=10000");
+    assert!((2..=20).contains(&seconds), "{seconds}");
+}
+
+/// The seconds of a standstill that is put down to `setting`, with this `transaction.timeout.ms`.
+fn waited_for_open_offsets(timeout: u32, setting: &str) -> u64 {
+    let writes = format!(
+        "members = 2\ncommit = \"transaction\"\nto = {{ topic = \"invoices\", config = {{ \"transaction.timeout.ms\" = {timeout} }} }}"
+    );
     let changes = [
-        ("members = 2", writes),
+        ("members = 2", writes.as_str()),
         ("[producer.shop]", "[topic.invoices]\npartitions = 1\nreplication = 3\n[producer.shop]"),
         ("\"earliest\"", "\"earliest\", \"session.timeout.ms\" = 6000"),
     ];
     // The slow link keeps offsets in the transaction for long enough that some of these crashes find them there.
-    let waited = (0..8).filter_map(|step| {
+    let waited = (0..8).find_map(|step| {
         let faults = format!(
             r#"slow = {{ at = "2s", for = "5s", action = "slow-link", target = "link(consumer billing, all-brokers)", latency = "100ms" }}
 dies = {{ at = "{}ms", action = "crash", target = "any(consumer billing)" }}"#,
             5_000 + step * 100
         );
         let group = small_group(&faults, &changes).variants.remove(0).figures.groups.remove(0);
-        group.standstill_ns.filter(|_| group.standstill_setting.as_deref() == Some("transaction.timeout.ms=25000"))
+        group.standstill_ns.filter(|_| group.standstill_setting.as_deref() == Some(setting))
     });
-    let seconds = waited.max().expect("a crash leaves offsets open") / 1_000_000_000;
-    assert!((12..=32).contains(&seconds), "{seconds}");
+    waited.expect("a crash leaves offsets open") / 1_000_000_000
 }
 
 #[test]

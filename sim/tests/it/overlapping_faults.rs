@@ -134,9 +134,14 @@ fn the_only_copy_decides_how_long_an_outage_lasts_also_if_it_is_moved_afterwards
 fn a_short_fault_is_not_blamed_for_what_a_later_one_made_long() {
     let pause = r#"at = "5.5s", for = "20s", action = "pause", target = "leader(orders/0)""#;
     let cut = r#"at = "5s", for = "2s", action = "partition", side-a = "producer shop", side-b = "rest""#;
-    let measured = measured(ONE_PARTITION, pause, cut);
-    let (_, outage) = measured.longest_outage().expect("writes stop");
-    assert_eq!(measured.fault_behind(outage), Some("cause"));
+    let long_cut =
+        r#"at = "5.5s", for = "20s", action = "partition", side-a = "producer shop", side-b = "rest""#;
+    let nap = r#"at = "5s", for = "2s", action = "pause", target = "leader(orders/0)""#;
+    for (long, short) in [(pause, cut), (long_cut, nap)] {
+        let measured = measured(ONE_PARTITION, long, short);
+        let (_, outage) = measured.longest_outage().expect("writes stop");
+        assert_eq!(measured.fault_behind(outage), Some("cause"), "{long}");
+    }
 }
 
 #[test]
@@ -164,4 +169,17 @@ fn a_follower_is_silent_only_if_the_cut_lies_between_it_and_its_leader() {
             assert!(said.starts_with(says), "{a} and {b}: {said}");
         }
     }
+    assert!(setting(leader, r#""rest""#).starts_with("clients waited for an answer"));
+    assert!(
+        setting(r#""any(followers(orders/0))""#, r#""rest""#)
+            .starts_with("the leader waited for a silent follower")
+    );
+}
+
+#[test]
+fn a_slow_link_between_brokers_and_controllers_silences_no_follower() {
+    let cut = r#"at = "5s", for = "5s", action = "pause", target = "leader(orders/0)""#;
+    let slow = r#"at = "2s", for = "20s", action = "slow-link", target = "link(all-brokers, all-controllers)", latency = "1ms""#;
+    let said = measured(ONE_PARTITION, cut, slow).outage_setting.expect("a setting");
+    assert!(said.starts_with("clients waited for an answer"), "{said}");
 }

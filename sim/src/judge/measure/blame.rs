@@ -63,11 +63,12 @@ pub(super) fn behind<'a>(
     });
     let (_, first) = suspects.max_by_key(|(suspicion, fault)| (*suspicion, fault.began))?;
     // TCP at most doubles an outage, so a fault that was gone before the middle does not explain its length. But one that
-    // began meanwhile may be harmless: only a broker that left the ISR shows that it was not.
+    // began meanwhile may be harmless: it was not if its broker left the ISR, or if it cut all writers off.
     let middle = outage.start.after(outage.length() / 2);
     let took_over = faults.iter().filter(|fault| {
         let lasted = outage.start < fault.began && fault.began <= middle && middle <= fault.gone;
-        first.gone < middle && lasted && fault.singled_out.iter().any(|broker| left.contains(broker))
+        let has_left = fault.singled_out.iter().any(|broker| left.contains(broker));
+        first.gone < middle && lasted && (has_left || fault.cuts_all_writers_off)
     });
     Some(took_over.min_by_key(|fault| fault.began).unwrap_or(first))
 }

@@ -21,12 +21,11 @@ use tribunal_engine::time::Instant;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
-use super::strikes::{far_side, is_client};
+use super::strikes::{sides, writers_cut_off};
 use super::{Span, UNDER_WAY};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
@@ -66,7 +65,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         });
     }
     let request = writers().next()?.config.request_timeout;
-    let silent = silent_leader(plan, run, &steps, outage);
+    let silent = silent_leader(plan, run, &partition.topic, &steps, outage);
     // The moment at which clients gave up one request after another machine led.
     let gave_up = request <= outage.length() && outage.length() <= request + GIVES_UP_WITHIN;
     if silent.is_some() && gave_up {
@@ -90,7 +89,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return of_transactions;
     }
     let lag = plan.cluster.config.replica_lag_time_max;
-    if awaited.waits_for_all && silent_follower(plan, run, &steps, outage) {
+    if awaited.waits_for_all && silent_follower(plan, run, &partition.topic, &steps, outage) {
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
         return Some(format!(
@@ -227,7 +226,13 @@ fn without_replica_in_sync(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -
 }
 
 /// The leader at the start of an outage, if its clients were not told that it was gone: it was cut off, hung or lost its power.
-fn silent_leader(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<NodeId> {
+fn silent_leader(
+    plan: &Plan,
+    run: &RunOutcome,
+    topic: &TopicName,
+    steps: &[Step<'_>],
+    outage: Span,
+) -> Option<NodeId> {
     let struck = outage.start.after(UNDER_WAY);
     let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
     let is_move =
@@ -236,8 +241,9 @@ fn silent_leader(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span
     match own.map(|one| &one.what).rfind(|what| is_move(what)) {
         Some(What::PowerLost) => Some(leader),
         Some(What::Crashed | What::Stopped) => None,
-        _ => (holding_up(run, leader, outage).next().is_some() || clients_cut_off(plan, run, outage))
-            .then_some(leader),
+        _ => (holding_up(run, leader, outage).next().is_some()
+            || is_out_of_reach(plan, run, (topic, leader), outage))
+        .then_some(leader),
     }
 }
 
@@ -253,28 +259,23 @@ fn silent_controller(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Opti
     })
 }
 
-/// Whether a fault held up a follower that counted as in sync all the time: its leader waits for it.
-fn silent_follower(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> bool {
+/// Whether a fault held up a follower that counted as in sync all the time: its leader waits for it, if it is asked at all.
+fn silent_follower(
+    plan: &Plan,
+    run: &RunOutcome,
+    topic: &TopicName,
+    steps: &[Step<'_>],
+    outage: Span,
+) -> bool {
     let Some(last) = steps.iter().rfind(|step| step.at <= outage.start) else { return false };
     let Some(leader) = last.leader else { return false };
-    let mut followers = last.isr.iter().filter(|replica| **replica != leader);
-    followers.any(|follower| {
-        holding_up(run, *follower, outage).any(|fault| parts(plan, run, fault, (leader, *follower)))
-    })
-}
-
-/// Whether a fault that has struck a follower keeps it from its leader. One of the network may lie somewhere else.
-fn parts(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, (leader, follower): (NodeId, NodeId)) -> bool {
-    let has = |side: &[String], broker: NodeId| side.contains(&format!("broker {broker}"));
-    let (near, far) = (fault.targets.as_slice(), far_side(run, fault));
-    match fault.planned(plan).map(|(_, strike)| &strike.action) {
-        Some(Action::SlowLink { .. } | Action::StallConnections { .. }) => {
-            has(near, leader) && !near.iter().any(|target| is_client(target))
-        }
-        Some(Action::Partition { .. }) if has(far, follower) => has(near, leader),
-        Some(Action::Partition { .. }) => has(far, leader) || far.is_empty() && !has(near, leader),
-        _ => true,
-    }
+    let is_silent = |follower: NodeId| {
+        let mut of_network = lasting(run, outage).filter_map(|fault| sides(run, fault));
+        holding_up(run, follower, outage).any(|fault| sides(run, fault).is_none())
+            || of_network.any(|it| it.separate(&format!("broker {leader}"), &format!("broker {follower}")))
+    };
+    last.isr.iter().any(|replica| *replica != leader && is_silent(*replica))
+        && !is_out_of_reach(plan, run, (topic, leader), outage)
 }
 
 /// The faults that struck a broker for most of an outage.
@@ -290,14 +291,16 @@ fn is_most_of(outage: Span, began: Instant, ended: Option<Instant>) -> bool {
     ended.unwrap_or(outage.end).min(outage.end).since(began.max(outage.start)) >= outage.length() / 2
 }
 
-/// Whether clients were cut off for most of an outage.
-fn clients_cut_off(plan: &Plan, run: &RunOutcome, outage: Span) -> bool {
-    run.faults.iter().any(|fault| {
-        let strike = fault.planned(plan).map(|(_, strike)| &strike.action);
-        matches!(strike, Some(Action::Partition { .. } | Action::StallConnections { .. }))
-            && fault.began.is_some_and(|began| is_most_of(outage, began, fault.ended))
-            && fault.targets.iter().any(|target| is_client(target))
-    })
+/// The faults that lasted for most of an outage.
+fn lasting(run: &RunOutcome, outage: Span) -> impl Iterator<Item = &FaultRecord> {
+    run.faults
+        .iter()
+        .filter(move |fault| fault.began.is_some_and(|began| is_most_of(outage, began, fault.ended)))
+}
+
+/// Whether somebody who writes to a topic was cut off from its leader for most of an outage.
+fn is_out_of_reach(plan: &Plan, run: &RunOutcome, led: (&TopicName, NodeId), outage: Span) -> bool {
+    lasting(run, outage).any(|fault| writers_cut_off(plan, run, fault, led).contains(&true))
 }
 
 /// The partitions of the log of transactions that those who write to a partition need.

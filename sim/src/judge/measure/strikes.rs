@@ -1,10 +1,10 @@
-//! When a fault struck, and when it was gone: that decides which of several faults an outage belongs to.
+//! Whom a fault struck and when, and when it was gone: that decides which of several faults an outage belongs to.
 
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::time::Instant;
 
 use super::Span;
-use crate::evidence::fault::Turn;
+use crate::evidence::fault::{Sides, Turn};
 use crate::evidence::view::{Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -18,22 +18,42 @@ pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
 /// The brokers that it sets apart: its targets, and those on side b of a partition. But a side with most of the controllers is
 /// the cluster, and one that loses only clients stays in the ISR.
 pub(super) fn set_apart(run: &RunOutcome, fault: &FaultRecord) -> Vec<NodeId> {
-    let far = far_side(run, fault);
+    let far = sides(run, fault).map_or(&[][..], Sides::hit_on_b);
     let is_far =
         |id: &&NodeId| ["broker", "controller"].iter().any(|role| far.contains(&format!("{role} {id}")));
     let is_the_cluster = run.view.voters.keys().filter(is_far).count() > run.view.voters.len() / 2;
     match is_the_cluster || of_clients(fault) {
         true => brokers(fault),
-        false => [brokers(fault), brokers_among(far)].concat(),
+        false => {
+            let near = brokers(fault);
+            // Both ends of a link are targets.
+            let far = brokers_among(far).into_iter().filter(|broker| !near.contains(broker));
+            near.iter().copied().chain(far).collect()
+        }
     }
 }
 
-/// Side b, if it is a partition that hits it.
-pub(super) fn far_side<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> &'a [String] {
-    run.view.hits.far_sides.get(&fault.label()).map_or(&[], Vec::as_slice)
+/// Its two ends, if it is a fault of the network.
+pub(super) fn sides<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> Option<&'a Sides> {
+    run.view.hits.sides.get(&fault.label())
 }
 
-pub(super) fn is_client(target: &str) -> bool {
+/// For each client that writes to a topic: whether the fault lets nothing through between it and a broker.
+pub(super) fn writers_cut_off(
+    plan: &Plan,
+    run: &RunOutcome,
+    fault: &FaultRecord,
+    (topic, broker): (&TopicName, NodeId),
+) -> Vec<bool> {
+    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+    let is_cut = matches!(action, Some(Action::Partition { .. } | Action::StallConnections { .. }));
+    let (cut, broker) = (sides(run, fault).filter(|_| is_cut), format!("broker {broker}"));
+    let writes_there = |table: &String| plan.writers().any(|it| it.name == table && it.topic == topic);
+    let writers = run.history.producers.iter().filter(|it| it.table.as_ref().is_some_and(writes_there));
+    writers.map(|it| cut.is_some_and(|cut| cut.separate(&format!("client {}", it.name), &broker))).collect()
+}
+
+fn is_client(target: &str) -> bool {
     target.starts_with("client ")
 }
 

@@ -4,6 +4,7 @@ use tribunal_engine::rng::Rng;
 
 use super::holds::Holds;
 use super::target::{resolve, resolve_one, rest};
+use crate::evidence::fault::Sides;
 use crate::run::cluster::{Cluster, DiskFault, Host, NetworkFault, World as _};
 use crate::run::workload::{self, Progress, SlowWork};
 use crate::scenario::plan::{Action, Strike};
@@ -13,8 +14,7 @@ use crate::scenario::target::Target;
 pub(super) enum Undo {
     Nothing,
     Process(Held),
-    /// With side b, if it is a partition that hits it: see `Hits::far_sides`.
-    Network(NetworkFault, Vec<Host>),
+    Network(NetworkFault, Sides),
     Disks(DiskFault),
     Work(Vec<(Host, SlowWork)>),
     /// Nothing: it ends when the operator is done.
@@ -107,8 +107,7 @@ pub(super) fn begin(
             hits.clone_from(&a);
             let fault = cluster.partition(&a, &b, *cut);
             let nodes = |side: &[Host]| side.iter().filter(|host| matches!(host, Host::Node(_))).count();
-            let is_the_cluster = is_rest && nodes(&b) >= nodes(&a);
-            Undo::Network(fault, if is_the_cluster { Vec::new() } else { b })
+            Undo::Network(fault, sides(&a, &b, is_rest && nodes(&b) >= nodes(&a)))
         }
         Action::SlowLink { link: (one, other), .. } | Action::StallConnections { link: (one, other) } => {
             let a = resolve_one(one, cluster, rng);
@@ -121,7 +120,7 @@ pub(super) fn begin(
                 Action::SlowLink { latency, .. } => cluster.slow_link(&a, &b, *latency),
                 _ => cluster.stall_connections(&a, &b),
             };
-            Undo::Network(fault, Vec::new())
+            Undo::Network(fault, sides(&a, &b, false))
         }
         Action::Add => {
             hits.iter().for_each(|host| cluster.start(host));
@@ -146,6 +145,11 @@ pub(super) fn begin(
         }
     };
     (hits, undo)
+}
+
+fn sides(a: &[Host], b: &[Host], b_is_the_cluster: bool) -> Sides {
+    let in_words = |side: &[Host]| side.iter().map(Host::in_words).collect();
+    Sides { a: in_words(a), b: in_words(b), b_is_the_cluster }
 }
 
 /// Who is added: the brokers that are named, and of each group that is named its next member.

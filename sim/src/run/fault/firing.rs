@@ -75,9 +75,8 @@ impl Firing {
             action: strike.action.name().to_owned(),
             targets: record.targets.join(", "),
         });
-        if let State::Active { undo: Undo::Network(_, far_side), .. } = &state {
-            let far_side = far_side.iter().map(Host::in_words).collect();
-            cluster.note_hits(|hits| _ = hits.far_sides.insert(record.label(), far_side));
+        if let State::Active { undo: Undo::Network(_, sides), .. } = &state {
+            cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
         Some(Firing { strike, state, record })
     }

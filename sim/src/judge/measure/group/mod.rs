@@ -223,13 +223,6 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     }
     let finished = run.finished(plan);
     standstill::measure(group, &finished, &mut figures);
-    let in_part =
-        standstill::withheld(group, &finished).max(standstill::behind_open_offsets(group, &finished));
-    if let Some((time, setting)) = in_part
-        && Some(time) > figures.longest_standstill
-    {
-        (figures.longest_standstill, figures.standstill_setting) = (Some(time), Some(setting));
-    }
     let deserted = standstill::without_members(group, run.load());
     figures.without_members = deserted.iter().map(Span::length).max();
     figures.quota = group.table.quota;

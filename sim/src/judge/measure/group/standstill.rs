@@ -18,8 +18,24 @@ use crate::scenario::plan::{Commit, ConsumerPlan};
 /// What the others may take to end a rebalance once a dead member is counted out: two heartbeats of KIP-848.
 const WIND_UP: Duration = Duration::from_secs(10);
 
-/// Fills in how long the group stood still, and the setting that explains at least half of it.
+/// Fills in how long the group, or a part of it, stood still, and the setting that explains at least half of it.
 pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut GroupFigures) {
+    let open_offsets = behind_open_offsets(group, run);
+    of_the_whole(group, run, open_offsets.as_ref(), figures);
+    if let Some((time, setting)) = withheld(group, run).max(open_offsets)
+        && Some(time) > figures.longest_standstill
+    {
+        (figures.longest_standstill, figures.standstill_setting) = (Some(time), Some(setting));
+    }
+}
+
+/// The same for the times in which the group got no further in any partition.
+fn of_the_whole(
+    group: &Group<'_>,
+    run: &FinishedRun<'_>,
+    open_offsets: Option<&(Duration, String)>,
+    figures: &mut GroupFigures,
+) {
     let session = super::moves::session(group, run.plan);
     // A static member may be back before it is missed: then its session has decided nothing.
     let expired = session.filter(|_| missed(group).next().is_some());
@@ -49,14 +65,14 @@ pub(super) fn measure(group: &Group<'_>, run: &FinishedRun<'_>, figures: &mut Gr
     });
     figures.longest_standstill = Some(longest.length());
     let cause = cause.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
-    let open_offsets = || behind_open_offsets(group, run).filter(|(time, _)| *time >= half).map(|(_, it)| it);
+    let open_offsets = || open_offsets.filter(|(time, _)| *time >= half).map(|(_, it)| it.clone());
     figures.standstill_setting =
         cause.or_else(|| waited_for_its_offsets(group, run, longest)).or_else(open_offsets);
 }
 
 /// The longest time for which brokers kept an acknowledged record from the group because too few replicas were in sync, and the
 /// setting. Its lag does not show that: the high watermark stands still, too.
-pub(super) fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
     let readable = |partition| {
         Some((partition, Progress::of(run.view.partitions.get(partition)?.readable.iter().copied())))
     };
@@ -73,7 +89,7 @@ pub(super) fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Dura
 
 /// The longest time for which a new owner could not read because a member had left offsets in an open transaction, and the
 /// setting. The coordinator tells no committed offset until that ends. If other partitions go on, the group shows no gap.
-pub(super) fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
+fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, String)> {
     if group.table.group.as_ref()?.commit != Commit::InTransaction {
         return None;
     }
@@ -99,7 +115,18 @@ pub(super) fn behind_open_offsets(group: &Group<'_>, run: &FinishedRun<'_>) -> O
         due.any(|due| wait.start < due && due <= wait.end && wait.end <= due.after(looks + WIND_UP))
     };
     let longest = waits.filter(ends_with_a_timeout).map(|wait| wait.length()).max()?;
-    Some((longest, format!("transaction.timeout.ms={}", timeout.as_millis())))
+    let (name, value) = ends_a_transaction(run, timeout);
+    Some((longest, format!("{name}={}", value.as_millis())))
+}
+
+/// The setting that decides how long a transaction with this timeout stays open if nobody ends it.
+fn ends_a_transaction(run: &FinishedRun<'_>, timeout: Duration) -> (&'static str, Duration) {
+    let looks = run.plan.cluster.config.transaction.abort_timed_out_interval;
+    match looks > timeout {
+        // It had timed out long before anybody looked.
+        true => ("transaction.abort.timed.out.transaction.cleanup.interval.ms", looks),
+        false => ("transaction.timeout.ms", timeout),
+    }
 }
 
 /// The times of the load in which no member's process ran.
@@ -122,12 +149,7 @@ pub(in crate::judge::measure) fn held_up_by_a_transaction(
 ) -> Option<(&'static str, Duration)> {
     let half = time.length() / 2;
     let timeout = open_transaction(table, run, (time.start, time.end), half)?;
-    let looks = run.plan.cluster.config.transaction.abort_timed_out_interval;
-    let cause = match looks > timeout {
-        // It had timed out long before anybody looked.
-        true => ("transaction.abort.timed.out.transaction.cleanup.interval.ms", looks),
-        false => ("transaction.timeout.ms", timeout),
-    };
+    let cause = ends_a_transaction(run, timeout);
     // What lasts to the end may have lasted longer.
     let fits = half <= cause.1 && (cause.1 <= time.length() * 2 || time.end >= end);
     fits.then_some(cause)
