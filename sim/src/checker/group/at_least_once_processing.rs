@@ -5,8 +5,9 @@
 //! processed it. Records that retention has deleted since count like those the final read finds.
 //!
 //! Why not stricter: what a member still works on when the run ends is not skipped. With `auto.offset.reset=latest` what lies
-//! below the first position of the group was never asked for. A group whose first member died before it had a position began
-//! where the log ended then.
+//! below the first position of the group was never asked for, unless it was sent later, to a log that had become shorter. A group
+//! whose first member died before it had a position began where the log ended then. A member that has lost the partition to another
+//! does not move the group by reading on.
 //! Records that were lost from the log cannot be missed: losing them is another guarantee, and so is a group that never
 //! gets to a record. Processing one twice is what at least once means.
 
@@ -20,8 +21,9 @@ use tribunal_engine::time::Instant;
 use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::succession::Succession;
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId};
+use crate::evidence::history::{Delivery, History, PositionReset, Progress, RecordId};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -105,13 +107,15 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
         for partition in &group.partitions {
             let log = history.found(partition, group.table.config.read_committed);
             let passed = Passed::of(&group, partition, view);
-            let range = passed.start..passed.end;
+            let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
+                *offset < passed.end && passed.asks_for(history, *offset, *record)
+            };
             let mut deleted = deleted(run, partition);
             if group.table.config.read_committed {
                 deleted.retain(|(_, record)| record.is_none_or(|record| !uncommitted.contains_key(&record)));
             }
             let mut reached: Option<Progress> = None;
-            for (offset, record) in deleted.iter().chain(&log).filter(|(offset, _)| range.contains(offset)) {
+            for (offset, record) in deleted.iter().chain(&log).filter(is_passed) {
                 checked += 1;
                 let key = (*offset, *record);
                 if !passed.processed.contains(&key) && !passed.in_work.contains(&key) {
@@ -162,7 +166,9 @@ pub(in crate::checker) fn deleted(
 /// What a group did in one partition.
 pub(in crate::checker) struct Passed {
     /// The first offset it asked for.
-    pub(in crate::checker) start: Offset,
+    start: Offset,
+    /// When it first had a position.
+    placed: Option<Instant>,
     /// The position it reached.
     end: Offset,
     given: BTreeSet<(Offset, Option<RecordId>)>,
@@ -186,14 +192,15 @@ impl Passed {
         let jumps = || {
             group.lives.iter().flat_map(|life| {
                 let here = move |reset: &&PositionReset| life.partition(reset.partition) == Some(partition);
-                life.resets.iter().filter(here).map(|reset| reset.to)
+                life.resets.iter().filter(here).map(|reset| (reset.at, reset.to))
             })
         };
-        let first = match group.table.config.auto_offset_reset {
-            OffsetReset::Earliest => Some(Offset::ZERO),
+        let (first, placed) = match group.table.config.auto_offset_reset {
+            OffsetReset::Earliest => (Some(Offset::ZERO), None),
             OffsetReset::Latest | OffsetReset::None => {
                 let began = never_placed(group, partition, view);
-                jumps().chain(deliveries().map(|delivery| delivery.offset)).chain(began).min()
+                let positions = || jumps().chain(deliveries().map(|one| (one.at, one.offset))).chain(began);
+                (positions().map(|(_, offset)| offset).min(), positions().map(|(at, _)| at).min())
             }
         };
         let in_work = group.lives.iter().filter(|life| life.ended.is_none()).flat_map(|life| {
@@ -207,39 +214,58 @@ impl Passed {
             life.deliveries.iter().filter(own).map(|delivery| (delivery.offset, delivery.record))
         });
         let done = || deliveries().filter(|delivery| delivery.processed.is_some());
-        let reached = done().map(|delivery| delivery.offset.next()).max();
-        let commits = group.view.into_iter().flat_map(|view| &view.commits);
-        let committed = commits.filter(|commit| commit.partition == *partition).map(|commit| commit.offset);
-        let end = reached.into_iter().chain(committed).chain(jumps()).max().unwrap_or(Offset::ZERO);
+        let end = steps(group, partition).into_iter().map(|(_, offset)| offset).max().unwrap_or(Offset::ZERO);
         Passed {
             start: first.unwrap_or(end),
+            placed,
             end,
             given: deliveries().map(|delivery| (delivery.offset, delivery.record)).collect(),
             in_work: in_work.collect(),
             processed: done().map(|delivery| (delivery.offset, delivery.record)).collect(),
         }
     }
+
+    /// Whether a record was there for the group.
+    pub(in crate::checker) fn asks_for(
+        &self,
+        history: &History,
+        offset: Offset,
+        record: Option<RecordId>,
+    ) -> bool {
+        let sent = || record.and_then(|record| history.send(record)).map(|send| send.invoked);
+        self.start <= offset || self.placed.is_some_and(|placed| Some(placed) < sent())
+    }
 }
 
-/// How far a group came in a partition: by what it finished, by what it committed, and by where it began anew.
-fn progress(group: &Group<'_>, partition: &TopicPartition) -> Progress {
+/// Where a group came in a partition, and when: by what it finished, by what it committed, and by where it began anew.
+fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
+    let owners = &Succession::of(group, partition);
     let of_lives = group.lives.iter().flat_map(|life| {
-        let is_it = move |index: u32| life.partition(index) == Some(partition);
-        let done = life.deliveries.iter().filter(move |one| is_it(one.partition));
-        let resets = life.resets.iter().filter(move |one| is_it(one.partition));
+        let counts =
+            move |index: u32, at| life.partition(index) == Some(partition) && !owners.has_lost(life, at);
+        let done = life.deliveries.iter().filter(move |one| counts(one.partition, one.at));
+        let resets = life.resets.iter().filter(move |one| counts(one.partition, one.at));
         let done = done.filter_map(|one| Some((one.processed?, one.offset.next())));
         done.chain(resets.map(|one| (one.at, one.to)))
     });
     let commits = group.view.into_iter().flat_map(|view| &view.commits);
     let commits = commits.filter(|one| one.partition == *partition).map(|one| (one.at, one.offset));
-    let mut all: Vec<(Instant, Offset)> = of_lives.chain(commits).collect();
+    of_lives.chain(commits).collect()
+}
+
+fn progress(group: &Group<'_>, partition: &TopicPartition) -> Progress {
+    let mut all = steps(group, partition);
     all.sort_unstable();
     Progress::of(all)
 }
 
-/// Where the log ended when a member got the partition and died before it knew where to begin: what was written until another
-/// came was there for the group, too.
-fn never_placed(group: &Group<'_>, partition: &TopicPartition, view: &ClusterView) -> Option<Offset> {
+/// When a member got the partition that died before it knew where to begin, and where the log ended then: what was written until
+/// another came was there for the group, too.
+fn never_placed(
+    group: &Group<'_>,
+    partition: &TopicPartition,
+    view: &ClusterView,
+) -> Option<(Instant, Offset)> {
     let ends = &view.partitions.get(partition)?.readable;
     let got = group.lives.iter().filter_map(|life| {
         let is_it = |index: u32| life.partition(index) == Some(partition);
@@ -250,7 +276,7 @@ fn never_placed(group: &Group<'_>, partition: &TopicPartition, view: &ClusterVie
     });
     let at = got.min()?;
     let known = ends.partition_point(|(since, _)| *since <= at);
-    Some(known.checked_sub(1).and_then(|last| ends.get(last)).map_or(Offset::ZERO, |(_, end)| *end))
+    Some((at, known.checked_sub(1).and_then(|last| ends.get(last)).map_or(Offset::ZERO, |(_, end)| *end)))
 }
 
 fn violation(one: &Unprocessed) -> Violation {
@@ -360,6 +386,23 @@ mod tests {
         sample.processes(life, 0, 2..4);
         let finding = sample.finish(AtLeastOnceProcessing);
         assert_eq!((finding.checked, finding.violated()), (2, 0));
+    }
+
+    #[test]
+    fn a_member_that_has_lost_the_partition_does_not_move_the_group() {
+        let violated = |taken_over: u64| {
+            let mut sample = GroupSample::with(&[("\"earliest\"", "\"latest\"")]);
+            sample.log_of(0, 9);
+            let (old, new) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.owns(old, 0, 1, (5, None));
+            sample.finds_no_commit(old, 0, 6, 0);
+            sample.owns(new, 0, 2, (taken_over, None));
+            sample.processes(new, 0, 0..2);
+            sample.is_moved(old, 0, 30, (0, 7));
+            sample.processes(old, 0, 7..9);
+            sample.finish(AtLeastOnceProcessing).violated()
+        };
+        assert_eq!((violated(20), violated(35)), (0, 5));
     }
 
     #[test]

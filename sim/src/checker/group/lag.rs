@@ -17,7 +17,8 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::Group;
-use crate::evidence::history::{MemberLife, Reader};
+use super::succession::Succession;
+use crate::evidence::history::Reader;
 use crate::evidence::view::{Append, ClusterView, What};
 use crate::scenario::plan::Commit;
 
@@ -221,27 +222,20 @@ fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
     all
 }
 
-/// The positions that `auto.offset.reset`, or a log that was cut, gave to members. One whose partition has gone to another
-/// member may not know it yet and read on: where it stands is not where the group stands.
+/// The positions that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.
 fn resets<'a>(group: &Group<'a>) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> {
     let mut positions = Vec::new();
+    let mut owners = BTreeMap::new();
     for &life in &group.lives {
         for one in &life.resets {
             let Some(partition) = life.partition(one.partition) else { continue };
-            let own = last_got(life, partition, one.at);
-            let got_it_later = |other: &&MemberLife| last_got(other, partition, one.at) > own;
-            if own.is_none() || !group.lives.iter().any(got_it_later) {
+            let owners = owners.entry(partition).or_insert_with(|| Succession::of(group, partition));
+            if !owners.has_lost(life, one.at) {
                 positions.push((one.at, partition, one.to));
             }
         }
     }
     positions.into_iter()
-}
-
-/// When a member was last given a partition, up to a time.
-fn last_got(life: &MemberLife, partition: &TopicPartition, until: Instant) -> Option<Instant> {
-    let here = life.ownerships.iter().filter(|one| life.partition(one.partition) == Some(partition));
-    here.map(|one| one.from).filter(|from| *from <= until).max()
 }
 
 /// How far a group has ever processed, each time it got further.

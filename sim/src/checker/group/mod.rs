@@ -16,6 +16,7 @@ mod refusal;
 pub(crate) mod sample;
 pub mod single_owner_per_generation;
 mod standstill;
+mod succession;
 pub mod zombie_commit_fenced;
 
 use std::collections::BTreeMap;

@@ -78,16 +78,35 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         let record = one.record.filter(|_| table.config.read_committed && !one.was_given)?;
         run.aborted_instead(record, &one.partition, one.offset)
     };
-    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(aborted).or_else(|| {
-        // The position itself was deleted, and the group went on at the end.
-        let deleted = jump?.from? < run.partition(&one.partition)?.log_start;
-        (deleted && table.config.auto_offset_reset == OffsetReset::Latest).then(|| {
-            Excuse::new(
-                table.offset_reset(),
-                "Retention had deleted the position of the group: with latest it goes on at the end of the log and not at its start.",
-            )
-        })
-    })
+    let out_of_range = || went_on_at_the_end(run, table, &one.partition, jump?);
+    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(aborted).or_else(out_of_range)
+}
+
+/// Whether a member may have gone on at the end of the log, because the log did not have its position any more.
+fn went_on_at_the_end(
+    run: &FinishedRun<'_>,
+    table: &ConsumerPlan,
+    partition: &TopicPartition,
+    jump: &PositionReset,
+) -> Option<Excuse> {
+    let from = jump.from.filter(|_| table.config.auto_offset_reset == OffsetReset::Latest)?;
+    let state = run.partition(partition)?;
+    if from < state.log_start {
+        return Some(Excuse::new(
+            table.offset_reset(),
+            "Retention had deleted the position of the group: with latest it goes on at the end of the log and not at its start.",
+        ));
+    }
+    let mut changes = state.readable.iter().zip(state.readable.iter().skip(1));
+    changes.find(|((_, before), (at, after))| *at <= jump.at && *after < from && from <= *before)?;
+    let gone = run.given_up(partition, from.plus(-1))?;
+    Some(Excuse::new(
+        format!("{}, {}", gone.setting, table.offset_reset()),
+        format!(
+            "{} The position of the group lay behind the end of the log then, and with latest it went on behind what had been written since.",
+            gone.sentence
+        ),
+    ))
 }
 
 /// The first time that a position was set behind the record, from before it or from nowhere.

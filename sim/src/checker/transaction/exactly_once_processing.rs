@@ -56,14 +56,15 @@ impl Checker for ExactlyOnceProcessing {
         for group in groups.filter(|group| is_read && group.table.output.is_some()) {
             let table = group.table;
             for (partition, committed) in committed(run, table) {
-                let start = Passed::of(&group, partition, run.view).start;
+                let passed = Passed::of(&group, partition, run.view);
                 let deleted = deleted(run, partition);
                 let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);
                 there.extend(deleted);
-                for (offset, record) in
-                    there.into_iter().filter(|(offset, _)| start <= *offset && *offset < committed)
-                {
+                there.retain(|(offset, record)| {
+                    *offset < committed && passed.asks_for(run.history, *offset, *record)
+                });
+                for (offset, record) in there {
                     // The probe writes, too: its records have results like all others.
                     checked += 1;
                     let place = (partition.clone(), offset);
