@@ -137,7 +137,10 @@ fn a_short_fault_is_not_blamed_for_what_a_later_one_made_long() {
     let long_cut =
         r#"at = "5.5s", for = "20s", action = "partition", side-a = "producer shop", side-b = "rest""#;
     let nap = r#"at = "5s", for = "2s", action = "pause", target = "leader(orders/0)""#;
-    for (long, short) in [(pause, cut), (long_cut, nap)] {
+    let followers = r#"at = "5.5s", for = "12s", action = "partition", side-a = "leader(orders/0)", side-b = "followers(orders/0)""#;
+    let slow = r#"at = "5.2s", for = "7s", action = "slow-link", target = "link(producer shop, all-brokers)", latency = "3s""#;
+    let blip = r#"at = "5s", for = "500ms", action = "pause", target = "leader(orders/0)""#;
+    for (long, short) in [(pause, cut), (long_cut, nap), (followers, nap), (slow, blip)] {
         let measured = measured(ONE_PARTITION, long, short);
         let (_, outage) = measured.longest_outage().expect("writes stop");
         assert_eq!(measured.fault_behind(outage), Some("cause"), "{long}");

@@ -8,9 +8,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
 use super::in_sync::{Step, steps};
+use super::strikes::{barrier, writers};
 use super::{Availability, FaultRecovery, Span, UNDER_WAY};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -50,11 +52,12 @@ impl Suspicion {
     }
 }
 
-/// The fault behind an outage, in which these brokers left the ISR.
+/// The fault behind an outage, in which these brokers left the ISR, and the faults of these labels were [`in_the_way`].
 pub(super) fn behind<'a>(
     faults: &'a [FaultRecovery],
     outage: Span,
     left: &[NodeId],
+    in_the_way: &[String],
 ) -> Option<&'a FaultRecovery> {
     let suspects = faults.iter().filter_map(|fault| {
         let suspicion = Suspicion::of(fault, outage, left)?;
@@ -63,14 +66,43 @@ pub(super) fn behind<'a>(
     });
     let (_, first) = suspects.max_by_key(|(suspicion, fault)| (*suspicion, fault.began))?;
     // TCP at most doubles an outage, so a fault that was gone before the middle does not explain its length. But one that
-    // began meanwhile may be harmless: it was not if its broker left the ISR, or if it cut all writers off.
+    // began meanwhile may be harmless: it was not if its broker left the ISR, or if it was in the way of writes.
     let middle = outage.start.after(outage.length() / 2);
     let took_over = faults.iter().filter(|fault| {
-        let lasted = outage.start < fault.began && fault.began <= middle && middle <= fault.gone;
-        let has_left = fault.singled_out.iter().any(|broker| left.contains(broker));
-        first.gone < middle && lasted && (has_left || fault.cuts_all_writers_off)
+        let lasted = fault.began <= middle && middle <= fault.gone;
+        let has_left =
+            outage.start < fault.began && fault.singled_out.iter().any(|broker| left.contains(broker));
+        first.gone < middle && lasted && (has_left || in_the_way.contains(&fault.label))
     });
     Some(took_over.min_by_key(|fault| fault.began).unwrap_or(first))
+}
+
+/// The labels of the faults of the network that no write to a partition got past in an outage: they lay between its leader and every
+/// writer, or a follower in sync that every writer waits for.
+pub(super) fn in_the_way(
+    plan: &Plan,
+    run: &RunOutcome,
+    partition: &TopicPartition,
+    outage: Span,
+) -> Vec<String> {
+    let steps = steps(&run.view, |other| other == partition).remove(partition).unwrap_or_default();
+    let writers = writers(plan, run, &partition.topic);
+    let mut tables = plan.writers().filter(|it| *it.topic == partition.topic);
+    let all_wait = tables.all(|it| it.config.acks == Acks::All);
+    let is_in_the_way = |fault: &FaultRecord| {
+        // A write crosses a link several times.
+        let barrier = barrier(plan, run, fault, outage.length() / 8)?;
+        let from = fault.began?.max(outage.start);
+        let step = steps.iter().rfind(|step| step.at <= from)?;
+        let leader = format!("broker {}", step.leader?);
+        let mut followers = step.isr.iter().filter(|replica| Some(**replica) != step.leader);
+        Some(
+            writers.iter().all(|writer| barrier.separate(writer, &leader))
+                || all_wait
+                    && followers.any(|follower| barrier.separate(&format!("broker {follower}"), &leader)),
+        )
+    };
+    run.faults.iter().filter(|fault| is_in_the_way(fault) == Some(true)).map(FaultRecord::label).collect()
 }
 
 /// Who left the ISR of a partition in one of its outages.

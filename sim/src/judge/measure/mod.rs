@@ -155,6 +155,8 @@ pub struct Measured {
     pub outage_setting: Option<String>,
     /// The brokers that left the ISR in the longest of these times.
     pub left_in_outage: Vec<NodeId>,
+    /// The labels of the faults of the network that no write got past in it.
+    pub in_the_way_in_outage: Vec<String>,
     /// When clients could not write, by client.
     pub clients: BTreeMap<String, Availability>,
     /// When consumers without a group read nothing although there was something to read, by consumer.
@@ -208,8 +210,9 @@ impl Measured {
     #[must_use]
     pub fn fault_behind(&self, outage: Span) -> Option<&str> {
         let is_longest = self.longest_outage().is_some_and(|(_, longest)| longest == outage);
-        let left = if is_longest { self.left_in_outage.as_slice() } else { &[] };
-        blame::behind(&self.recoveries, outage, left).map(|fault| fault.label.as_str())
+        let (left, in_the_way): (&[_], &[_]) =
+            if is_longest { (&self.left_in_outage, &self.in_the_way_in_outage) } else { (&[], &[]) };
+        blame::behind(&self.recoveries, outage, left, in_the_way).map(|fault| fault.label.as_str())
     }
 
     /// What followed one time that a fault fired; `None` if it did not.
@@ -261,6 +264,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),
+        in_the_way_in_outage: Vec::new(),
         clients,
         readers: availability::readers(plan, run, load),
         refusals: refusals::measure(plan, run),
@@ -271,8 +275,11 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost_window: losses.map(loss::window),
     };
     if let Some((partition, span)) = measured.longest_outage() {
-        (measured.outage_setting, measured.left_in_outage) =
-            (outage_setting::of(plan, run, partition, span), blame::left(run, partition, span));
+        (measured.outage_setting, measured.left_in_outage, measured.in_the_way_in_outage) = (
+            outage_setting::of(plan, run, partition, span),
+            blame::left(run, partition, span),
+            blame::in_the_way(plan, run, partition, span),
+        );
     }
     measured
 }

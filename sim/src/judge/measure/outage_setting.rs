@@ -21,7 +21,7 @@ use tribunal_engine::time::Instant;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
-use super::strikes::{sides, writers_cut_off};
+use super::strikes::{barrier, sides, writers};
 use super::{Span, UNDER_WAY};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
@@ -299,8 +299,15 @@ fn lasting(run: &RunOutcome, outage: Span) -> impl Iterator<Item = &FaultRecord>
 }
 
 /// Whether somebody who writes to a topic was cut off from its leader for most of an outage.
-fn is_out_of_reach(plan: &Plan, run: &RunOutcome, led: (&TopicName, NodeId), outage: Span) -> bool {
-    lasting(run, outage).any(|fault| writers_cut_off(plan, run, fault, led).contains(&true))
+fn is_out_of_reach(
+    plan: &Plan,
+    run: &RunOutcome,
+    (topic, leader): (&TopicName, NodeId),
+    outage: Span,
+) -> bool {
+    let (writers, leader) = (writers(plan, run, topic), format!("broker {leader}"));
+    let mut cuts = lasting(run, outage).filter_map(|fault| barrier(plan, run, fault, Duration::MAX));
+    cuts.any(|cut| writers.iter().any(|writer| cut.separate(writer, &leader)))
 }
 
 /// The partitions of the log of transactions that those who write to a partition need.

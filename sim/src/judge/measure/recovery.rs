@@ -16,10 +16,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::pauses::Pauses;
-use super::strikes::{
-    brokers, during, gone, later_turns, next_fault, of_clients, set_apart, sides, stops_process,
-    writers_cut_off,
-};
+use super::strikes::{brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process};
 use super::{Availability, Span};
 use crate::checker::Violation;
 use crate::evidence::history::RecordId;
@@ -47,8 +44,6 @@ pub struct FaultRecovery {
     pub only_slows: bool,
     /// Whether it stops or pauses clients and nothing else: that seldom keeps another from writing.
     pub only_stops_clients: bool,
-    /// Whether it cuts every writer off from every leader: nobody can write while it lasts.
-    pub cuts_all_writers_off: bool,
     /// The brokers it hit, also on side b of a partition; none if it only slows all of them alike.
     pub singled_out: Vec<NodeId>,
     /// The partitions it hit.
@@ -113,16 +108,6 @@ fn hit(run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Vec<TopicPartit
         .iter()
         .filter(|(_, partition)| partition.replicas.keys().any(|replica| brokers.contains(replica)));
     replicated.map(|(partition, _)| partition.clone()).collect()
-}
-
-fn cuts_all_writers_off(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> bool {
-    if sides(run, fault).is_none() {
-        return false;
-    }
-    let led = leaders_at(&run.view, began).into_iter();
-    let led: BTreeSet<_> = led.filter_map(|(partition, leader)| Some((&partition.topic, leader?))).collect();
-    let cut_off: Vec<bool> = led.into_iter().flat_map(|led| writers_cut_off(plan, run, fault, led)).collect();
-    !cut_off.is_empty() && !cut_off.contains(&false)
 }
 
 /// The most that an acknowledgement takes when nothing is in its way: twice what the fastest tenth take, and a little.
@@ -279,7 +264,6 @@ fn of_fault(
         gone,
         only_slows,
         only_stops_clients: of_clients && action.is_some_and(stops_process),
-        cuts_all_writers_off: cuts_all_writers_off(plan, run, fault, began),
         singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {
             Vec::new()
         } else {

@@ -1,7 +1,7 @@
 //! Whom a fault struck and when, and when it was gone: that decides which of several faults an outage belongs to.
 
 use tribunal_engine::id::{NodeId, TopicName};
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::Span;
 use crate::evidence::fault::{Sides, Turn};
@@ -38,19 +38,24 @@ pub(super) fn sides<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> Option<&'a 
     run.view.hits.sides.get(&fault.label())
 }
 
-/// For each client that writes to a topic: whether the fault lets nothing through between it and a broker.
-pub(super) fn writers_cut_off(
+/// Its two ends, if it is a fault of the network that lets nothing through, or holds a message up for at least so long.
+pub(super) fn barrier<'a>(
     plan: &Plan,
-    run: &RunOutcome,
+    run: &'a RunOutcome,
     fault: &FaultRecord,
-    (topic, broker): (&TopicName, NodeId),
-) -> Vec<bool> {
-    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
-    let is_cut = matches!(action, Some(Action::Partition { .. } | Action::StallConnections { .. }));
-    let (cut, broker) = (sides(run, fault).filter(|_| is_cut), format!("broker {broker}"));
+    at_least: Duration,
+) -> Option<&'a Sides> {
+    match &fault.planned(plan)?.1.action {
+        Action::SlowLink { latency, .. } if latency.at(0.5) < at_least => None,
+        _ => sides(run, fault),
+    }
+}
+
+/// The clients that write to a topic, as faults call them.
+pub(super) fn writers(plan: &Plan, run: &RunOutcome, topic: &TopicName) -> Vec<String> {
     let writes_there = |table: &String| plan.writers().any(|it| it.name == table && it.topic == topic);
     let writers = run.history.producers.iter().filter(|it| it.table.as_ref().is_some_and(writes_there));
-    writers.map(|it| cut.is_some_and(|cut| cut.separate(&format!("client {}", it.name), &broker))).collect()
+    writers.map(|it| format!("client {}", it.name)).collect()
 }
 
 fn is_client(target: &str) -> bool {
