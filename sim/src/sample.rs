@@ -173,6 +173,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
             altered: Vec::new(),
             transactions: Vec::new(),
             derived: BTreeMap::new(),
+            made_of: BTreeMap::new(),
             committed_read: None,
         },
         view: view(),

@@ -5,7 +5,7 @@
 //! processed it. Records that retention has deleted since count like those the final read finds.
 //!
 //! Why not stricter: what a member still works on when the run ends is not skipped. With `auto.offset.reset=latest` what lies
-//! below the first position of the group was never asked for, unless it was sent later, to a log that had become shorter. A group
+//! below the first position of the group was never asked for, unless it was written later, to a log that had become shorter. A group
 //! whose first member died before it had a position began where the log ended then. A member that has lost the partition to another
 //! does not move the group by reading on.
 //! Records that were lost from the log cannot be missed: losing them is another guarantee, and so is a group that never
@@ -23,7 +23,7 @@ use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::succession::Succession;
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, History, PositionReset, Progress, RecordId};
+use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -108,7 +108,7 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
             let log = history.found(partition, group.table.config.read_committed);
             let passed = Passed::of(&group, partition, view);
             let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
-                *offset < passed.end && passed.asks_for(history, *offset, *record)
+                *offset < passed.end && passed.asks_for(run, (partition, *offset), *record)
             };
             let mut deleted = deleted(run, partition);
             if group.table.config.read_committed {
@@ -228,12 +228,12 @@ impl Passed {
     /// Whether a record was there for the group.
     pub(in crate::checker) fn asks_for(
         &self,
-        history: &History,
-        offset: Offset,
+        run: &FinishedRun<'_>,
+        place: (&TopicPartition, Offset),
         record: Option<RecordId>,
     ) -> bool {
-        let sent = || record.and_then(|record| history.send(record)).map(|send| send.invoked);
-        self.start <= offset || self.placed.is_some_and(|placed| Some(placed) < sent())
+        self.start <= place.1
+            || self.placed.is_some_and(|placed| run.took_a_lost_place(place, record, placed))
     }
 }
 

@@ -109,7 +109,7 @@ fn went_on_at_the_end(
     ))
 }
 
-/// The first time that a position was set behind the record, from before it or from nowhere.
+/// The first time that a position was set behind the record, from before it or from nowhere. Not if another one stood there then.
 fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a PositionReset> {
     let lives = run.history.members.iter().filter(|life| life.group == one.group);
     let jumps = lives.flat_map(|life| {
@@ -118,7 +118,9 @@ fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a Positio
     });
     let over =
         |jump: &&PositionReset| jump.to > one.offset && jump.from.is_none_or(|from| from <= one.offset);
-    jumps.filter(over).min_by_key(|jump| jump.at)
+    let was_there =
+        |jump: &&PositionReset| !run.took_a_lost_place((&one.partition, one.offset), one.record, jump.at);
+    jumps.filter(over).filter(was_there).min_by_key(|jump| jump.at)
 }
 
 /// Whether a member may have begun at the end of the log, because nothing was committed, or is any more.

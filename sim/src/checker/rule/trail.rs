@@ -32,8 +32,13 @@ impl<'a> FinishedRun<'a> {
         (one.producer == record.producer && one.records.contains(&record.sequence)).then_some((number, one))
     }
 
-    /// The records that members have made of the one at a place.
-    pub(in crate::checker) fn results_of(&self, partition: &TopicPartition, offset: Offset) -> Vec<RecordId> {
+    /// The records that members have made of this one at a place.
+    pub(in crate::checker) fn results_of(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        record: Option<RecordId>,
+    ) -> Vec<RecordId> {
         let all = self.known.results.get_or_init(|| {
             let mut all: BTreeMap<_, Vec<RecordId>> = BTreeMap::new();
             for (result, from) in &self.history.derived {
@@ -41,7 +46,22 @@ impl<'a> FinishedRun<'a> {
             }
             all
         });
-        all.get(&(partition, offset)).cloned().unwrap_or_default()
+        let there = all.get(&(partition, offset)).into_iter().flatten().copied();
+        there.filter(|result| !self.history.is_made_of_another(*result, record)).collect()
+    }
+
+    /// Whether a record got its offset after a time, in a log that had lost what stood there before.
+    pub(in crate::checker) fn took_a_lost_place(
+        &self,
+        (partition, offset): (&TopicPartition, Offset),
+        record: Option<RecordId>,
+        after: Instant,
+    ) -> bool {
+        let send = record.and_then(|record| self.history.send(record));
+        let ends = self.partition(partition).map_or(&[][..], |state| &state.readable);
+        let since = &ends[ends.partition_point(|(at, _)| *at <= after).saturating_sub(1)..];
+        send.is_some_and(|send| send.completed.is_none_or(|completed| after < completed))
+            && since.iter().any(|(_, end)| *end <= offset)
     }
 
     /// What is known of a partition.

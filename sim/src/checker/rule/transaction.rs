@@ -156,7 +156,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     let table = run.plan.consumers.iter().find(|table| table.name == one.table)?;
     let (group, output) = (table.group.as_ref()?, table.output.as_ref()?);
     let (partition, offset) = (&one.place.0, one.place.1);
-    let results = run.results_of(partition, offset);
+    let results = run.results_of(partition, offset, one.record);
     let mut sends = results.iter().filter_map(|record| run.history.send(*record));
     let first = sends.clone().map(|send| send.invoked).min();
     let input_lost = || {
@@ -209,7 +209,10 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     }
     if one.results == 0 {
         let was_given = run.history.members.iter().filter(|life| life.group == group.id).any(|life| {
-            let mut given = life.deliveries.iter().filter(|given| given.offset == one.place.1);
+            let mut given = life.deliveries.iter().filter(|given| {
+                given.offset == offset
+                    && given.record.zip(one.record).is_none_or(|(given, record)| given == record)
+            });
             given.any(|given| life.partition(given.partition) == Some(&one.place.0))
         });
         let skipped = Unprocessed {

@@ -62,13 +62,15 @@ impl Checker for ExactlyOnceProcessing {
                 let mut there = run.history.found(partition, false);
                 there.extend(deleted);
                 there.retain(|(offset, record)| {
-                    *offset < committed && passed.asks_for(run.history, *offset, *record)
+                    *offset < committed && passed.asks_for(run, (partition, *offset), *record)
                 });
                 for (offset, record) in there {
                     // The probe writes, too: its records have results like all others.
                     checked += 1;
                     let place = (partition.clone(), offset);
-                    let count = results.get(&(table.name.as_str(), &place.0, offset)).copied().unwrap_or(0);
+                    let there = results.get(&(table.name.as_str(), &place.0, offset)).into_iter().flatten();
+                    let count =
+                        there.filter(|result| !run.history.is_made_of_another(**result, record)).count();
                     let counts = match gone.contains(&offset) {
                         // Retention took it, read or not. Of a commit whose answer nobody heard, one result is right, and so is none.
                         true => record.map(|record| {
@@ -77,7 +79,9 @@ impl Checker for ExactlyOnceProcessing {
                         false => is_seen(run, partition, offset),
                     };
                     let Some(counts) = counts else { continue };
-                    if count == usize::from(counts) || count == 0 && may_be_hidden(run, partition, offset) {
+                    if count == usize::from(counts)
+                        || count == 0 && may_be_hidden(run, partition, offset, record)
+                    {
                         continue;
                     }
                     found.add(|| {
@@ -126,24 +130,29 @@ impl Checker for ExactlyOnceProcessing {
     }
 }
 
-/// How many results of each record count, by the group's table and the record's place.
-fn results<'a>(run: &FinishedRun<'a>) -> BTreeMap<(&'a str, &'a TopicPartition, Offset), usize> {
-    let mut counts = BTreeMap::new();
+/// The results that count, by the group's table and the place of their record.
+fn results<'a>(run: &FinishedRun<'a>) -> BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<RecordId>> {
+    let mut found: BTreeMap<_, Vec<RecordId>> = BTreeMap::new();
     let read = run.history.committed_read.iter().flat_map(|read| read.records.values().flatten());
     for record in read.filter_map(|(_, record)| *record) {
         let table =
             run.history.producers.get(record.producer as usize).and_then(|info| info.table.as_deref());
         if let Some((table, from)) = table.zip(run.history.derived.get(&record)) {
-            *counts.entry((table, &from.0, from.1)).or_default() += 1;
+            found.entry((table, &from.0, from.1)).or_default().push(record);
         }
     }
-    counts
+    found
 }
 
 /// Whether a result may be there and not be seen: its topic is compacted or cut, or an open transaction stands before it.
-fn may_be_hidden(run: &FinishedRun<'_>, partition: &TopicPartition, offset: Offset) -> bool {
+fn may_be_hidden(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    record: Option<RecordId>,
+) -> bool {
     let mut sends =
-        run.results_of(partition, offset).into_iter().filter_map(|record| run.history.send(record));
+        run.results_of(partition, offset, record).into_iter().filter_map(|record| run.history.send(record));
     sends.any(|send| {
         let writer = run.producer(send.record.producer);
         let placed = writer
@@ -197,6 +206,21 @@ mod tests {
         assert_eq!(counted(&[(3, 0), (4, 1), (5, 2)], &[0, 1, 2, 3, 4, 5]), (3, 0));
         assert_eq!(counted(&[(3, 0), (4, 1)], &[0, 1, 2, 3, 4]), (3, 1));
         assert_eq!(counted(&[(3, 0), (4, 1), (5, 2), (6, 1)], &[0, 1, 2, 3, 4, 5, 6]), (3, 1));
+    }
+
+    #[test]
+    fn the_result_of_a_lost_record_is_not_that_of_the_next_one_at_its_offset() {
+        let violated = |results: &[(i64, i64)], seen: &[i64]| {
+            let mut sample = TransactionSample::new();
+            sample.group_wrote(3, results);
+            sample.committed_are(seen);
+            let history = &mut sample.sample.history;
+            let (first, _) = history.derived.first_key_value().expect("a result");
+            history.made_of.insert(*first, RecordId { producer: 0, sequence: 99 });
+            sample.finish(ExactlyOnceProcessing).violated()
+        };
+        assert_eq!(violated(&[(3, 0), (4, 1), (5, 2)], &[0, 1, 2, 3, 4, 5]), 1);
+        assert_eq!(violated(&[(3, 0), (4, 1), (5, 2), (6, 0)], &[0, 1, 2, 3, 4, 5, 6]), 0);
     }
 
     #[test]

@@ -286,6 +286,8 @@ pub struct History {
     pub transactions: Vec<Transaction>,
     /// What members of groups wrote: the place of the record that each comes from.
     pub derived: BTreeMap<RecordId, (TopicPartition, Offset)>,
+    /// Which record that was: in a log that has lost records, a place has had several.
+    pub made_of: BTreeMap<RecordId, RecordId>,
     /// What a reader of committed records found at the very end; `None` without transactions.
     pub committed_read: Option<CommittedRead>,
 }
@@ -320,6 +322,11 @@ impl History {
         if found.binary_search(&(offset, record)).is_err() {
             found.push((offset, record));
         }
+    }
+
+    /// Whether a result is known to come of another record than this one.
+    pub(crate) fn is_made_of_another(&self, result: RecordId, record: Option<RecordId>) -> bool {
+        self.made_of.get(&result).zip(record).is_some_and(|(origin, record)| *origin != record)
     }
 
     /// Which session of its producer sent a record, from 0.

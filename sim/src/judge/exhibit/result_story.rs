@@ -85,7 +85,9 @@ fn because(before: &MemberLife, next: &MemberLife, at: Instant) -> String {
 
 /// When a member sent the result that came of this delivery.
 fn result(run: &RunOutcome, one: &Miscounted, life: &MemberLife, delivery: &Delivery) -> Option<Instant> {
-    let its = run.history.derived.iter().filter(|(_, from)| **from == one.place);
+    let its = run.history.derived.iter().filter(|(result, from)| {
+        **from == one.place && !run.history.is_made_of_another(**result, one.record)
+    });
     let own = its.filter(|(record, _)| {
         let producer = run.history.producers.get(record.producer as usize);
         producer.is_some_and(|producer| producer.name == life.name)

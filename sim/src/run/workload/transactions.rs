@@ -51,7 +51,11 @@ impl Load {
     /// A record came of what a member of a group was given.
     pub(super) fn derived(&self, record: RecordId, from: &ConsumedRecord) {
         let place = (from.partition.clone(), from.offset);
-        self.history.borrow_mut().derived.insert(record, place);
+        let mut history = self.history.borrow_mut();
+        history.derived.insert(record, place);
+        history
+            .made_of
+            .extend(from.value.as_deref().and_then(RecordId::of_value).map(|origin| (record, origin)));
     }
 
     /// A transaction has begun; gives its place in the history.

@@ -18,12 +18,16 @@ pub(super) fn measure(group: &Group<'_>, history: &History, results: &mut Latenc
     let origin = |record: RecordId| {
         let writer = history.producers.get(record.producer as usize)?;
         let origin = history.derived.get(&record)?;
-        (writer.table.as_ref() == Some(&group.table.name)).then_some((&origin.0, origin.1))
+        (writer.table.as_ref() == Some(&group.table.name)).then_some((
+            &origin.0,
+            origin.1,
+            history.made_of.get(&record).copied(),
+        ))
     };
     let reads = history.readers.iter().flat_map(|reader| &reader.reads).map(|read| (read.record, read.at));
     let given = history.members.iter().flat_map(|life| &life.deliveries);
     let given = given.map(|delivery| (delivery.record, delivery.at));
-    let mut first: BTreeMap<(&TopicPartition, Offset), Instant> = BTreeMap::new();
+    let mut first: BTreeMap<(&TopicPartition, Offset, Option<RecordId>), Instant> = BTreeMap::new();
     for (record, at) in reads.chain(given) {
         let Some(origin) = record.and_then(origin) else { continue };
         let first = first.entry(origin).or_insert(at);
@@ -31,7 +35,7 @@ pub(super) fn measure(group: &Group<'_>, history: &History, results: &mut Latenc
     }
     for (_, send) in history.load_sends() {
         let Some((partition, Some(offset))) = send.acknowledged() else { continue };
-        if let Some(at) = first.get(&(partition, offset)) {
+        if let Some(at) = first.get(&(partition, offset, Some(send.record))) {
             results.record(at.since(send.intended));
         }
     }
