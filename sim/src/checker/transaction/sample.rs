@@ -98,6 +98,12 @@ impl TransactionSample {
             let record: RecordId = self.sample.acked(self.producer, *offset);
             log.push((*offset, record.producer, record.sequence));
             self.sample.history.derived.insert(record, (self.sample.partition.clone(), Offset(*from)));
+            if let Some((_, producer, sequence)) = log.iter().find(|(offset, ..)| offset == from) {
+                self.sample
+                    .history
+                    .made_of
+                    .insert(record, RecordId { producer: *producer, sequence: *sequence });
+            }
         }
         self.sample.log_is(&log);
         let committed = [(self.sample.partition.clone(), Offset(records))].into();
