@@ -166,6 +166,13 @@ const GENERAL: &[Key] = &[
     )),
     key(
         Broker,
+        "unclean.leader.election.interval.ms",
+        integer(1, LONG_MAX),
+        "300000",
+        "How often a simulated controller tries unclean elections for partitions without a leader. A served one does not wait.",
+    ),
+    key(
+        Broker,
         "replica.lag.time.max.ms",
         integer(1, LONG_MAX),
         "30000",

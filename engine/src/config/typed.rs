@@ -183,6 +183,12 @@ pub struct BrokerConfig {
 }
 
 impl BrokerConfig {
+    /// `unclean.leader.election.interval.ms`. It is no field, because programs name all fields when they build this struct.
+    pub(crate) fn unclean_leader_election_interval(&self) -> Duration {
+        let defaults = Lookup { scope: Scope::Broker, given: &Properties::new() };
+        Lookup::new(Scope::Broker, &self.given).unwrap_or(defaults).millis("unclean.leader.election.interval.ms")
+    }
+
     /// This configuration with settings that were changed while the cluster runs, the later layers over the earlier.
     /// The controller checked them when it took them; what it would not take today is left out.
     #[must_use]

@@ -35,7 +35,6 @@ const OTHERS: &[&str] = &[
     "rsm.config.",
     "sasl.",
     "ssl.",
-    "unclean.leader.election.interval.ms",
     "zookeeper.",
 ];
 

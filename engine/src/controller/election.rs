@@ -9,11 +9,8 @@ use crate::id::{NodeId, PartitionIndex};
 use crate::machine::Effects;
 use crate::message::KnownFeature;
 use crate::metadata::{ConfigResource, MetadataRecord, PartitionChange, PartitionImage, TopicImage};
-use crate::time::{Duration, Now};
+use crate::time::Now;
 use crate::variant::{EligibleLeaders, LastResort};
-
-/// How often partitions without a leader are looked at (the default of Kafka's `unclean.leader.election.interval.ms`).
-pub(super) const UNCLEAN_INTERVAL: Duration = Duration::from_secs(300);
 
 impl Controller {
     /// The changes that follow from losing `lost` as leaders and as members of every ISR.
@@ -53,7 +50,7 @@ impl Controller {
         if now.mono < self.unclean_at || self.settings.variant.last_resort == LastResort::LongestLog {
             return;
         }
-        self.unclean_at = now.mono.after(UNCLEAN_INTERVAL);
+        self.unclean_at = now.mono.after(self.settings.config.unclean_leader_election_interval());
         let acceptable = |broker| self.image.is_active(broker);
         let records = self.changes(
             |partition| partition.leader.is_none(),

@@ -332,7 +332,7 @@ impl Controller {
             self.contacts = brokers.map(|broker| (*broker, brokers::Contact::new(now.mono))).collect();
             self.schedule_balance(now);
             self.sessions_at = now.mono;
-            self.unclean_at = now.mono.after(election::UNCLEAN_INTERVAL);
+            self.unclean_at = now.mono.after(self.settings.config.unclean_leader_election_interval());
             self.fix_min_insync_replicas(now, effects);
         }
         self.release(effects);

@@ -19,7 +19,11 @@ fn run(cluster: &mut MiniCluster, commands: &[&str]) {
 
 /// Four brokers, of which the last has stopped after `create`.
 fn without_4(variant: ProtocolVariant, create: &str) -> MiniCluster {
-    let mut cluster = MiniCluster::new(4, 1, &[], variant);
+    without_4_with(&[], variant, create)
+}
+
+fn without_4_with(properties: &[(&str, &str)], variant: ProtocolVariant, create: &str) -> MiniCluster {
+    let mut cluster = MiniCluster::new(4, 1, properties, variant);
     for id in [CONTROLLER, 1, 2, 3, 4] {
         cluster.start(id);
     }
@@ -54,6 +58,18 @@ fn an_added_replica_is_elected_uncleanly_only_when_the_controller_looks_again() 
     run(&mut cluster, &["stop 2", "reassign replicas=3"]);
     assert_eq!(cluster.leader(), None, "{}", cluster.transcript);
     cluster.advance(Duration::from_secs(300));
+    assert_eq!(cluster.leader(), Some(3), "{}", cluster.transcript);
+}
+
+#[test]
+fn the_controller_looks_again_as_often_as_its_setting_says() {
+    let create = "create orders replicas=2 min.insync.replicas=1 unclean.leader.election.enable=true";
+    let properties = [("unclean.leader.election.interval.ms", "40000")];
+    let mut cluster = without_4_with(&properties, ProtocolVariant::SAFE, create);
+    run(&mut cluster, &["stop 2", "reassign replicas=3"]);
+    cluster.advance(Duration::from_secs(15));
+    assert_eq!(cluster.leader(), None, "{}", cluster.transcript);
+    cluster.advance(Duration::from_secs(10));
     assert_eq!(cluster.leader(), Some(3), "{}", cluster.transcript);
 }
 
