@@ -2,7 +2,8 @@
 //!
 //! Source: `kafka.md` C6; Jepsen's `poll-skip` for groups, without its exemption for rebalances. The group has passed a
 //! record (it committed or processed a later one, or `auto.offset.reset` set its position behind it), and no member has
-//! processed it. Records that retention has deleted since count like those the final read finds.
+//! processed it. Records that retention has deleted since count like those the final read finds; of a compacted partition only the last
+//! of each key, where the position of the group was set behind it.
 //!
 //! Why not stricter: what a member still works on when the run ends is not skipped. With `auto.offset.reset=latest` what lies
 //! below the first position of the group was never asked for, unless it was written later, to a log that had become shorter. A group
@@ -11,7 +12,7 @@
 //! Records that were lost from the log cannot be missed: losing them is another guarantee, and so is a group that never
 //! gets to a record. Processing one twice is what at least once means.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
@@ -23,7 +24,7 @@ use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::succession::Succession;
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId};
+use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId, Send};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -110,7 +111,10 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
             let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
                 *offset < passed.end && passed.asks_for(run, (partition, *offset), *record)
             };
-            let mut deleted = deleted(run, partition);
+            let mut deleted = match history.compacted.contains(partition) {
+                true => last_of_keys_jumped_over(run, &group, partition),
+                false => deleted(run, partition),
+            };
             if group.table.config.read_committed {
                 deleted.retain(|(_, record)| record.is_none_or(|record| !uncommitted.contains_key(&record)));
             }
@@ -142,8 +146,45 @@ pub(in crate::checker) fn deleted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
 ) -> Vec<(Offset, Option<RecordId>)> {
+    match run.history.compacted.contains(partition) {
+        true => Vec::new(),
+        false => deleted_of(run, partition, |_, _| true),
+    }
+}
+
+/// What a group misses for certain of the deleted records of a compacted partition: its position was set behind them, and no later
+/// record has their key.
+fn last_of_keys_jumped_over(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    partition: &TopicPartition,
+) -> Vec<(Offset, Option<RecordId>)> {
+    let jumps = group.lives.iter().flat_map(|life| {
+        let here = life.resets.iter().filter(|reset| life.partition(reset.partition) == Some(partition));
+        here.map(|reset| reset.from.unwrap_or(Offset::ZERO)..reset.to)
+    });
+    let jumps: Vec<_> = jumps.filter(|jump| !jump.is_empty()).collect();
+    if jumps.is_empty() {
+        return Vec::new();
+    }
+    let mut last: BTreeMap<Option<u64>, Offset> = BTreeMap::new();
+    for send in run.history.sends.iter().flatten() {
+        if let Some((_, Some(offset))) = send.acknowledged().filter(|(to, _)| *to == partition) {
+            last.entry(send.key).and_modify(|last| *last = offset.max(*last)).or_insert(offset);
+        }
+    }
+    deleted_of(run, partition, |send, offset| {
+        last.get(&send.key) == Some(&offset) && jumps.iter().any(|jump| jump.contains(&offset))
+    })
+}
+
+fn deleted_of(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    is_wanted: impl Fn(&Send, Offset) -> bool,
+) -> Vec<(Offset, Option<RecordId>)> {
     let history = run.history;
-    let state = run.partition(partition).filter(|_| !history.compacted.contains(partition));
+    let state = run.partition(partition);
     let Some(state) = state.filter(|state| state.log_start > Offset::ZERO) else { return Vec::new() };
     let there = history.final_reads.get(partition).and_then(|log| log.first());
     let start = there.map_or(state.log_start, |first| first.0.min(state.log_start));
@@ -151,6 +192,7 @@ pub(in crate::checker) fn deleted(
         (at, Some(offset))
             if at == partition
                 && offset < start
+                && is_wanted(send, offset)
                 && run.deletion_of(partition, offset, send).is_some()
                 && !run.is_in_doubt(partition, offset, send) =>
         {
@@ -223,6 +265,11 @@ impl Passed {
             in_work: in_work.collect(),
             processed: done().map(|delivery| (delivery.offset, delivery.record)).collect(),
         }
+    }
+
+    /// The records that its members were given.
+    pub(in crate::checker) fn given(&self) -> &BTreeSet<(Offset, Option<RecordId>)> {
+        &self.given
     }
 
     /// Whether a record was there for the group.

@@ -28,6 +28,8 @@ struct LostCopies {
     disk_fault: Option<DiskFaultKind>,
     /// The fault by which files of one of them are gone.
     files: Option<FileLossKind>,
+    /// When the last of them went.
+    at: Option<Instant>,
     /// Their brokers stopped one after the other.
     in_turn: bool,
     /// The excuse if one of them lost files after a clean stop, and was elected all the same.
@@ -225,7 +227,7 @@ impl FinishedRun<'_> {
         }
         let trusted =
             missing.iter().find_map(|(cut, _, until)| self.trusted_without_files(partition, cut, *until));
-        lost.map(|lost| LostCopies { trusted, ..lost })
+        lost.map(|lost| LostCopies { trusted, at: most, ..lost })
     }
 
     /// When the process stopped whose successor found that records were gone; there may have been others in between that did
@@ -248,6 +250,32 @@ impl FinishedRun<'_> {
         stopped
     }
 
+    /// How many replicas a partition had at a time, if its creation was seen. One that was added protects nothing before it has
+    /// been in sync.
+    fn replicas_at(&self, wanted: &TopicPartition, at: Instant) -> Option<usize> {
+        let mut replicas: Option<BTreeSet<NodeId>> = None;
+        for happening in self.view.happenings.iter().take_while(|it| it.at <= at) {
+            let What::Event(event) = &happening.what else { continue };
+            match event {
+                Event::LeaderElected { partition, isr, reason: ElectionReason::Created, .. }
+                    if partition == wanted =>
+                {
+                    replicas = Some(isr.iter().copied().collect());
+                }
+                Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. }
+                    if partition == wanted =>
+                {
+                    replicas.as_mut()?.extend(isr);
+                }
+                Event::ReplicaRemoved { partition, .. } if partition == wanted => {
+                    replicas.as_mut()?.retain(|broker| Some(*broker) != happening.node);
+                }
+                _ => {}
+            }
+        }
+        replicas.map(|replicas| replicas.len())
+    }
+
     /// Excuses the loss of a committed record: as many copies as `min.insync.replicas` went with the power of their
     /// machines or rotted. Fewer are never too many: a replica that has left the ISR is still eligible to lead while
     /// the ISR is below the minimum (KIP-966).
@@ -259,10 +287,11 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         let state = self.partition(partition)?;
         let lost = self.lost_copies(partition, state, offset, epoch, None)?;
-        let replicas = state.replicas.len().max(1);
+        let then = lost.at.and_then(|at| self.replicas_at(partition, at));
+        let replicas = state.replicas.len().min(then.unwrap_or(usize::MAX)).max(1);
         let min = state.min_insync_replicas.min(replicas);
         if lost.brokers.len() < min {
-            let excuse = self.last_known_leader_lost(partition, offset, epoch);
+            let excuse = self.last_known_leader_lost(partition, offset, epoch, min);
             return excuse.or_else(|| self.last_in_sync_lost()).or(lost.trusted);
         }
         if let Some(fault) = lost.disk_fault {
@@ -375,9 +404,9 @@ impl FinishedRun<'_> {
         wanted: &TopicPartition,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
+        min: usize,
     ) -> Option<Excuse> {
         let state = self.partition(wanted)?;
-        let min = state.min_insync_replicas.min(state.replicas.len().max(1));
         let happenings = || self.view.happenings.iter();
         let mut elections = happenings().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected {

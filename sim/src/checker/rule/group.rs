@@ -5,6 +5,7 @@
 //! auto-commit with processing in another task, promise at most once.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::Event;
@@ -137,7 +138,7 @@ fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionRes
         ));
     };
     let stored = Stored { group: one.group.clone(), since: last.at };
-    let gone = expired_while_empty(run, &one.group, &one.partition, jump.at)
+    let gone = expired_while_empty(run, &one.group, &one.partition, Instant::START..=jump.at)
         .or_else(|| lost_what_it_stored(run, &stored, Some(jump.at)))?;
     // That the offset is gone is one half of it: with earliest the group would have read the record again.
     let reset = table_of(run, &one.group)?.offset_reset();
@@ -150,11 +151,31 @@ fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionRes
     ))
 }
 
+/// Whether the offsets of a group expired within a time, and it then began again before a record.
+pub(super) fn began_again_after_expiry(
+    run: &FinishedRun<'_>,
+    group: &str,
+    (partition, offset): (&TopicPartition, Offset),
+    time: &RangeInclusive<Instant>,
+) -> Option<Excuse> {
+    let lives = run.history.members.iter().filter(|life| life.group == group);
+    let resets = lives.flat_map(|life| {
+        life.resets.iter().filter(|reset| life.partition(reset.partition) == Some(partition))
+    });
+    let mut anew =
+        resets.filter(|reset| reset.from.is_none() && reset.to <= offset && time.contains(&reset.at));
+    let gone = anew.find_map(|reset| expired_while_empty(run, group, partition, *time.start()..=reset.at))?;
+    Some(Excuse::new(
+        format!("{}, {}", gone.setting, table_of(run, group)?.offset_reset()),
+        format!("{} Without a committed offset the group processed old records again.", gone.sentence),
+    ))
+}
+
 /// Whether an acknowledged commit may be gone.
 pub(in crate::checker) fn lost_commit(run: &FinishedRun<'_>, lost: &LostCommit) -> Option<Excuse> {
     let until = lost.at.unwrap_or(Instant::from_nanos(u64::MAX));
     let stored = Stored { group: lost.group.clone(), since: taken(run, lost) };
-    expired_while_empty(run, &lost.group, &lost.partition, until)
+    expired_while_empty(run, &lost.group, &lost.partition, Instant::START..=until)
         .or_else(|| lost_what_it_stored(run, &stored, lost.at))
         .or_else(|| asked_the_deposed(run, lost))
 }
@@ -374,7 +395,7 @@ fn expired_while_empty(
     run: &FinishedRun<'_>,
     group: &str,
     partition: &TopicPartition,
-    until: Instant,
+    time: RangeInclusive<Instant>,
 ) -> Option<Excuse> {
     let view = run.view.groups.get(group)?;
     let membership = table_of(run, group)?.config.membership.as_ref()?;
@@ -386,7 +407,7 @@ fn expired_while_empty(
         let last = view.departures.iter().rev().find(|departure| departure.at <= at);
         last.map(|departure| at.since(departure.at))
     };
-    let mut expirations = view.expirations.iter().filter(|expired| expired.at <= until);
+    let mut expirations = view.expirations.iter().filter(|expired| time.contains(&expired.at));
     let allowed = expirations.any(|expired| {
         expired.members == 0
             && expired.partitions.contains(partition)

@@ -181,6 +181,13 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     if let Some(excuse) = ended_otherwise.flatten() {
         return Some(excuse);
     }
+    let time = first.zip(sends.clone().map(|send| send.invoked).max()).filter(|_| one.results > 1);
+    let expired = time.and_then(|(first, last)| {
+        super::group::began_again_after_expiry(run, &group.id, (partition, offset), &(first..=last))
+    });
+    if expired.is_some() {
+        return expired;
+    }
     match (group.commit, one.results) {
         (Commit::AfterProcessing, 2..) => {
             return Some(Excuse::new(
@@ -208,6 +215,17 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         return Some(excuse);
     }
     if one.results == 0 {
+        // A result that should count was written: then the group has not skipped the record.
+        let should_count = |send: &&Send| {
+            run.transaction_of(send.record).is_none_or(|(_, it)| it.end == TransactionEnd::Committed)
+        };
+        let gone = sends.clone().filter(should_count).find_map(|send| {
+            let (partition, offset) = send.acknowledged()?;
+            record::gone(run, output.config.acks, send, partition, offset)
+        });
+        if gone.is_some() {
+            return gone;
+        }
         let was_given = run.history.members.iter().filter(|life| life.group == group.id).any(|life| {
             let mut given = life.deliveries.iter().filter(|given| {
                 given.offset == offset
@@ -235,9 +253,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     }
     let lost = sends.find_map(|send: &Send| {
         let (partition, offset): (&TopicPartition, Option<Offset>) = send.acknowledged()?;
-        let deleted = offset.and_then(|offset| run.retention(partition, offset, send));
-        deleted
-            .or_else(|| record::gone(run, output.config.acks, send, partition, offset))
+        record::gone(run, output.config.acks, send, partition, offset)
             .or_else(|| run.marker_of_record_lost(send.record, partition, offset?))
             .or_else(|| run.misread(run.transaction_of(send.record)?.1, partition, offset?, None))
     });
@@ -257,8 +273,12 @@ fn result_without_its_end(run: &FinishedRun<'_>, send: &Send, results: usize) ->
     };
     let told = send.acknowledged().and_then(|(partition, offset)| Some((partition, offset?)));
     let (partition, offset) = told.or_else(found)?;
+    let is_removed = run.retention(partition, offset, send).is_some()
+        || run.partition(partition).is_some_and(|state| offset < state.compacted_before);
     let is_to_blame = match read.shows(partition, offset)? {
         true => results > 1 && own.end != TransactionEnd::Committed,
+        // Nothing shows any more how it has ended.
+        false if is_removed => true,
         false => results == 0 && matches!(own.end, TransactionEnd::Committed | TransactionEnd::Unknown),
     };
     let came_late = || run.written_after_its_abort(partition, offset);

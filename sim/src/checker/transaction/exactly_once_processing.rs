@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-98, KIP-447. For a group whose members write a record for each that they read: below the offsets that the group
 //! has committed at the end, a reader of committed records finds exactly one result of each record that counts, and none of
-//! those that were aborted.
+//! those that were aborted. A result that retention or compaction has removed counts as its producer was told.
 //!
 //! Why not stricter: what the group has not committed may be written already, or not. Where it begins is judged as in
-//! `at-least-once-processing`.
+//! `at-least-once-processing`. A record that compaction has removed need not have a result, but must not have two.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 
 use super::super::found::Found;
@@ -19,6 +19,7 @@ use super::super::rule::transaction;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::is_seen;
 use crate::evidence::history::RecordId;
+use crate::evidence::view::Cut;
 use crate::scenario::plan::{Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
 
@@ -47,11 +48,11 @@ impl Checker for ExactlyOnceProcessing {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let results = results(run);
+        let uncommitted = run.history.uncommitted();
+        let results = results(run, &uncommitted);
         let mut checked = 0;
         let mut found = Found::default();
         let is_read = run.history.has_committed_read();
-        let uncommitted = run.history.uncommitted();
         let groups = groups(run.plan, run.history, run.view);
         for group in groups.filter(|group| is_read && group.table.output.is_some()) {
             let table = group.table;
@@ -60,26 +61,33 @@ impl Checker for ExactlyOnceProcessing {
                 let deleted = deleted(run, partition);
                 let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);
-                there.extend(deleted);
+                let compacted = compacted_away(run, partition, &passed, &there);
+                there.extend(deleted.iter().chain(&compacted));
                 there.retain(|(offset, record)| {
                     *offset < committed && passed.asks_for(run, (partition, *offset), *record)
                 });
                 for (offset, record) in there {
-                    // The probe writes, too: its records have results like all others.
-                    checked += 1;
                     let place = (partition.clone(), offset);
                     let there = results.get(&(table.name.as_str(), &place.0, offset)).into_iter().flatten();
-                    let count =
-                        there.filter(|result| !run.history.is_made_of_another(**result, record)).count();
+                    let own = there.filter(|(result, _)| !run.history.is_made_of_another(*result, record));
+                    let count = own.clone().filter(|(_, is_certain)| *is_certain).count();
                     let counts = match gone.contains(&offset) {
                         // Retention took it, read or not. Of a commit whose answer nobody heard, one result is right, and so is none.
                         true => record.map(|record| {
                             uncommitted.get(&record).is_none_or(|is_certain| !is_certain && count > 0)
                         }),
+                        false if compacted.contains(&(offset, record)) => Some(count > 0),
+                        // What readers of committed records miss here may have been compacted a moment before they looked.
+                        false if run.history.compacted.contains(partition) => {
+                            let read = run.history.committed_read.as_ref();
+                            read.and_then(|read| read.shows(partition, offset)).filter(|is_shown| *is_shown)
+                        }
                         false => is_seen(run, partition, offset),
                     };
                     let Some(counts) = counts else { continue };
-                    if count == usize::from(counts)
+                    // The probe writes, too: its records have results like all others.
+                    checked += 1;
+                    if (count..=own.count()).contains(&usize::from(counts))
                         || count == 0 && may_be_hidden(run, partition, offset, record)
                     {
                         continue;
@@ -113,13 +121,20 @@ impl Checker for ExactlyOnceProcessing {
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
-        let tables = plan.consumers.iter().filter(|table| table.output.is_some());
-        let careless = tables
+        let tables = || plan.consumers.iter().filter(|table| table.output.is_some());
+        let careless = tables()
             .filter_map(|table| table.group.as_ref())
             .find(|group| group.commit != Commit::InTransaction);
         let named =
             |group: Commit| Commit::NAMED.iter().find(|(_, commit)| *commit == group).map(|(name, _)| *name);
-        careless.and_then(|group| named(group.commit)).map(|name| format!("commit={name}"))
+        let may_abort = |topic: &TopicName| {
+            plan.writers().any(|writer| writer.topic == topic && writer.config.transactional_id.is_some())
+        };
+        let reads_aborted =
+            |table: &ConsumerPlan| !table.config.read_committed && table.topics.iter().any(may_abort);
+        let by_commit = careless.and_then(|group| named(group.commit)).map(|name| format!("commit={name}"));
+        by_commit
+            .or_else(|| tables().any(reads_aborted).then(|| "isolation.level=read_uncommitted".to_owned()))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -130,15 +145,53 @@ impl Checker for ExactlyOnceProcessing {
     }
 }
 
-/// The results that count, by the group's table and the place of their record.
-fn results<'a>(run: &FinishedRun<'a>) -> BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<RecordId>> {
-    let mut found: BTreeMap<_, Vec<RecordId>> = BTreeMap::new();
-    let read = run.history.committed_read.iter().flat_map(|read| read.records.values().flatten());
-    for record in read.filter_map(|(_, record)| *record) {
-        let table =
-            run.history.producers.get(record.producer as usize).and_then(|info| info.table.as_deref());
-        if let Some((table, from)) = table.zip(run.history.derived.get(&record)) {
-            found.entry((table, &from.0, from.1)).or_default().push(record);
+/// What a group was given of a compacted partition, and the final read has not found `there`.
+fn compacted_away(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    passed: &Passed,
+    there: &[(Offset, Option<RecordId>)],
+) -> BTreeSet<(Offset, Option<RecordId>)> {
+    if !run.history.compacted.contains(partition) {
+        return BTreeSet::new();
+    }
+    passed.given().difference(&there.iter().copied().collect()).copied().collect()
+}
+
+/// Results, each with whether it counts for certain, by the group's table and the place of their record.
+type Results<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<(RecordId, bool)>>;
+
+/// The results that count, and those that may have counted when they were removed.
+fn results<'a>(run: &FinishedRun<'a>, uncommitted: &BTreeMap<RecordId, bool>) -> Results<'a> {
+    let history = run.history;
+    let key = |result: RecordId| {
+        let table = history.producers.get(result.producer as usize)?.table.as_deref()?;
+        history.derived.get(&result).map(|(partition, offset)| (table, partition, *offset))
+    };
+    let mut found = Results::new();
+    let read = history.committed_read.iter().flat_map(|read| read.records.values().flatten());
+    for (key, result) in read.filter_map(|(_, record)| key((*record)?).zip(*record)) {
+        found.entry(key).or_default().push((result, true));
+    }
+    // Whether it is certain that the result was in the log until it was removed.
+    let was_removed = |result: RecordId| {
+        let send = history.send(result)?;
+        let (partition, offset) = send.acknowledged()?;
+        let (state, offset) = (run.partition(partition)?, offset?);
+        if offset < state.log_start && run.retention(partition, offset, send).is_some() {
+            return Some(true);
+        }
+        let took_it = |cut: &Cut| cut.to <= offset && cut.lost.last().is_some_and(|last| offset <= last.last);
+        (offset < state.compacted_before).then(|| !state.cuts.iter().any(took_it))
+    };
+    for result in history.derived.keys().filter(|result| uncommitted.get(result) != Some(&true)) {
+        let Some((is_certain, key)) = was_removed(*result).and_then(|it| Some((it, key(*result)?))) else {
+            continue;
+        };
+        let known = found.entry(key).or_default();
+        // Compaction may have kept it, and retention may have come after the final read.
+        if known.iter().all(|(other, _)| other != result) {
+            known.push((*result, is_certain && !uncommitted.contains_key(result)));
         }
     }
     found
@@ -297,6 +350,20 @@ mod tests {
         assert_eq!(setting(aborted.clone(), unclean).as_deref(), Some("unclean.leader.election.enable=true"));
         assert_eq!(setting(aborted, ElectionReason::LeaderLost), None, "nothing was forgotten");
         assert_eq!(setting(TransactionEnd::Committed, unclean), None, "it counts as it should");
+    }
+
+    #[test]
+    fn compaction_hides_no_second_result() {
+        let violated = |results: &[(i64, i64)]| {
+            let mut sample = TransactionSample::new();
+            sample.group_wrote(2, results);
+            sample.committed_are(&[0, 1, 3]);
+            sample.sample.compacts(1, 5);
+            sample.sample.history.compacted.insert(sample.sample.partition.clone());
+            sample.finish(ExactlyOnceProcessing).violated()
+        };
+        assert_eq!(violated(&[(2, 0), (3, 1)]), 0);
+        assert_eq!(violated(&[(2, 0), (3, 1), (4, 0)]), 1);
     }
 
     #[test]

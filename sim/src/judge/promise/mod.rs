@@ -48,6 +48,7 @@
 //! | | an unclean election, or a loss with the power as above, took the record's place in the log | allowed |
 //! | | otherwise: auto-commit in the poll loop, commits after processing, any rebalance protocol | broken |
 //! | two owners of a partition | the older is static, and work or a fault (of itself, of its coordinator, or of a copy that its commit waited for) kept it from a rebalance (KIP-848: from polling) for `max.poll.interval.ms` | allowed: `group.instance.id` and `max.poll.interval.ms` |
+//! | record with several results | its group's offsets expired in between, and it began again before the record | allowed: `offsets.retention.minutes` and `auto.offset.reset` |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
 //! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs | allowed: `disk-corrupt` |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |

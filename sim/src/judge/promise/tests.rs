@@ -304,6 +304,19 @@ fn a_loss_of_the_only_copy_that_min_insync_replicas_1_asked_for_names_that_setti
     assert_eq!(setting(&verdict(&sample, Guarantee::NoAckedRecordLost)), "min.insync.replicas=1");
 }
 
+#[test]
+fn a_replica_that_is_added_protects_nothing_before_it_is_in_sync() {
+    let judged = |isr: &[i32]| {
+        let mut sample = Sample::new();
+        sample.elect_because(ElectionReason::Created, 1, 0, &[1]);
+        acked_on(&mut sample, Acks::All, isr, isr);
+        sample.power_cycle(1, 0);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged(&[1]), "replication.factor=1, log.flush.interval.messages (default)");
+    assert_eq!(judged(&[1, 2]), "Broken");
+}
+
 /// A fault of the disk of each broker, before anything else happens, that struck so many operations.
 fn disk_fault(sample: &mut Sample, action: &str, struck: u64) {
     sample.disk_fault(action, &[1, 2, 3], struck);
