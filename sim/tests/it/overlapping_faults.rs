@@ -186,3 +186,27 @@ fn a_slow_link_between_brokers_and_controllers_silences_no_follower() {
     let said = measured(ONE_PARTITION, cut, slow).outage_setting.expect("a setting");
     assert!(said.starts_with("clients waited for an answer"), "{said}");
 }
+
+#[test]
+fn a_moment_with_too_few_replicas_does_not_decide_a_long_outage() {
+    let follower = r#"at = "5s", for = "20s", action = "crash", target = "any-follower(orders/0)""#;
+    let leader = r#"at = "8s", for = "3s", action = "crash", target = "leader(orders/0)""#;
+    let said = measured(ONE_PARTITION, follower, leader).outage_setting;
+    assert_eq!(said.as_deref(), Some("broker.session.timeout.ms=9000"));
+}
+
+#[test]
+fn no_setting_decides_how_long_the_disk_of_a_leader_stalls() {
+    let stall = r#"at = "5s", for = "20s", action = "disk-stall", target = "disk(leader(orders/0))""#;
+    let measured = measured(ONE_PARTITION, stall, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
+    let said = measured.outage_setting.expect("a reason");
+    assert!(said.ends_with("stalled, and it stayed the leader"), "{said}");
+}
+
+#[test]
+fn an_outage_that_only_the_end_of_the_load_ends_is_called_so() {
+    let shrink = r#"at = "5s", action = "reassign", partition = "orders/0", replicas = [1]"#;
+    let crash = r#"at = "15s", for = "2s", action = "crash", target = "broker 1""#;
+    let said = measured(ONE_PARTITION, crash, shrink).outage_setting.expect("a reason");
+    assert!(said.ends_with("never got a leader again"), "{said}");
+}

@@ -8,7 +8,8 @@
 //! another leader: until `request.timeout.ms` has passed, or TCP has reached the machine again, which it tries after ever longer
 //! pauses.
 //!
-//! Where too few machines ran for most of the time, that is said instead: no setting would have helped.
+//! Where too few machines ran for most of the time, the leader's disk stalled, or no leader ever came, that is said instead: no setting
+//! would have helped.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,6 +27,8 @@ use super::{Span, UNDER_WAY};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
+use crate::scenario::disk_fault::DiskFaultKind;
+use crate::scenario::plan::Action;
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
@@ -48,6 +51,12 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     };
     let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
     let session = plan.cluster.config.broker_session_timeout;
+    if stays_without_leader(run, partition, &steps, outage, session) {
+        return Some("the load ended then, and the partition never got a leader again".to_owned());
+    }
+    if let Some(leader) = stalled_leader(plan, run, &steps, outage) {
+        return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
+    }
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
     let was_refused = is_one_session && waited_to_register(run, &steps, outage, awaited.least.1);
     if was_refused || kept_out(&run.view, partition, outage, session) {
@@ -137,6 +146,35 @@ pub(super) fn below_minimum(
 /// Whether an outage lasted for at least half of a timeout: otherwise something else ended it.
 fn lasted(outage: Span, timeout: Duration) -> bool {
     outage.length() >= timeout / 2
+}
+
+/// Whether a partition had no leader from some time in an outage on, although all its replicas ran and their old sessions were over.
+fn stays_without_leader(
+    run: &RunOutcome,
+    partition: &TopicPartition,
+    steps: &[Step<'_>],
+    outage: Span,
+    session: Duration,
+) -> bool {
+    let all_run = run.view.partitions.get(partition).is_some_and(|it| it.replicas.values().all(|one| one.up));
+    let is_for_good = steps.last().is_some_and(|last| last.leader.is_none() && last.at <= outage.end);
+    is_for_good && all_run && run.end().since(outage.end) > session + REJOINS_WITHIN
+}
+
+/// The broker that led all the time, if the outage began and ended with a stall of its disk. Its followers may leave the ISR
+/// meanwhile, but nobody waits for them.
+fn stalled_leader(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<NodeId> {
+    let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
+    let mut within = steps.iter().filter(|step| outage.start < step.at && step.at <= outage.end);
+    let is_it = |fault: &FaultRecord| {
+        let action = fault.planned(plan).map(|(_, it)| &it.action);
+        matches!(action, Some(Action::Disk(disk)) if disk.kind == DiskFaultKind::Stall)
+            && fault.struck.is_some_and(|struck| struck > 0)
+            && fault.began.is_some_and(|began| began <= outage.start.after(UNDER_WAY))
+            && fault.ended.is_none_or(|ended| ended <= outage.end && outage.end.since(ended) <= HEARD_WITHIN)
+    };
+    (within.all(|step| step.leader == Some(leader)) && holding_up(run, leader, outage).any(is_it))
+        .then_some(leader)
 }
 
 /// Whether every replica was running again when the controller gave up their old sessions. Until then it takes no restarted broker,
@@ -354,13 +392,19 @@ impl Awaited {
         let too_few = |step: &Step<'_>| self.waits_for_all && step.leader.is_some() && step.isr.len() < least;
         let asks_for = format!("{}={}", self.least.0, self.least.1);
         let only_copy = format!("{}=1", self.copies.0);
-        let soon = HEARD_WITHIN.max(outage.length() / 10);
+        let ends = steps.iter().skip(1).map(|next| next.at).chain([outage.end]);
+        let times = steps.iter().zip(ends).filter(|(step, _)| too_few(step));
+        let below: Duration =
+            times.map(|(step, end)| end.min(outage.end).since(step.at.max(outage.start))).sum();
+        // A moment with too few replicas at the end of a long wait is no reason to ask for fewer.
+        let is_brief = below < outage.length() / 5;
+        let soon = HEARD_WITHIN.max(outage.length() / 10) + if is_brief { below } else { Duration::ZERO };
         let within = |step: &Step<'_>| outage.start < step.at && step.at <= outage.end;
         let pairs = steps.iter().zip(steps.iter().skip(1)).filter(|(_, step)| within(step));
         let mut ended_by = None;
         for (before, step) in pairs.filter(|(_, step)| outage.end.since(step.at) <= soon) {
             let left = |why: Gone| step.gone.iter().any(|(_, gone)| *gone == why);
-            let setting = if too_few(before) && !too_few(step) {
+            let setting = if too_few(before) && !too_few(step) && !is_brief {
                 asks_for.clone()
             } else if self.copies.1 == 1 && before.leader.is_none() && step.leader.is_some() {
                 only_copy.clone()
