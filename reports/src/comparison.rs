@@ -199,6 +199,7 @@ const MEASURES: &[Measure] = &[
 pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
     let (measure, variants) = MEASURES.iter().find_map(|measure| {
         let mut variants = choices(artifact, measure);
+        variants.retain(|variant| !evades(artifact, variant));
         if !measure.names_failed && wants_every_record(artifact) {
             // Whoever wants to keep every record is not told to take what promises less, however fast it is.
             let least = variants.iter().map(|variant| risk(variant)).min().unwrap_or(0);
@@ -280,6 +281,14 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
         others: format!("{}{more}{dearer}.", named.join(", ")),
         price,
         is_clean: is_clean && gamble.is_none(),
+    })
+}
+
+/// Whether a variant never came to test what went wrong with another, like a group that reads nothing: that does not make it better.
+fn evades(artifact: &RunArtifact, variant: &Variant) -> bool {
+    MEASURES.iter().filter_map(|measure| measure.guarantee).any(|guarantee| {
+        verdict(variant, guarantee).is_some_and(|verdict| verdict.outcome == Outcome::NotTested)
+            && artifact.variants.iter().any(|other| cases(other, guarantee) > 0)
     })
 }
 
@@ -404,7 +413,11 @@ fn recommended(artifact: &RunArtifact, best: &Variant) -> String {
     if set.iter().any(|setting| setting.scope != "cluster") {
         set.retain(|setting| setting.scope != "cluster");
     }
-    let written = set.iter().map(|setting| format!("{}={}", setting.name, setting.value));
+    let written = set.iter().map(|setting| {
+        let differs = set.iter().any(|other| other.name == setting.name && other.value != setting.value);
+        let whose = if differs { format!(" for {}", setting.scope) } else { String::new() };
+        format!("{}={}{whose}", setting.name, setting.value)
+    });
     let label = choice(best);
     let is_said = |one: &String| label.split(", ").any(|axis| axis == one);
     let mut behind: Vec<String> = written.filter(|one| !is_said(one)).collect();
@@ -425,17 +438,17 @@ fn recommended(artifact: &RunArtifact, best: &Variant) -> String {
 }
 
 /// The best has the smallest value; of those that do not differ the one whose sends do not fail, then one that promises to lose
-/// nothing, then one of whose sends not a single one failed, then one with more copies, then one whose groups process fewer records again, then
+/// nothing and what is measured, then one of whose sends not a single one failed, then one with more copies, then one whose groups process fewer records again, then
 /// one with Kafka's own timeouts, then the fastest.
 fn rank(
     (measure, least): (&Measure, u64),
     artifact: &RunArtifact,
     variant: &Variant,
-) -> (u64, u64, bool, bool, Reverse<u64>, u64, bool, u64) {
+) -> (u64, u64, u8, bool, Reverse<u64>, u64, bool, u64) {
     let failed = failed_share(&variant.figures);
     let (some_failed, _) = failed_of(&variant.figures);
-    let lucky =
-        luck(variant).or(measure.guarantee.and_then(|name| verdict(variant, name)?.luck.as_ref())).is_some();
+    let own_luck = measure.guarantee.and_then(|name| verdict(variant, name)?.luck.as_ref());
+    let lucky = u8::from(luck(variant).is_some()) + u8::from(own_luck.is_some());
     let failed = if failed < FAILED_MIN { 0 } else { failed };
     let value = (measure.value)(variant);
     let is_tuned = |setting: &Setting| {

@@ -295,6 +295,21 @@ fn a_run_that_ended_before_its_sends_is_too_short_and_not_unavailable() {
 }
 
 #[test]
+fn a_variant_is_not_recommended_for_a_guarantee_that_it_did_not_test() {
+    let mut artifact = calm();
+    artifact.variants.truncate(2);
+    for (variant, skipped) in artifact.variants.iter_mut().zip([7, 0]) {
+        loses(variant, skipped, skipped);
+        variant.figures.lost = 0;
+        variant.verdicts[0].guarantee = "at-least-once-processing".to_owned();
+    }
+    assert!(headline(&artifact).sentence.starts_with("Use "));
+    artifact.variants[1].verdicts[0].outcome = Outcome::NotTested;
+    let sentence = headline(&artifact).sentence;
+    assert!(!sentence.starts_with("Use "), "{sentence}");
+}
+
+#[test]
 fn variants_that_lose_nothing_are_told_apart_by_what_groups_skip() {
     let mut artifact = calm();
     artifact.variants.truncate(2);

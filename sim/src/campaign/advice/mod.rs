@@ -164,7 +164,7 @@ fn without_trial(
     let most = result.totals.refusals.iter().max_by_key(|(_, sends)| **sends).map(|(why, _)| why.as_str());
     let remedy = problem.remedies.iter().find(|(why, _)| most.is_some_and(|most| most.contains(why)));
     if let Some((_, remedy)) = remedy {
-        return Some(format!("{remedy}. No other setting was tried."));
+        return Some(format!("{}. No other setting was tried.", remedy(plan)));
     }
     let too_soon = |summary: &&RunSummary| {
         let mut verdicts = problem.about.iter().filter_map(|guarantee| summary.judged(*guarantee));
@@ -346,7 +346,16 @@ impl Trial<'_> {
         let ended = |run: &Run| run.summary.acked > 0 && run.summary.abandoned.is_none();
         let is_there = |run: &Run| (self.problem.is_there)(&Case { summary: &run.summary });
         let has_ended = lost <= self.lost && runs.iter().all(ended);
-        let solved = has_ended && !runs.iter().any(is_there);
+        // A partition that nobody can read any more shows no loss either.
+        let is_hidden = |run: &Run| {
+            let first = self.problem.about.first().and_then(|guarantee| run.summary.judged(*guarantee));
+            first.is_some_and(|judged| matches!(judged.verdict, Verdict::NotTested { .. }))
+                && run
+                    .summary
+                    .judged(Guarantee::Recovers)
+                    .is_some_and(|judged| judged.verdict != Verdict::Held)
+        };
+        let solved = has_ended && !runs.iter().any(|run| is_there(run) || is_hidden(run));
         let is_sound = has_ended && unsent <= self.unsent && runs.iter().all(|run| !run.summary.uncommitted);
         Some(Tried { solved, is_sound, latency, outage, read_wait, standstill, unread })
     }

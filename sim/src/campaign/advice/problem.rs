@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
-use crate::scenario::Guarantee;
 use crate::scenario::plan::{Change, Commit};
+use crate::scenario::{Guarantee, Plan};
 
 /// The share of sends, in percent, from which on it is a problem that they fail.
 const FAILED_MIN: u64 = 1;
@@ -29,6 +29,26 @@ pub(super) enum Kind {
     Overload,
 }
 
+/// What helps in a scenario.
+type Remedy = fn(&Plan) -> &'static str;
+
+/// Brokers forget a `transactional.id` when it expires, or with the log that has it.
+fn against_forgotten_ids(plan: &Plan) -> &'static str {
+    let config = &plan.cluster.config.transaction;
+    let may_expire = config.id_expiration < plan.run.duration;
+    match (may_expire, config.state_log_replication_factor) {
+        (true, _) => {
+            "raise transactional.id.expiration.ms: the brokers forget ids that nobody has used for so long"
+        }
+        (false, ..3) => {
+            "keep the log of transactions on three brokers (transaction.state.log.replication.factor=3): the brokers have forgotten these ids"
+        }
+        (false, 3..) => {
+            "make a new producer after this error: the brokers have lost these ids with the log of transactions"
+        }
+    }
+}
+
 /// What can go wrong, with the settings that can prevent it.
 pub(super) struct Problem {
     /// What it is called: `lost records`.
@@ -37,7 +57,7 @@ pub(super) struct Problem {
     pub(super) about: &'static [Guarantee],
     pub(super) kind: Kind,
     /// Reasons of refusals that no setting of this list changes, and what helps instead.
-    pub(super) remedies: &'static [(&'static str, &'static str)],
+    pub(super) remedies: &'static [(&'static str, Remedy)],
     /// What is gone when it is solved.
     pub(super) solved: &'static str,
     pub(super) is_there: fn(&Case<'_>) -> bool,
@@ -173,6 +193,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
             ("min.insync.replicas=2", &[Change::Topic("min.insync.replicas", "2")]),
             LEDGER_ON_THREE,
             FLUSHED_BY_BROKERS,
+            ("auto.offset.reset=earliest", &[Change::Consumer("auto.offset.reset", "earliest")]),
         ],
     },
     Problem {
@@ -288,14 +309,10 @@ pub(super) const PROBLEMS: &[Problem] = &[
         about: &[],
         kind: Kind::Happens,
         remedies: &[
-            ("share transactional.id", "give each client a transactional.id of its own"),
-            (
-                "INVALID_PRODUCER_ID_MAPPING",
-                "keep the log of transactions on three brokers (transaction.state.log.replication.factor=3): the brokers have forgotten \
-                 these ids. Or raise transactional.id.expiration.ms, if nobody had used them for so long",
-            ),
-            ("quota", "raise the quota of these clients, or send less"),
-            ("INVALID_RECORD", "give the records keys: a compacted topic takes none without"),
+            ("share transactional.id", |_| "give each client a transactional.id of its own"),
+            ("INVALID_PRODUCER_ID_MAPPING", against_forgotten_ids),
+            ("quota", |_| "raise the quota of these clients, or send less"),
+            ("INVALID_RECORD", |_| "give the records keys: a compacted topic takes none without"),
         ],
         solved: "fewer than 1 % of the sends failed",
         costs_during_faults: true,

@@ -3,6 +3,7 @@
 mod anywhere;
 mod cli;
 mod examples;
+mod explanations;
 mod manual;
 mod serve;
 mod shards;

@@ -3,7 +3,7 @@
 //! Lag does not say it: faults make lag, too. So the work is counted: the records of a partition times the work on each, as a
 //! share of the time of the load. A member whose partitions need more than all of its time falls behind whatever else happens.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -118,8 +118,7 @@ pub(super) fn fell_behind(
     is_overloaded: bool,
 ) -> Option<u64> {
     let (start, end) = run.load();
-    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < end));
-    let calm = faults.map(|fault| fault.ended.unwrap_or(end)).fold(start, Instant::max);
+    let calm = last_fault_ended(run).map_or(start, |ended| ended.max(start));
     // A member that died in a fault is missed until its session has passed. An overloaded group needs no fault to fall behind.
     let calm = if is_overloaded { start } else { calm.max(moves::orphaned_until(group, plan, run, end)?) };
     if end.since(calm) < end.since(start) / 2 {
@@ -136,4 +135,25 @@ pub(super) fn fell_behind(
     let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
     // What came while a member works on its last poll is on its way.
     Some(if waited < POLL_MAX { 0 } else { behind })
+}
+
+/// Whether records wait in a partition of which the group has got none since the faults ended: it is not slow there, but still
+/// waits for something, such as an answer from a broker that lost its power.
+pub(super) fn still_waits(group: &Group<'_>, run: &RunOutcome) -> bool {
+    let end = run.load().1;
+    let Some(calm) = last_fault_ended(run).filter(|_| group.table.quota.is_none()) else { return false };
+    let given = group.lives.iter().flat_map(|life| {
+        let since = life.deliveries.iter().filter(|one| (calm..=end).contains(&one.at));
+        since.filter_map(|one| life.partition(one.partition))
+    });
+    let given: BTreeSet<&TopicPartition> = given.collect();
+    let mut others = group.partitions.iter().filter(|partition| !given.contains(partition));
+    others.any(|partition| Lag::in_partition(group, partition, &run.view).at(end) > 0)
+}
+
+/// When the faults of the load were over, if there were any.
+fn last_fault_ended(run: &RunOutcome) -> Option<Instant> {
+    let end = run.load().1;
+    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < end));
+    faults.map(|fault| fault.ended.unwrap_or(end)).max()
 }

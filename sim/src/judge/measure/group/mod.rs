@@ -236,8 +236,11 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     figures.lag_at_end = lag.steps.last().map(|step| step.records);
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
+    let still_waits =
+        figures.fell_behind > Some(0) && overload.is_none() && capacity::still_waits(group, run);
     figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
-    let is_not_why = deserted.last().is_some_and(|last| last.end == run.load().1)
+    let is_not_why = still_waits
+        || deserted.last().is_some_and(|last| last.end == run.load().1)
         || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);
     figures.too_slow_for = if is_not_why { Some(0) } else { figures.lag_at_end.max(figures.fell_behind) };
     figures
