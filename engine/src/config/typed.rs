@@ -186,7 +186,9 @@ impl BrokerConfig {
     /// `unclean.leader.election.interval.ms`. It is no field, because programs name all fields when they build this struct.
     pub(crate) fn unclean_leader_election_interval(&self) -> Duration {
         let defaults = Lookup { scope: Scope::Broker, given: &Properties::new() };
-        Lookup::new(Scope::Broker, &self.given).unwrap_or(defaults).millis("unclean.leader.election.interval.ms")
+        Lookup::new(Scope::Broker, &self.given)
+            .unwrap_or(defaults)
+            .millis("unclean.leader.election.interval.ms")
     }
 
     /// This configuration with settings that were changed while the cluster runs, the later layers over the earlier.
