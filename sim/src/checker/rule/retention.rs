@@ -85,7 +85,7 @@ impl FinishedRun<'_> {
                 matches!(&it.what, What::Event(Event::TransactionEnded { partition, at, .. }) if partition == wanted && *at >= deletion.log_start)
             });
             let markers = markers.count() as u64;
-            let (sends, sent) = before().filter(stays).fold((0, 0), |(sends, sent), send| (sends + 1, sent + bytes(send)));
+            let sent: u64 = before().filter(stays).map(bytes).sum();
             let left = sent + markers * MARKER_BYTES;
             if left >= limit {
                 return true;
@@ -94,6 +94,12 @@ impl FinishedRun<'_> {
             let appends = self.partition(wanted).into_iter().flat_map(|state| &state.appends);
             let newest = appends.take_while(|it| it.at <= deletion.at).map(|it| (it.batch.epoch, it.batch.last)).max();
             let offsets = newest.and_then(|(_, last)| u64::try_from(last.next().since(deletion.log_start)).ok());
+            // A send that still waited in its producer, or that nobody answered, may have had no offset.
+            let end = newest.map_or(deletion.log_start, |(_, last)| last.next());
+            let was_there = |send: &&Send| {
+                matches!(send.acknowledged(), Some((to, Some(at))) if to == wanted && (deletion.log_start..end).contains(&at))
+            };
+            let sends = before().filter(was_there).count() as u64;
             let copies = offsets.unwrap_or(0).saturating_sub(sends + markers);
             let may_be_copied = |send: &&Send| {
                 let writer = self.producer(send.record.producer).filter(|it| *it.topic == wanted.topic);
@@ -266,6 +272,23 @@ mod tests {
         assert!(allowed(false, 4));
         assert!(!allowed(false, 3), "there was room for it");
         assert!(!allowed(true, 4), "an idempotent producer leaves no copies");
+    }
+
+    #[test]
+    fn a_record_that_is_written_after_a_deletion_hides_no_copy() {
+        let mut sample = Sample::new();
+        sample.plan.producers[0].config.enable_idempotence = false;
+        sample.plan.topics[0].config.log.retention_bytes = 1500;
+        let (producer, partition) = (sample.producer(Acks::All), sample.partition.clone());
+        for offset in [0, 4, 5] {
+            sample.acked(producer, offset);
+        }
+        (0..=4).for_each(|offset| sample.append(1, offset, offset, 0, true));
+        sample.event(1, Event::LogStart { partition: partition.clone(), log_start: Offset(1) });
+        let run = sample.outcome();
+        let send = &run.history.sends[0][0];
+        // It takes both sends and three copies, of 328 bytes each, to reach the limit.
+        assert!(run.finished(&sample.plan).retention(&partition, Offset(0), send).is_some());
     }
 
     fn setting(verdict: &Verdict) -> &str {
