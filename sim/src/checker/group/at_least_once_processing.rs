@@ -24,7 +24,7 @@ use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::succession::Succession;
 use super::{Group, groups};
-use crate::evidence::history::{Delivery, PositionReset, Progress, RecordId, Send};
+use crate::evidence::history::{Progress, RecordId, Send};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -159,10 +159,8 @@ fn last_of_keys_jumped_over(
     group: &Group<'_>,
     partition: &TopicPartition,
 ) -> Vec<(Offset, Option<RecordId>)> {
-    let jumps = group.lives.iter().flat_map(|life| {
-        let here = life.resets.iter().filter(|reset| life.partition(reset.partition) == Some(partition));
-        here.map(|reset| reset.from.unwrap_or(Offset::ZERO)..reset.to)
-    });
+    let resets = group.lives.iter().flat_map(|life| life.resets_in(partition));
+    let jumps = resets.map(|reset| reset.from.unwrap_or(Offset::ZERO)..reset.to);
     let jumps: Vec<_> = jumps.filter(|jump| !jump.is_empty()).collect();
     if jumps.is_empty() {
         return Vec::new();
@@ -225,17 +223,9 @@ impl Passed {
         partition: &TopicPartition,
         view: &ClusterView,
     ) -> Passed {
-        let deliveries = || {
-            group.lives.iter().flat_map(|life| {
-                let own = move |delivery: &&Delivery| life.partition(delivery.partition) == Some(partition);
-                life.deliveries.iter().filter(own)
-            })
-        };
+        let deliveries = || group.deliveries_of(partition).map(|(_, delivery)| delivery);
         let jumps = || {
-            group.lives.iter().flat_map(|life| {
-                let here = move |reset: &&PositionReset| life.partition(reset.partition) == Some(partition);
-                life.resets.iter().filter(here).map(|reset| (reset.at, reset.to))
-            })
+            group.lives.iter().flat_map(|life| life.resets_in(partition)).map(|reset| (reset.at, reset.to))
         };
         let (first, placed) = match group.table.config.auto_offset_reset {
             OffsetReset::Earliest => (Some(Offset::ZERO), None),
@@ -245,15 +235,10 @@ impl Passed {
                 (positions().map(|(_, offset)| offset).min(), positions().map(|(at, _)| at).min())
             }
         };
-        let in_work = group.lives.iter().filter(|life| life.ended.is_none()).flat_map(|life| {
-            let own = move |delivery: &&Delivery| {
-                let owned = life.ownerships.get(delivery.ownership as usize);
-                let is_kept = owned.is_some_and(|owned| owned.until.is_none());
-                is_kept
-                    && delivery.processed.is_none()
-                    && life.partition(delivery.partition) == Some(partition)
-            };
-            life.deliveries.iter().filter(own).map(|delivery| (delivery.offset, delivery.record))
+        let in_work = group.deliveries_of(partition).filter(|(life, delivery)| {
+            let owned = life.ownerships.get(delivery.ownership as usize);
+            let is_kept = life.ended.is_none() && owned.is_some_and(|owned| owned.until.is_none());
+            is_kept && delivery.processed.is_none()
         });
         let done = || deliveries().filter(|delivery| delivery.processed.is_some());
         let end = steps(group, partition).into_iter().map(|(_, offset)| offset).max().unwrap_or(Offset::ZERO);
@@ -262,7 +247,7 @@ impl Passed {
             placed,
             end,
             given: deliveries().map(|delivery| (delivery.offset, delivery.record)).collect(),
-            in_work: in_work.collect(),
+            in_work: in_work.map(|(_, delivery)| (delivery.offset, delivery.record)).collect(),
             processed: done().map(|delivery| (delivery.offset, delivery.record)).collect(),
         }
     }
@@ -287,17 +272,15 @@ impl Passed {
 /// Where a group came in a partition, and when: by what it finished, by what it committed, and by where it began anew.
 fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
     let owners = &Succession::of(group, partition);
-    let of_lives = group.lives.iter().flat_map(|life| {
-        let counts =
-            move |index: u32, at| life.partition(index) == Some(partition) && !owners.has_lost(life, at);
-        let done = life.deliveries.iter().filter(move |one| counts(one.partition, one.at));
-        let resets = life.resets.iter().filter(move |one| counts(one.partition, one.at));
-        let done = done.filter_map(|one| Some((one.processed?, one.offset.next())));
-        done.chain(resets.map(|one| (one.at, one.to)))
-    });
+    let given = group.deliveries_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
+    let done = given.filter_map(|(_, one)| Some((one.processed?, one.offset.next())));
+    let resets = group
+        .lives
+        .iter()
+        .flat_map(|life| life.resets_in(partition).filter(move |one| !owners.has_lost(life, one.at)));
     let commits = group.view.into_iter().flat_map(|view| &view.commits);
     let commits = commits.filter(|one| one.partition == *partition).map(|one| (one.at, one.offset));
-    of_lives.chain(commits).collect()
+    done.chain(resets.map(|one| (one.at, one.to))).chain(commits).collect()
 }
 
 fn progress(group: &Group<'_>, partition: &TopicPartition) -> Progress {
@@ -316,9 +299,9 @@ fn never_placed(
     let ends = &view.partitions.get(partition)?.readable;
     let got = group.lives.iter().filter_map(|life| {
         let is_it = |index: u32| life.partition(index) == Some(partition);
-        let is_placed = life.resets.iter().any(|reset| is_it(reset.partition))
-            || life.deliveries.iter().any(|delivery| is_it(delivery.partition));
         let owned = life.ownerships.iter().find(|owned| is_it(owned.partition))?;
+        let is_placed = life.resets_in(partition).next().is_some()
+            || group.deliveries_of(partition).any(|(given_to, _)| std::ptr::eq(given_to, *life));
         (!is_placed && life.ended.is_some()).then_some(owned.from)
     });
     let at = got.min()?;

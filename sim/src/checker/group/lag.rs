@@ -169,7 +169,15 @@ impl Lag {
 
     /// The lag of a group in one of its partitions.
     pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition, view: &ClusterView) -> Lag {
-        Lag::of(&Group { partitions: vec![partition.clone()], lives: group.lives.clone(), ..*group }, view)
+        Lag::of(
+            &Group {
+                partitions: vec![partition.clone()],
+                lives: group.lives.clone(),
+                deliveries: group.deliveries.clone(),
+                ..*group
+            },
+            view,
+        )
     }
 
     /// Records that waited at a time.
@@ -262,10 +270,7 @@ fn start(group: &Group<'_>, partition: &TopicPartition) -> Offset {
     if group.table.config.auto_offset_reset == OffsetReset::Earliest {
         return Offset::ZERO;
     }
-    let deliveries = group.lives.iter().flat_map(|life| {
-        life.deliveries.iter().filter(move |delivery| life.partition(delivery.partition) == Some(partition))
-    });
-    let first = deliveries.map(|delivery| delivery.offset).min();
+    let first = group.deliveries_of(partition).map(|(_, delivery)| delivery.offset).min();
     // Without a position, and without a rule for where to begin, everything waits.
     let never = if group.table.config.auto_offset_reset == OffsetReset::None { 0 } else { i64::MAX };
     first.unwrap_or(Offset(never))

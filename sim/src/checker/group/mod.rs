@@ -19,13 +19,15 @@ mod standstill;
 mod succession;
 pub mod zombie_commit_fenced;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
-use crate::evidence::history::{History, MemberLife};
+use crate::evidence::history::{Delivery, History, MemberLife};
 use crate::evidence::view::{ClusterView, GroupView};
 use crate::scenario::Plan;
 use crate::scenario::plan::ConsumerPlan;
@@ -44,6 +46,9 @@ const SLACK: Duration = Duration::from_secs(5);
 /// What JoinGroup may take longer than a rebalance does (Kafka's constant of that name).
 const JOIN_GROUP_TIMEOUT_LAPSE: Duration = Duration::from_secs(5);
 
+/// For each partition its deliveries: the number of the life, and that within the life.
+type Deliveries = BTreeMap<TopicPartition, Vec<(usize, usize)>>;
+
 /// A group with everything known of it.
 pub(crate) struct Group<'a> {
     /// Its id.
@@ -56,6 +61,29 @@ pub(crate) struct Group<'a> {
     pub(crate) view: Option<&'a GroupView>,
     /// Every partition of its subscription.
     pub(crate) partitions: Vec<TopicPartition>,
+    /// Worked out when it is first needed, and shared with views of single partitions.
+    deliveries: Rc<OnceCell<Deliveries>>,
+}
+
+impl<'a> Group<'a> {
+    /// What its members were given of one partition, life by life.
+    pub(crate) fn deliveries_of(
+        &self,
+        partition: &TopicPartition,
+    ) -> impl Iterator<Item = (&'a MemberLife, &'a Delivery)> {
+        let all = self.deliveries.get_or_init(|| {
+            let mut all: BTreeMap<&TopicPartition, Vec<_>> = BTreeMap::new();
+            for (of, life) in self.lives.iter().enumerate() {
+                for (number, one) in life.deliveries.iter().enumerate() {
+                    let Some(partition) = life.partition(one.partition) else { continue };
+                    all.entry(partition).or_default().push((of, number));
+                }
+            }
+            all.into_iter().map(|(partition, own)| (partition.clone(), own)).collect()
+        });
+        let own = all.get(partition).into_iter().flatten();
+        own.map(|&(of, number)| (self.lives[of], &self.lives[of].deliveries[number]))
+    }
 }
 
 impl Group<'_> {
@@ -109,6 +137,7 @@ pub(crate) fn groups<'a>(
             lives: history.members.iter().filter(|life| life.group == group.id).collect(),
             view: view.groups.get(&group.id),
             partitions: partitions.collect(),
+            deliveries: Rc::default(),
         })
     })
 }

@@ -41,9 +41,7 @@ impl FinishedRun<'_> {
     /// it was read back before: a process that dies alone loses nothing that it has acknowledged. There may be several
     /// boots in between, none of which came far enough to have the replica.
     fn power_failed_before(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> bool {
-        let happenings = self.view.happenings.iter().rev();
-        let before = happenings.filter(|it| it.node == Some(broker) && it.at <= at);
-        for happening in before {
+        for happening in self.past_of_replica(wanted, broker, at) {
             match &happening.what {
                 What::PowerLost => return true,
                 What::Event(Event::Recovered { partition, .. })
@@ -73,9 +71,9 @@ impl FinishedRun<'_> {
         log: &TopicPartition,
         broker: NodeId,
     ) -> impl Iterator<Item = (Instant, DiskFaultKind)> {
-        let name = format!("broker {broker}");
         self.faults.iter().filter_map(move |fault| {
             let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
+            let name = format!("broker {broker}");
             let here =
                 matches!(disk.kind, DiskFaultKind::FsyncError { .. } | DiskFaultKind::FsyncLies { .. })
                     && disk.partition.as_ref().is_none_or(|only| only == log)
@@ -102,9 +100,9 @@ impl FinishedRun<'_> {
         broker: NodeId,
         time: RangeInclusive<Instant>,
     ) -> Option<FileLossKind> {
-        let name = format!("broker {broker}");
         self.faults.iter().find_map(|fault| {
             let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
+            let name = format!("broker {broker}");
             let here = loss.partition.as_ref().is_none_or(|only| only == partition)
                 && fault.targets.contains(&name)
                 && fault.began.is_some_and(|began| time.contains(&began));
@@ -117,8 +115,8 @@ impl FinishedRun<'_> {
         if self.plan.protocol.last_resort == LastResort::LongestLog {
             return None;
         }
-        let happenings = || self.view.happenings.iter();
-        let own = happenings().rev().filter(|it| it.node == Some(cut.broker) && it.at < cut.at);
+        let happenings = || self.happenings_of(wanted).iter();
+        let own = self.past_of_replica(wanted, cut.broker, cut.at).filter(|it| it.at < cut.at);
         let down = own.take_while(
             |it| !matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted),
         );
@@ -193,13 +191,8 @@ impl FinishedRun<'_> {
             .map(|cut| {
                 let (offset, epoch) =
                     batch_of(cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
-                let later = state.appends.partition_point(|append| append.at <= cut.at);
-                let mut copied =
-                    state.appends.iter().skip(later).filter(|append| append.broker == cut.broker);
-                let again = copied.find(|append| {
-                    holds(&append.batch, offset, epoch) || epoch.is_none() && offset < append.batch.base
-                });
-                let until = again.map_or(Instant::from_nanos(u64::MAX), |again| again.at);
+                let again = self.copied_again(partition, cut, offset, epoch);
+                let until = again.unwrap_or(Instant::from_nanos(u64::MAX));
                 (cut, self.stopped_before(partition, cut), until)
             })
             .collect();
@@ -230,13 +223,35 @@ impl FinishedRun<'_> {
         lost.map(|lost| LostCopies { trusted, at: most, ..lost })
     }
 
+    /// When a replica had the batch at `offset` again after a cut. If its epoch is not known, any batch from there on counts.
+    fn copied_again(
+        &self,
+        partition: &TopicPartition,
+        cut: &Cut,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> Option<Instant> {
+        let is_own = |append: &&Append| append.broker == cut.broker && cut.at < append.at;
+        let again = match epoch {
+            Some(epoch) => self
+                .appends_at(partition, offset)
+                .into_iter()
+                .filter(is_own)
+                .find(|it| it.batch.epoch == epoch),
+            None => {
+                let all = &self.partition(partition)?.appends;
+                let later = all.iter().skip(all.partition_point(|append| append.at <= cut.at));
+                later.filter(is_own).find(|append| offset <= append.batch.last)
+            }
+        };
+        again.map(|append| append.at)
+    }
+
     /// When the process stopped whose successor found that records were gone; there may have been others in between that did
     /// not come far enough to look.
     fn stopped_before(&self, wanted: &TopicPartition, cut: &Cut) -> Instant {
-        let before = self.view.happenings.iter().rev();
-        let before = before.filter(|it| it.node == Some(cut.broker) && it.at <= cut.at);
         let mut stopped = cut.at;
-        for happening in before {
+        for happening in self.past_of_replica(wanted, cut.broker, cut.at) {
             match &happening.what {
                 What::Crashed | What::PowerLost => stopped = happening.at,
                 What::Event(Event::Recovered { partition, .. })
@@ -254,7 +269,7 @@ impl FinishedRun<'_> {
     /// been in sync.
     fn replicas_at(&self, wanted: &TopicPartition, at: Instant) -> Option<usize> {
         let mut replicas: Option<BTreeSet<NodeId>> = None;
-        for happening in self.view.happenings.iter().take_while(|it| it.at <= at) {
+        for happening in self.happenings_of(wanted).iter().take_while(|it| it.at <= at) {
             let What::Event(event) = &happening.what else { continue };
             match event {
                 Event::LeaderElected { partition, isr, reason: ElectionReason::Created, .. }
@@ -280,6 +295,17 @@ impl FinishedRun<'_> {
     /// machines or rotted. Fewer are never too many: a replica that has left the ISR is still eligible to lead while
     /// the ISR is below the minimum (KIP-966).
     pub(super) fn too_many_copies_lost(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> Option<Excuse> {
+        let place = (partition.clone(), offset, epoch);
+        let mut known = self.known.copies_lost.borrow_mut();
+        known.entry(place).or_insert_with(|| self.excuse_lost_copies(partition, offset, epoch)).clone()
+    }
+
+    fn excuse_lost_copies(
         &self,
         partition: &TopicPartition,
         offset: Offset,
@@ -351,7 +377,7 @@ impl FinishedRun<'_> {
 
     /// How far compaction had come at a time.
     pub(super) fn compacted_before(&self, wanted: &TopicPartition, at: Instant) -> Offset {
-        let earlier = self.view.happenings.iter().take_while(|happening| happening.at <= at);
+        let earlier = self.happenings_of(wanted).iter().take_while(|happening| happening.at <= at);
         let ends = earlier.filter_map(|happening| match &happening.what {
             What::Event(Event::Compacted { partition, to, .. }) if partition == wanted => Some(*to),
             _ => None,
@@ -407,7 +433,7 @@ impl FinishedRun<'_> {
         min: usize,
     ) -> Option<Excuse> {
         let state = self.partition(wanted)?;
-        let happenings = || self.view.happenings.iter();
+        let happenings = || self.happenings_of(wanted).iter();
         let mut elections = happenings().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected {
                 partition,
@@ -427,11 +453,12 @@ impl FinishedRun<'_> {
             // was written: a deposed leader goes on writing at offsets that its successor has used.
             let is_own = |cut: &&Cut| cut.broker == leader && cut.why == LOST_AT_RESTART && cut.at <= elected;
             let mut own = state.cuts.iter().rev().filter(is_own).flat_map(|cut| &cut.lost);
-            let all = earlier().map(|it| &it.batch).filter(|batch| holds(batch, offset, epoch));
+            let mut copies = self.appends_at(wanted, offset);
+            copies.retain(|append| append.at <= elected);
+            let all = copies.iter().map(|it| &it.batch).filter(|batch| holds(batch, offset, epoch));
             let stood = own.find(|batch| holds(batch, offset, epoch));
             let epoch = stood.or_else(|| all.max_by_key(|batch| batch.epoch)).map(|batch| batch.epoch);
-            let copies: Vec<&Append> =
-                earlier().filter(|it| epoch.is_some() && holds(&it.batch, offset, epoch)).collect();
+            copies.retain(|it| Some(it.batch.epoch) == epoch);
             let Some(written) = copies.first() else { return false };
             let stops = happenings().filter(|it| {
                 written.at <= it.at && it.at <= elected && matches!(it.what, What::Crashed | What::PowerLost)

@@ -113,10 +113,7 @@ fn went_on_at_the_end(
 /// The first time that a position was set behind the record, from before it or from nowhere. Not if another one stood there then.
 fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a PositionReset> {
     let lives = run.history.members.iter().filter(|life| life.group == one.group);
-    let jumps = lives.flat_map(|life| {
-        let here = move |reset: &&PositionReset| life.partition(reset.partition) == Some(&one.partition);
-        life.resets.iter().filter(here)
-    });
+    let jumps = lives.flat_map(|life| life.resets_in(&one.partition));
     let over =
         |jump: &&PositionReset| jump.to > one.offset && jump.from.is_none_or(|from| from <= one.offset);
     let was_there =
@@ -159,9 +156,7 @@ pub(super) fn began_again_after_expiry(
     time: &RangeInclusive<Instant>,
 ) -> Option<Excuse> {
     let lives = run.history.members.iter().filter(|life| life.group == group);
-    let resets = lives.flat_map(|life| {
-        life.resets.iter().filter(|reset| life.partition(reset.partition) == Some(partition))
-    });
+    let resets = lives.flat_map(|life| life.resets_in(partition));
     let mut anew =
         resets.filter(|reset| reset.from.is_none() && reset.to <= offset && time.contains(&reset.at));
     let gone = anew.find_map(|reset| expired_while_empty(run, group, partition, *time.start()..=reset.at))?;

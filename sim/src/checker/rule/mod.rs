@@ -8,6 +8,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -21,6 +22,7 @@ mod coordinator;
 mod copies;
 mod expiration;
 pub(super) mod group;
+mod index;
 mod marker;
 mod operator;
 mod quorum;
@@ -80,6 +82,12 @@ type Shifted = Vec<RangeInclusive<Offset>>;
 /// A record that a client got: at which offset, and when. The final read has no time.
 type Got = (Offset, Option<RecordId>, Option<Instant>);
 
+/// An offset of a partition, and the epoch of the record there if it is known.
+type Place = (TopicPartition, Offset, Option<LeaderEpoch>);
+
+/// What the members of each group were given at each offset of each partition.
+type Given<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<Option<RecordId>>>;
+
 /// What rules have worked out of a run. There may be a violation for each of its records: what takes a walk through all of
 /// them is done once.
 #[derive(Clone, Debug, Default)]
@@ -96,6 +104,14 @@ pub struct Known<'a> {
     shifted: OnceCell<Vec<(TopicPartition, Shifted)>>,
     /// All that clients got of each partition, by offset.
     got: OnceCell<BTreeMap<&'a TopicPartition, Vec<Got>>>,
+    /// The happenings of each partition.
+    happenings: OnceCell<index::ByPartition<'a>>,
+    /// The appends of the partitions that were asked about.
+    appends: RefCell<BTreeMap<&'a TopicPartition, index::ByOffset>>,
+    /// Whether too many copies were lost of a place. After each loss its offset is another record's.
+    copies_lost: RefCell<BTreeMap<Place, Option<Excuse>>>,
+    /// What groups were given.
+    given: OnceCell<Given<'a>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
 }

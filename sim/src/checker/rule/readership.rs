@@ -22,11 +22,8 @@ impl FinishedRun<'_> {
         let mut found = Readership::new();
         for group in groups(self.plan, self.history, self.view) {
             for partition in &group.partitions {
-                let processed = group.lives.iter().flat_map(|life| {
-                    let own =
-                        life.deliveries.iter().filter(|one| life.partition(one.partition) == Some(partition));
-                    own.filter(|one| one.processed.is_some()).filter_map(|one| one.record)
-                });
+                let processed =
+                    group.deliveries_of(partition).filter_map(|(_, one)| one.processed.and(one.record));
                 found.entry(partition.clone()).or_default().push(processed.collect());
             }
         }

@@ -18,7 +18,7 @@ use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{Acknowledgement, What, holds};
+use crate::evidence::view::{Acknowledgement, What};
 use crate::scenario::Plan;
 use crate::scenario::plan::Writer;
 
@@ -88,7 +88,7 @@ fn below_an_older_start(
     own: LeaderEpoch,
 ) -> Option<Excuse> {
     let state = run.partition(wanted)?;
-    let happenings = || run.view.happenings.iter();
+    let happenings = || run.happenings_of(wanted).iter();
     let later_leaders = happenings().filter(|it| {
         matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > own)
     });
@@ -136,8 +136,7 @@ fn older_batch(
 ) -> Option<Instant> {
     let given = run.acknowledgements(partition, offset, send).next()?;
     let epoch = run.epoch_of_batch(partition, offset, given);
-    let first =
-        run.partition(partition)?.appends.iter().find(|append| holds(&append.batch, offset, Some(epoch)))?;
+    let first = run.appends_at(partition, offset).into_iter().find(|append| append.batch.epoch == epoch)?;
     Some(first.at).filter(|written| *written < send.invoked)
 }
 
@@ -180,7 +179,7 @@ fn leader_gave_up(
     offset: Offset,
     given: &Acknowledgement,
 ) -> bool {
-    let deposed = run.view.happenings.iter().any(|happening| match &happening.what {
+    let deposed = run.happenings_of(wanted).iter().any(|happening| match &happening.what {
         What::Event(Event::LeaderElected { partition, leader: Some(leader), epoch, .. }) => {
             partition == wanted && *epoch > given.epoch && *leader != given.broker
         }
@@ -288,7 +287,7 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
 /// epochs with its records, so a follower that comes later does not cut its own batch there. If it leads, it knows the retry.
 fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
     let state = run.partition(wanted)?;
-    let here = state.appends.iter().filter(|append| holds(&append.batch, offset, None));
+    let here = run.appends_at(wanted, offset).into_iter();
     let newest = here.map(|append| append.batch.epoch).max()?;
     let deleted = state.deletions.iter().find(|one| one.took(offset) == Some(newest))?.at;
     let was_too_late = |given: &Acknowledgement| {
@@ -312,9 +311,8 @@ fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: 
 
 /// Whether a later leader had the record at its offset again, and all that had stood there in between may be gone.
 fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
-    let state = run.partition(wanted)?;
     let own = run.epoch_of_batch(wanted, offset, run.acknowledgements(wanted, offset, send).next()?);
-    let here = state.appends.iter().filter(|append| holds(&append.batch, offset, None));
+    let here = run.appends_at(wanted, offset).into_iter();
     let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
     between.last().filter(|newest| led_with(run, wanted, offset, (own, **newest)))?;
     let excuses = between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch)));
@@ -343,7 +341,7 @@ fn led_with(
     (old, new): (LeaderEpoch, LeaderEpoch),
 ) -> bool {
     let Some(state) = run.partition(wanted) else { return false };
-    run.view.happenings.iter().any(|it| {
+    run.happenings_of(wanted).iter().any(|it| {
         matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > new)
             && it.node.and_then(|node| state.held(node, offset, it.at)).is_some_and(|had| had.batch.epoch == old)
     })

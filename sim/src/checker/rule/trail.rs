@@ -9,6 +9,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
+use super::Given;
 use crate::evidence::history::{RecordId, Send, Transaction};
 use crate::evidence::view::{Acknowledgement, Append, PartitionView, What, holds};
 use crate::scenario::plan::Writer;
@@ -48,6 +49,27 @@ impl<'a> FinishedRun<'a> {
         });
         let there = all.get(&(partition, offset)).into_iter().flatten().copied();
         there.filter(|result| !self.history.is_made_of_another(*result, record)).collect()
+    }
+
+    /// Whether a member of a group was given this record at a place. One that is not known may be any.
+    pub(super) fn was_given(
+        &self,
+        group: &str,
+        (partition, offset): (&TopicPartition, Offset),
+        record: Option<RecordId>,
+    ) -> bool {
+        let all = self.known.given.get_or_init(|| {
+            let mut all = Given::new();
+            for life in &self.history.members {
+                for one in &life.deliveries {
+                    let Some(partition) = life.partition(one.partition) else { continue };
+                    all.entry((&life.group, partition, one.offset)).or_default().push(one.record);
+                }
+            }
+            all
+        });
+        let mut there = all.get(&(group, partition, offset)).into_iter().flatten();
+        there.any(|given| given.zip(record).is_none_or(|(given, record)| given == record))
     }
 
     /// Whether a record got its offset after a time, in a log that had lost what stood there before.
@@ -151,8 +173,7 @@ impl<'a> FinishedRun<'a> {
 
     /// The leader that a replica followed at a time.
     pub(super) fn followed(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> Option<NodeId> {
-        let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(broker) && it.at <= at);
-        own.find_map(|happening| match &happening.what {
+        self.past_of_replica(wanted, broker, at).find_map(|happening| match &happening.what {
             What::Event(Event::BecameFollower { partition, leader, .. }) if partition == wanted => {
                 Some(*leader)
             }

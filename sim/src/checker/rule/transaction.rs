@@ -226,19 +226,12 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         if gone.is_some() {
             return gone;
         }
-        let was_given = run.history.members.iter().filter(|life| life.group == group.id).any(|life| {
-            let mut given = life.deliveries.iter().filter(|given| {
-                given.offset == offset
-                    && given.record.zip(one.record).is_none_or(|(given, record)| given == record)
-            });
-            given.any(|given| life.partition(given.partition) == Some(&one.place.0))
-        });
         let skipped = Unprocessed {
             group: group.id.clone(),
             partition: partition.clone(),
             offset,
             record: one.record,
-            was_given,
+            was_given: run.was_given(&group.id, (partition, offset), one.record),
             passed: None,
         };
         if let Some(excuse) = super::group::unprocessed(run, &skipped) {

@@ -12,7 +12,7 @@ use crate::evidence::view::What;
 impl FinishedRun<'_> {
     /// The unclean elections of the partition, the last first: their epochs and times.
     fn unclean_elections(&self, wanted: &TopicPartition) -> impl Iterator<Item = (LeaderEpoch, Instant)> {
-        self.view.happenings.iter().rev().filter_map(move |happening| match &happening.what {
+        self.happenings_of(wanted).iter().rev().filter_map(move |happening| match &happening.what {
             What::Event(Event::LeaderElected {
                 partition, epoch, reason: ElectionReason::Unclean, ..
             }) if partition == wanted => Some((*epoch, happening.at)),
@@ -50,8 +50,8 @@ impl FinishedRun<'_> {
         let (wanted, offset, at) = (read.partition.as_ref()?, read.offset?, read.at?);
         let moves = &self.partition(wanted)?.high_watermarks;
         let passed = moves.iter().find(|one| one.at <= at && one.to > offset)?;
-        let happenings = || self.view.happenings.iter();
-        let mut own = happenings().rev().filter(|it| it.node == Some(passed.broker) && it.at <= passed.at);
+        let happenings = || self.happenings_of(wanted).iter();
+        let mut own = self.past_of_replica(wanted, passed.broker, passed.at);
         let led = own.find_map(|it| match &it.what {
             What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted => Some(*epoch),
             _ => None,

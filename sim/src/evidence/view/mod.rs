@@ -234,6 +234,10 @@ pub struct Deletion {
 impl Deletion {
     /// The epoch of the record that it took at an offset.
     pub(crate) fn took(&self, offset: Offset) -> Option<LeaderEpoch> {
+        if self.log_start <= offset {
+            // So it is with all deletions before a record, and each record asks them all.
+            return None;
+        }
         self.taken.iter().find(|(_, offsets)| offsets.contains(&offset)).map(|(epoch, _)| *epoch)
     }
 }
@@ -440,14 +444,14 @@ impl PartitionView {
         if committed.isr.len() < min {
             return;
         }
-        let Some((_, leader)) = self.legitimate_leader() else { return };
+        let Some((broker, leader)) = self.legitimate_leader() else { return };
         if leader.high_watermark <= self.true_high_watermark {
             return;
         }
         let high_watermark = leader.high_watermark;
         let from = leader.batches_before(self.true_high_watermark);
-        let fresh: Vec<BatchId> = leader.log.get(from..).unwrap_or_default().to_vec();
-        self.committed_log.extend(fresh.into_iter().take_while(|batch| batch.last < high_watermark));
+        let fresh = self.replicas[&broker].log.iter().skip(from);
+        self.committed_log.extend(fresh.take_while(|batch| batch.last < high_watermark));
         self.true_high_watermark = high_watermark;
     }
 }

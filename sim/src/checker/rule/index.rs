@@ -1,0 +1,140 @@
+//! Finds what rules ask about one partition without a walk through the whole run. They ask once for each lost record, and a long
+//! run loses hundreds of thousands.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
+
+use super::super::FinishedRun;
+use crate::evidence::view::{Append, Happening, What, partition_of};
+
+/// The happenings of a run, by partition.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ByPartition<'a> {
+    own: BTreeMap<&'a TopicPartition, Vec<&'a Happening>>,
+    /// The ends of processes, which every partition has among its own.
+    stops: Vec<&'a Happening>,
+}
+
+impl<'a> ByPartition<'a> {
+    fn of(happenings: &'a [Happening]) -> ByPartition<'a> {
+        let ByPartition { mut own, mut stops } = ByPartition::default();
+        for happening in happenings {
+            match &happening.what {
+                What::Event(Event::TransactionEnded { .. } | Event::Deduplicated { .. }) => {}
+                What::Event(event) if let Some(partition) = partition_of(event) => {
+                    own.entry(partition).or_insert_with(|| stops.clone()).push(happening);
+                }
+                What::Crashed | What::Stopped | What::PowerLost => {
+                    own.values_mut().chain([&mut stops]).for_each(|list| list.push(happening));
+                }
+                _ => {}
+            }
+        }
+        ByPartition { own, stops }
+    }
+}
+
+/// The numbers of a partition's appends, by their first offsets. Each has the highest offset that it or one before it reaches.
+#[derive(Clone, Debug)]
+pub(super) struct ByOffset(Vec<(usize, Offset)>);
+
+impl ByOffset {
+    fn of(appends: &[Append]) -> ByOffset {
+        let mut sorted: Vec<_> = appends.iter().map(|append| append.batch.last).enumerate().collect();
+        sorted.sort_by_key(|(number, _)| appends[*number].batch.base);
+        let mut highest = Offset::NONE;
+        for (_, reached) in &mut sorted {
+            highest = highest.max(*reached);
+            *reached = highest;
+        }
+        ByOffset(sorted)
+    }
+
+    fn at<'a>(&self, appends: &'a [Append], offset: Offset) -> Vec<&'a Append> {
+        let reaching = self.0[self.0.partition_point(|(_, reached)| *reached < offset)..].iter();
+        let begun =
+            reaching.map(|(number, _)| *number).take_while(|number| appends[*number].batch.base <= offset);
+        let mut numbers: Vec<usize> = begun.filter(|number| offset <= appends[*number].batch.last).collect();
+        numbers.sort_unstable();
+        numbers.into_iter().map(|number| &appends[number]).collect()
+    }
+}
+
+impl<'a> FinishedRun<'a> {
+    /// What happened to a partition, and every end of a process, in order. Without markers and recognised retries: there may be
+    /// one for each record.
+    pub(super) fn happenings_of(&self, partition: &TopicPartition) -> &[&'a Happening] {
+        let all = self.known.happenings.get_or_init(|| ByPartition::of(&self.view.happenings));
+        all.own.get(partition).unwrap_or(&all.stops)
+    }
+
+    /// Those of them that one broker had by a time, the last first.
+    pub(super) fn past_of_replica(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        until: Instant,
+    ) -> impl Iterator<Item = &'a Happening> {
+        let all = self.happenings_of(partition);
+        let past = all[..all.partition_point(|it| it.at <= until)].iter().rev().copied();
+        past.filter(move |it| it.node == Some(broker))
+    }
+
+    /// Every append of a batch that holds an offset, on any replica and in any epoch, by time.
+    pub(super) fn appends_at(&self, partition: &TopicPartition, offset: Offset) -> Vec<&'a Append> {
+        let Some((name, state)) = self.view.partitions.get_key_value(partition) else { return Vec::new() };
+        let mut known = self.known.appends.borrow_mut();
+        known.entry(name).or_insert_with(|| ByOffset::of(&state.appends)).at(&state.appends, offset)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::checker::sample::Sample;
+    use crate::evidence::view::holds;
+
+    proptest! {
+        #[test]
+        fn appends_at_an_offset_are_those_that_a_walk_finds(
+            batches in prop::collection::vec((1..4, 0..40_i64, 0..15_i64), 0..30),
+        ) {
+            let mut sample = Sample::new();
+            for (epoch, (broker, base, more)) in (1..).zip(batches) {
+                sample.append(broker, base, base + more, epoch, false);
+            }
+            let (run, all) = (sample.finished(), &sample.view.partitions[&sample.partition].appends);
+            for offset in (0..56).map(Offset) {
+                let walked: Vec<&Append> = all.iter().filter(|it| holds(&it.batch, offset, None)).collect();
+                prop_assert_eq!(run.appends_at(&sample.partition, offset), walked);
+            }
+        }
+    }
+
+    #[test]
+    fn a_replica_has_the_stops_of_its_broker_and_nothing_of_other_partitions() {
+        let mut sample = Sample::new();
+        let [one, other, unheard] = [7, 8, 9].map(|index| TopicPartition::new("orders", index));
+        let recovered =
+            |partition: &TopicPartition| Event::Recovered { partition: partition.clone(), end: Offset::ZERO };
+        sample.process(1, What::PowerLost);
+        sample.event(1, recovered(&one));
+        sample.event(1, recovered(&other));
+        sample.process(2, What::Stopped);
+        sample.process(1, What::Crashed);
+        let until = sample.view.happenings.last().expect("the crash").at;
+        sample.tick();
+        sample.process(1, What::Stopped);
+        let run = sample.finished();
+        let past =
+            |of| run.past_of_replica(of, NodeId(1), until).map(|it| it.what.clone()).collect::<Vec<_>>();
+        assert_eq!(past(&one), [What::Crashed, What::Event(recovered(&one)), What::PowerLost]);
+        assert_eq!(past(&unheard), [What::Crashed, What::PowerLost]);
+    }
+}
