@@ -1,5 +1,6 @@
 //! How far the consumers of a run were behind, at the end of each window, and when they had caught up after a fault.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use tribunal_engine::id::TopicPartition;
@@ -39,24 +40,34 @@ fn acknowledged(run: &RunOutcome) -> BTreeMap<&TopicPartition, Vec<(Instant, i64
     acknowledged
 }
 
-/// When every consumer had read, on the partitions a fault hit, what was acknowledged when writes went on.
-pub(super) fn caught_up(run: &RunOutcome, recovery: &FaultRecovery) -> Option<Instant> {
-    let until = recovery.first_ack?;
-    let acknowledged = acknowledged(run);
-    let mut last = None;
-    for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
-        for (index, name) in reader.partitions.iter().enumerate() {
-            let Some(acks) = acknowledged.get(name).filter(|_| recovery.partitions.contains(name)) else {
-                continue;
-            };
-            let before = acks.iter().filter(|(at, _)| (recovery.began..=until).contains(at));
-            let Some(target) = before.map(|(_, offset)| *offset).max() else { continue };
-            let mut reads = reader.reads.iter().filter(|read| read.partition as usize == index);
-            let reached = reads.find(|read| read.at >= recovery.began && read.offset.0 >= target)?.at;
-            last = last.max(Some(reached));
+/// For each fault, when every consumer had read, on the partitions it hit, what was acknowledged when writes went on.
+pub(super) fn caught_up(run: &RunOutcome, recoveries: &[FaultRecovery]) -> Vec<Option<Instant>> {
+    let acknowledged = LazyCell::new(|| acknowledged(run));
+    let one = |recovery: &FaultRecovery| {
+        let until = recovery.first_ack?;
+        let target = |name: &TopicPartition| {
+            let acks = acknowledged.get(name).filter(|_| recovery.partitions.contains(name))?;
+            let since = acks.iter().skip(acks.partition_point(|(at, _)| *at < recovery.began));
+            since.take_while(|(at, _)| *at <= until).map(|(_, offset)| *offset).max()
+        };
+        let mut last = None;
+        for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
+            let targets =
+                (0..).zip(&reader.partitions).filter_map(|(index, name)| Some((index, target(name)?)));
+            let mut targets: BTreeMap<u32, i64> = targets.collect();
+            let mut reads =
+                reader.reads.iter().skip(reader.reads.partition_point(|read| read.at < recovery.began));
+            while !targets.is_empty() {
+                let read = reads.find(|read| {
+                    targets.get(&read.partition).is_some_and(|target| read.offset.0 >= *target)
+                })?;
+                targets.remove(&read.partition);
+                last = last.max(Some(read.at));
+            }
         }
-    }
-    last
+        last
+    };
+    recoveries.iter().map(one).collect()
 }
 
 fn windows(lag: &Lag, window_ns: u64, duration_ns: u64) -> Vec<LagWindow> {

@@ -128,16 +128,16 @@ fn outages(measured: &Measured) -> Vec<Outage> {
 
 fn recoveries(run: &RunOutcome, measured: &Measured) -> Vec<Recovery> {
     let nanos = |at: Option<Instant>| at.map(Instant::as_nanos);
-    let one = |recovery: &crate::judge::measure::FaultRecovery| Recovery {
+    let one = |(recovery, caught_up): (&crate::judge::measure::FaultRecovery, _)| Recovery {
         fault: recovery.label.clone(),
         start_ns: recovery.began.as_nanos(),
         detected_ns: nanos(recovery.detected),
         new_leader_ns: nanos(recovery.new_leader),
         first_ack_ns: nanos(recovery.first_ack),
         isr_full_ns: nanos(recovery.isr_full),
-        lag_zero_ns: nanos(lag::caught_up(run, recovery)),
+        lag_zero_ns: nanos(caught_up),
     };
-    measured.recoveries.iter().map(one).collect()
+    measured.recoveries.iter().zip(lag::caught_up(run, &measured.recoveries)).map(one).collect()
 }
 
 /// Whether a happening is about a process of that id.

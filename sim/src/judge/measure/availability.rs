@@ -17,6 +17,7 @@ use tribunal_engine::time::Instant;
 use super::Span;
 use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
+use super::in_sync::steps;
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
 use crate::evidence::history::{History, Progress, RecordId, Send, TransactionEnd};
@@ -94,6 +95,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
     }
     let committed = committed(&run.history);
     let mut found: BTreeMap<String, Availability> = BTreeMap::new();
+    let steps = steps(&run.view, |partition| readable.contains_key(partition));
     for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
         let mut reads: BTreeMap<u32, Vec<(Instant, Offset)>> = BTreeMap::new();
         for read in &reader.reads {
@@ -133,7 +135,8 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                         .then(|| format!("request.timeout.ms={}", timeout.as_millis()))
                 };
                 let of_replicas = || {
-                    (span.length() >= KEPT_MIN).then(|| below_minimum(plan, &run.view, partition, span))?
+                    (span.length() >= KEPT_MIN)
+                        .then(|| below_minimum(plan, steps.get(partition)?, partition, span))?
                 };
                 let of_quota = || {
                     let mut faults = run.faults.iter().filter_map(|fault| super::active(fault, load.end));

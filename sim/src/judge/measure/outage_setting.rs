@@ -129,7 +129,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
 /// `min.insync.replicas=2`, if readers of a partition waited because it had too few replicas in sync. With acks=1 writes go on then.
 pub(super) fn below_minimum(
     plan: &Plan,
-    view: &ClusterView,
+    steps: &[Step<'_>],
     partition: &TopicPartition,
     wait: Span,
 ) -> Option<String> {
@@ -140,7 +140,7 @@ pub(super) fn below_minimum(
         least: ("min.insync.replicas", topic.config.min_insync_replicas),
         waits_for_all: true,
     };
-    awaited.decides(plan, view, wait).filter(|setting| setting.starts_with(awaited.least.0))
+    awaited.ended_by(plan, steps, wait).filter(|setting| setting.starts_with(awaited.least.0))
 }
 
 /// Whether an outage lasted for at least half of a timeout: otherwise something else ended it.
@@ -251,16 +251,21 @@ fn leaderless(run: &RunOutcome, awaited: &Awaited, outage: Span) -> Duration {
 
 /// For how long of an outage no replica that may lead was running.
 fn without_replica_in_sync(run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Duration {
-    let ends = steps.iter().skip(1).map(|next| next.at).chain([outage.end]);
-    let times = steps.iter().zip(ends).map(|(step, end)| {
-        let time = Span { start: step.at.max(outage.start), end: end.min(outage.end) };
-        match step.leader {
-            _ if time.end <= time.start => Duration::ZERO,
-            None => time.length(),
-            Some(_) => too_few(&run.view, step.isr, 1, time),
-        }
+    let times = times_of(steps, outage).map(|(step, time)| match step.leader {
+        None => time.length(),
+        Some(_) => too_few(&run.view, step.isr, 1, time),
     });
     times.sum()
+}
+
+/// The steps that held for a part of an outage, each with that part.
+fn times_of<'a>(steps: &'a [Step<'a>], outage: Span) -> impl Iterator<Item = (&'a Step<'a>, Span)> {
+    let ends = steps.iter().skip(1).map(|next| next.at).chain([outage.end]);
+    let parts = steps
+        .iter()
+        .zip(ends)
+        .map(move |(step, end)| (step, Span { start: step.at.max(outage.start), end: end.min(outage.end) }));
+    parts.filter(|(_, time)| time.start < time.end)
 }
 
 /// The leader at the start of an outage, if its clients were not told that it was gone: it was cut off, hung or lost its power.
@@ -392,10 +397,8 @@ impl Awaited {
         let too_few = |step: &Step<'_>| self.waits_for_all && step.leader.is_some() && step.isr.len() < least;
         let asks_for = format!("{}={}", self.least.0, self.least.1);
         let only_copy = format!("{}=1", self.copies.0);
-        let ends = steps.iter().skip(1).map(|next| next.at).chain([outage.end]);
-        let times = steps.iter().zip(ends).filter(|(step, _)| too_few(step));
-        let below: Duration =
-            times.map(|(step, end)| end.min(outage.end).since(step.at.max(outage.start))).sum();
+        let times = times_of(steps, outage).filter(|(step, _)| too_few(step));
+        let below: Duration = times.map(|(_, time)| time.length()).sum();
         // A moment with too few replicas at the end of a long wait is no reason to ask for fewer.
         let is_brief = below < outage.length() / 5;
         let soon = HEARD_WITHIN.max(outage.length() / 10) + if is_brief { below } else { Duration::ZERO };

@@ -131,12 +131,65 @@ pub(super) fn measure<'a>(
     let lost = lost(plan, run);
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
+    let sends = Sends::since_each(run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
     fired
-        .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &lost, pauses), outages)))
+        .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &sends[&began]), outages)))
         .unzip()
 }
 
+/// What became of the sends that were wanted from some time on.
+#[derive(Clone, Default)]
+struct Sends<'a> {
+    /// When each partition first took one.
+    back: BTreeMap<&'a TopicPartition, Back>,
+    /// When the first was wanted that waited in vain, or was lost.
+    in_vain: Option<Instant>,
+}
+
+impl<'a> Sends<'a> {
+    /// From each of these times on. A long run has hundreds of faults, so all are worked out in one walk through its sends.
+    fn since_each(
+        run: &'a RunOutcome,
+        times: impl Iterator<Item = Instant>,
+        (usual, lost, pauses): (Duration, &BTreeSet<RecordId>, &Pauses),
+    ) -> BTreeMap<Instant, Sends<'a>> {
+        let mut all: BTreeMap<_, _> = times.map(|at| (at, Sends::default())).collect();
+        for (producer, send) in run.history.load_sends() {
+            let Some((_, sends)) = all.range_mut(..=send.intended).next_back() else { continue };
+            // A client that is switched off at once cannot tell whether it would have had an answer.
+            let waited = send.abandoned().is_none_or(|end| end.since(send.intended) > usual);
+            let is_written = send.acknowledged().is_some() && !lost.contains(&send.record);
+            sends.add_in_vain((waited && !is_written).then_some(send.intended));
+            if let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) {
+                let wanted = pauses.since(&producer.name, send);
+                sends.add_back(partition, Back { acked: is_written.then_some(at), wanted });
+            }
+        }
+        // So far each has only those before the next time.
+        let mut later = Sends::default();
+        for sends in all.values_mut().rev() {
+            sends.add_in_vain(later.in_vain);
+            later.back.into_iter().for_each(|(partition, back)| sends.add_back(partition, back));
+            later = sends.clone();
+        }
+        all
+    }
+
+    fn add_in_vain(&mut self, wanted: Option<Instant>) {
+        self.in_vain = self.in_vain.into_iter().chain(wanted).min();
+    }
+
+    fn add_back(&mut self, partition: &'a TopicPartition, back: Back) {
+        let known = self.back.entry(partition).or_insert(back);
+        *known = Back {
+            acked: known.acked.into_iter().chain(back.acked).min(),
+            wanted: known.wanted.min(back.wanted),
+        };
+    }
+}
+
 /// The first acknowledgement of a partition that was hit; none of a record that was lost.
+#[derive(Clone, Copy)]
 struct Back {
     acked: Option<Instant>,
     /// Since when somebody had wanted to write.
@@ -194,7 +247,7 @@ fn of_fault(
     run: &RunOutcome,
     fault: &FaultRecord,
     began: Instant,
-    (usual, lost, pauses): (Duration, &BTreeSet<RecordId>, &Pauses),
+    (usual, sends): (Duration, &Sends<'_>),
     outages: &BTreeMap<TopicPartition, Availability>,
 ) -> FaultRecovery {
     let partitions = hit(run, fault, began);
@@ -202,25 +255,12 @@ fn of_fault(
     // What happens when it is gone and another one has begun is not its work.
     let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
     let mut first: BTreeMap<&TopicPartition, Option<Back>> =
-        partitions.iter().map(|partition| (partition, None)).collect();
+        partitions.iter().map(|partition| (partition, sends.back.get(partition).copied())).collect();
     // A partition that records without a key avoid to the end was wanted all the same.
     let (_, load_end) = run.load();
     let mut last = partitions.iter().filter_map(|name| outages.get(name)?.outages.last());
-    let mut wanted = last.any(|outage| outage.start <= until && outage.end >= load_end);
-    for (producer, send) in run.history.load_sends().filter(|(_, send)| send.intended >= began) {
-        // A client that is switched off at once cannot tell whether it would have had an answer.
-        let waited = send.abandoned().is_none_or(|end| end.since(send.intended) > usual);
-        let is_written = send.acknowledged().is_some() && !lost.contains(&send.record);
-        wanted |= waited && !is_written && send.intended <= until;
-        let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) else { continue };
-        let at = Some(at).filter(|_| !lost.contains(&send.record));
-        if let Some(known) = first.get_mut(partition) {
-            let since = pauses.since(&producer.name, send);
-            let back = known.get_or_insert(Back { acked: at, wanted: since });
-            let acked = back.acked.into_iter().chain(at).min();
-            *back = Back { acked, wanted: back.wanted.min(since) };
-        }
-    }
+    let wanted = last.any(|outage| outage.start <= until && outage.end >= load_end)
+        || sends.in_vain.is_some_and(|at| at <= until);
     for (partition, back) in &mut first {
         // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
         let own = outages.get(*partition).into_iter().flat_map(|found| &found.outages);

@@ -12,6 +12,7 @@ use crate::checker::group::Group;
 use crate::checker::group::groups_progress::{gaps, only_aborted, open_transaction, running};
 use crate::evidence::history::{Progress, TransactionEnd};
 use crate::judge::measure::Span;
+use crate::judge::measure::in_sync::steps;
 use crate::judge::measure::outage_setting::{Awaited, below_minimum};
 use crate::scenario::plan::{Commit, ConsumerPlan};
 
@@ -84,7 +85,8 @@ fn withheld(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<(Duration, Strin
     });
     let (partition, wait) =
         waits.filter(|(_, wait)| wait.start < wait.end).max_by_key(|(_, wait)| wait.length())?;
-    Some((wait.length(), below_minimum(run.plan, run.view, partition, wait)?))
+    let steps = steps(run.view, |one| one == partition).remove(partition)?;
+    Some((wait.length(), below_minimum(run.plan, &steps, partition, wait)?))
 }
 
 /// The longest time for which a new owner could not read because a member had left offsets in an open transaction, and the
