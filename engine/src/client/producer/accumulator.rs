@@ -6,32 +6,16 @@
 //! given out, and come back in the order of their numbers. Those of a transaction may have to wait until its coordinator
 //! knows of their partition.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use super::batch::{Batch, Content, Promise};
+use super::queues::{Queue, Queues};
 use super::sequences::{Identity, Sequences, Settled, UNDER_WAY_MAX};
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
 use crate::sorted::SortedSet;
 use crate::time::{Duration, Instant, Timestamp};
-
-#[derive(Default)]
-struct Queue {
-    batches: VecDeque<Batch>,
-    /// First records of the batches under way.
-    under_way: SortedSet<u64>,
-    sequences: Sequences,
-}
-
-impl Queue {
-    /// True if no batch with a number comes before the one of that first record.
-    fn is_next(&self, first_record: u64) -> bool {
-        let before = |first: u64| first < first_record;
-        !self.under_way.first().is_some_and(|first| before(*first))
-            && !self.batches.iter().any(|batch| batch.number.is_some() && before(batch.first_record))
-    }
-}
 
 /// What became of a record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,9 +42,7 @@ pub(super) struct Accumulator {
     /// Partitions with a batch that was given up after it had a number.
     troubled: BTreeSet<TopicPartition>,
     free: usize,
-    queues: BTreeMap<TopicPartition, Queue>,
-    /// The partitions whose queues are not empty. Of thousands, few have a batch at any time.
-    filled: SortedSet<TopicPartition>,
+    queues: Queues,
     /// First records of all batches without an outcome.
     incomplete: SortedSet<u64>,
 }
@@ -79,22 +61,9 @@ impl Accumulator {
             identity: None,
             troubled: BTreeSet::new(),
             free: config.buffer_memory,
-            queues: BTreeMap::new(),
-            filled: SortedSet::new(),
+            queues: Queues::default(),
             incomplete: SortedSet::new(),
         }
-    }
-
-    fn filled(&self) -> impl Iterator<Item = (&TopicPartition, &Queue)> {
-        self.filled.iter().filter_map(|partition| self.queues.get_key_value(partition))
-    }
-
-    fn pop(&mut self, partition: &TopicPartition) -> Option<Batch> {
-        let batches = &mut self.queues.get_mut(partition)?.batches;
-        if batches.len() == 1 {
-            self.filled.remove(partition);
-        }
-        batches.pop_front()
     }
 
     /// How many batches wait for each of these partitions, once something was sent to all `count` of the topic.
@@ -106,7 +75,7 @@ impl Accumulator {
     ) -> Option<Vec<usize>> {
         let partition = |index: PartitionIndex| TopicPartition { topic: topic.clone(), partition: index };
         let all = (0..).map(PartitionIndex).take(count).map(partition);
-        if !all.into_iter().all(|partition| self.queues.contains_key(&partition)) {
+        if !all.into_iter().all(|partition| self.queues.get(&partition).is_some()) {
             return None;
         }
         let queues = partitions.iter().map(|index| self.queues.get(&partition(*index)));
@@ -126,10 +95,7 @@ impl Accumulator {
         promise: Promise,
     ) -> Result<Appended, Promise> {
         let bytes = record.bytes();
-        let queue = match self.queues.get_mut(partition) {
-            Some(queue) => queue,
-            None => self.queues.entry(partition.clone()).or_default(),
-        };
+        let queue = self.queues.get_or_default(partition);
         if let Some(last) = queue.batches.back_mut()
             // Part of a batch that was too large has its numbers, and the next batch has those that follow.
             && !last.is_split
@@ -147,7 +113,7 @@ impl Accumulator {
         batch.push(record, timestamp, promise);
         let bytes = batch.size_bytes();
         queue.batches.push_back(batch);
-        self.filled.insert(partition.clone());
+        self.queues.changed(partition);
         self.incomplete.insert(number);
         Ok(Appended { is_new: true, bytes })
     }
@@ -158,7 +124,7 @@ impl Accumulator {
         &self,
         hurry: bool,
     ) -> impl Iterator<Item = (&TopicPartition, &Batch, Instant)> {
-        self.filled().filter_map(move |(partition, queue)| {
+        self.queues.filled().filter_map(move |(partition, queue)| {
             if !self.may_give_out(partition, queue) {
                 return None;
             }
@@ -182,7 +148,8 @@ impl Accumulator {
             Some(first) if first.number.is_some() => !queue.is_next(first.first_record),
             _ => queue.under_way.len() >= UNDER_WAY_MAX,
         };
-        self.filled()
+        self.queues
+            .filled()
             .filter(move |(_, queue)| self.idempotent && waits(queue))
             .map(|(partition, _)| partition)
     }
@@ -195,7 +162,7 @@ impl Accumulator {
 
     /// When the oldest of the first batches of all queues was made.
     pub(super) fn oldest(&self) -> Option<Instant> {
-        self.filled().filter_map(|(_, queue)| queue.batches.front()).map(|batch| batch.created).min()
+        self.queues.filled().filter_map(|(_, queue)| queue.batches.front()).map(|batch| batch.created).min()
     }
 
     /// Whether the order allows the first batch of a queue to be sent.
@@ -220,7 +187,7 @@ impl Accumulator {
         if !self.may_give_out(partition, self.queues.get(partition)?) {
             return None;
         }
-        let mut batch = self.pop(partition)?;
+        let mut batch = self.queues.pop(partition)?;
         let queue = self.queues.get_mut(partition)?;
         queue.under_way.insert(batch.first_record);
         if let (true, Some(identity), None) = (self.idempotent, self.identity, batch.number) {
@@ -244,13 +211,13 @@ impl Accumulator {
     /// Puts a batch that failed back: in front, or where its number belongs. Without numbers this may reorder
     /// batches if several were under way, as in Kafka.
     pub(super) fn put_back(&mut self, partition: &TopicPartition, batch: Batch) {
-        let batches = &mut self.queues.entry(partition.clone()).or_default().batches;
+        let batches = &mut self.queues.get_or_default(partition).batches;
         let place = match batch.number {
             None => 0,
             Some(_) => batches.partition_point(|other| other.first_record < batch.first_record),
         };
         batches.insert(place, batch);
-        self.filled.insert(partition.clone());
+        self.queues.changed(partition);
     }
 
     /// Puts the parts of a batch that was too large in its place.
@@ -295,7 +262,12 @@ impl Accumulator {
     /// Partitions with batches that wait to be announced.
     pub(super) fn to_announce(&self) -> Vec<TopicPartition> {
         let Some(announced) = &self.announced else { return Vec::new() };
-        self.filled.iter().filter(|partition| !announced.contains(*partition)).cloned().collect()
+        self.queues
+            .filled()
+            .map(|(partition, _)| partition)
+            .filter(|partition| !announced.contains(*partition))
+            .cloned()
+            .collect()
     }
 
     /// The coordinator knows of these partitions.
@@ -352,9 +324,7 @@ impl Accumulator {
                             queue.batches.push_back(batch);
                         }
                     }
-                    if queue.batches.is_empty() {
-                        self.filled.remove(&partition);
-                    }
+                    self.queues.changed(&partition);
                 }
             }
         }
@@ -372,13 +342,14 @@ impl Accumulator {
         let timeout = self.delivery_timeout;
         let expired = |batch: &Batch| batch.created.after(timeout) <= now;
         let partition =
-            self.filled().find(|(_, queue)| queue.batches.front().is_some_and(expired))?.0.clone();
-        self.pop(&partition).map(|batch| (partition, batch))
+            self.queues.filled().find(|(_, queue)| queue.batches.front().is_some_and(expired))?.0.clone();
+        self.queues.pop(&partition).map(|batch| (partition, batch))
     }
 
     /// Takes any queued batch.
     pub(super) fn take_any(&mut self) -> Option<Batch> {
-        self.pop(&self.filled.first()?.clone())
+        let partition = self.queues.filled().next()?.0.clone();
+        self.queues.pop(&partition)
     }
 
     /// True if every record before `number` knows its outcome.

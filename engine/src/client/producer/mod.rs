@@ -20,6 +20,7 @@ mod idempotence_tests;
 mod identity;
 mod ownership;
 mod partitioner;
+mod queues;
 mod sender;
 mod sequences;
 #[cfg(test)]
