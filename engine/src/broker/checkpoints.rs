@@ -61,13 +61,12 @@ impl Broker {
         }
         self.note_lost_logs(effects);
         // What the metadata has not named yet keeps what was noted, and so does what was set aside: it may come back.
-        let mut now = self.high_watermarks.clone();
-        now.0.retain(|partition| self.recovered.contains_key(partition) || self.strays.contains(partition));
-        now.0.extend(
-            self.replicas
-                .iter()
-                .map(|(partition, replica)| (partition.clone(), (replica.topic_id(), replica.committed()))),
-        );
+        let noted = self.high_watermarks.0.iter();
+        let kept = noted.filter(|(of, _)| {
+            (self.recovered.contains_key(of) || self.strays.contains(of)) && !self.replicas.contains_key(of)
+        });
+        let own = self.replicas.iter().map(|(of, replica)| (of, (replica.topic_id(), replica.committed())));
+        let now = HighWatermarks(kept.chain(own).map(|(of, noted)| (of.clone(), noted)).collect());
         if now != self.high_watermarks {
             self.write_checkpoint(now.0.write(HIGH_WATERMARKS), DiskWait::HighWatermarks, effects);
             self.high_watermarks = now;
@@ -76,7 +75,8 @@ impl Broker {
 
     /// Notes the recovery points, if one has moved since they were noted last.
     pub(super) fn note_recovery_points(&mut self, effects: &mut Effects) {
-        let replicas = self.replicas.iter_mut().map(|(of, replica)| (of, replica.note_recovery_point()));
+        let replicas =
+            self.replicas.for_checkpoint().map(|(of, replica)| (of, replica.note_recovery_point()));
         let unnamed = self.recovered.iter_mut().map(|(of, log)| (of, log.note_recovery_point()));
         let now: RecoveryPoints =
             replicas.chain(unnamed).filter_map(|(of, point)| Some((of.clone(), point?))).collect();
@@ -104,7 +104,7 @@ impl Broker {
 
     fn recovery_points_noted(&mut self, effects: &mut Effects) {
         let mut written = Vec::new();
-        for (partition, replica) in self.replicas.iter_mut() {
+        for (partition, replica) in self.replicas.for_checkpoint() {
             let mut io = LogIo::default();
             replica.recovery_point_noted(&mut io);
             if !io.is_empty() {

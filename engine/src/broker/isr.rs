@@ -57,7 +57,7 @@ impl Broker {
     pub(super) fn check_isr(&mut self, now: Now, effects: &mut Effects) {
         if self.isr.next_check.is_some_and(|at| at <= now.mono) {
             self.isr.next_check = Some(now.mono.after(self.settings.config.replica_lag_time_max / 2));
-            for partition in self.leading() {
+            for partition in self.unsettled() {
                 if let Some(replica) = self.replicas.get_mut(&partition) {
                     replica.maybe_shrink_isr(now, &self.image, effects);
                 }
@@ -76,12 +76,11 @@ impl Broker {
         }
     }
 
-    fn leading(&self) -> Vec<TopicPartition> {
-        self.replicas
-            .iter()
-            .filter(|(_, replica)| replica.leader().is_ok())
-            .map(|(tp, _)| tp.clone())
-            .collect()
+    /// The partitions led from here whose ISR may have to change. To take the others would end their rest, and the next fetches
+    /// would look at every one of them.
+    fn unsettled(&self) -> Vec<TopicPartition> {
+        let unsettled = self.replicas.iter().filter(|(_, replica)| replica.may_need_another_isr());
+        unsettled.map(|(partition, _)| partition.clone()).collect()
     }
 
     /// Sends the partition's proposal, if it has one that is not on its way, as soon as it may.

@@ -73,6 +73,11 @@ impl Replicas {
         self.all.iter_mut()
     }
 
+    /// All replicas, to note their recovery points. No reader sees those, so what rests goes on resting.
+    pub(super) fn for_checkpoint(&mut self) -> impl Iterator<Item = (&TopicPartition, &mut Replica)> {
+        self.all.iter_mut()
+    }
+
     /// A replica, to tell it of a fetch in this session. Whatever that changes for others ends their rest, because the replica
     /// is taken again for it.
     pub(super) fn get_for_fetch(&mut self, partition: &TopicPartition, session: i32) -> Option<&mut Replica> {

@@ -29,10 +29,19 @@ impl NotedOffsets {
     /// Replaces the file.
     pub(crate) fn write(&self, name: &str) -> DiskOp {
         let mut text = String::new();
+        let mut id = (None, String::new());
         for (partition, (topic, offset)) in &self.0 {
-            let _ = writeln!(text, "{} {} {offset} {}", partition.topic, partition.partition, topic.0);
+            if id.0 != Some(topic) {
+                id = (Some(topic), topic.0.to_string());
+            }
+            let _ = writeln!(text, "{} {} {offset} {}", partition.topic, partition.partition, id.1);
         }
         DiskOp::Replace { file: file(name), content: text.into() }
+    }
+
+    /// All of them, in the order of their partitions.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, (TopicId, Offset))> {
+        self.0.iter().map(|(partition, noted)| (partition, *noted))
     }
 
     /// Whether nothing is noted.

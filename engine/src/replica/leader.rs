@@ -391,6 +391,14 @@ impl Replica {
         self.maybe_advance_high_watermark(now, effects);
     }
 
+    /// True if it leads, and a follower lacks records or a proposal is open.
+    pub(crate) fn may_need_another_isr(&self) -> bool {
+        self.leader().is_ok_and(|leader| {
+            let end = Some(self.log.end_offset());
+            leader.proposal.is_some() || leader.followers.values().any(|progress| progress.end != end)
+        })
+    }
+
     /// Proposes the ISR without its members that have not caught up for `replica.lag.time.max.ms`.
     pub fn maybe_shrink_isr(&mut self, now: Now, metadata: &MetadataImage, effects: &mut Effects) {
         let lag_time_max = self.settings.lag_time_max;
