@@ -142,7 +142,14 @@ impl PartialOrd for TopicName {
 
 impl Ord for TopicName {
     fn cmp(&self, other: &TopicName) -> Ordering {
-        if Arc::ptr_eq(&self.0, &other.0) { Ordering::Equal } else { self.0.cmp(&other.0) }
+        if Arc::ptr_eq(&self.0, &other.0) {
+            return Ordering::Equal;
+        }
+        // A search among a broker's partitions passes those of `__consumer_offsets`: the first letter decides without a call.
+        match (self.0.as_bytes(), other.0.as_bytes()) {
+            ([one, ..], [another, ..]) if one != another => one.cmp(another),
+            (one, another) => one.cmp(another),
+        }
     }
 }
 

@@ -142,10 +142,9 @@ impl<T> Parked<T> {
     }
 
     fn occupants(&self, partition: &TopicPartition) -> Vec<ParkId> {
-        let mut waiting = Vec::new();
-        if let Some(places) = self.by_partition.get(partition) {
-            waiting.extend(places.iter().filter_map(|id| self.places.get(id)?.occupant));
-        }
+        let Some(places) = self.by_partition.get(partition) else { return Vec::new() };
+        let mut waiting = Vec::with_capacity(places.len());
+        waiting.extend(places.iter().filter_map(|id| self.places.get(id)?.occupant));
         waiting.sort_unstable();
         waiting
     }

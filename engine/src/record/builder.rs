@@ -1,6 +1,6 @@
 //! Builds a batch as a producer sends it: base offset 0, no leader epoch, no producer id unless one is set.
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes};
 
 use super::batch::{CONTROL, HEADER_BYTES, LENGTH_END, TRANSACTIONAL, crc_of};
 use super::compression::Compression;
@@ -8,11 +8,15 @@ use super::varint;
 use crate::id::ProducerId;
 use crate::time::Timestamp;
 
+/// The most that the first record of a batch takes besides its key, its value and its headers.
+const RECORD_HEAD_BYTES: usize = 9;
+
 /// Collects records and builds one batch of them.
 #[derive(Clone, Debug)]
 pub struct BatchBuilder {
     compression: Compression,
-    records: Vec<u8>,
+    /// Room for the header, then the records: without compression they stay where they are. Empty before the first record.
+    bytes: Vec<u8>,
     count: i32,
     base_timestamp: Timestamp,
     max_timestamp: Timestamp,
@@ -26,7 +30,7 @@ impl BatchBuilder {
     pub fn new(compression: Compression) -> Self {
         BatchBuilder {
             compression,
-            records: Vec::new(),
+            bytes: Vec::new(),
             count: 0,
             base_timestamp: Timestamp::NONE,
             max_timestamp: Timestamp::NONE,
@@ -60,13 +64,15 @@ impl BatchBuilder {
         headers: &[(&[u8], Option<&[u8]>)],
     ) {
         if self.count == 0 {
+            self.bytes.reserve(HEADER_BYTES + RECORD_HEAD_BYTES + nullable_size(key) + nullable_size(value));
+            self.bytes.resize(HEADER_BYTES, 0);
             self.base_timestamp = timestamp;
             self.max_timestamp = timestamp;
         }
         self.max_timestamp = self.max_timestamp.max(timestamp);
         let timestamp_delta = timestamp.0.wrapping_sub(self.base_timestamp.0);
         let offset_delta = i64::from(self.count);
-        put_record(&mut self.records, timestamp_delta, offset_delta, (key, value), headers);
+        put_record(&mut self.bytes, timestamp_delta, offset_delta, (key, value), headers);
         self.count += 1;
     }
 
@@ -85,36 +91,37 @@ impl BatchBuilder {
     /// Size in bytes of the finished batch if it were not compressed.
     #[must_use]
     pub fn size_bytes(&self) -> usize {
-        HEADER_BYTES + self.records.len()
+        self.bytes.len().max(HEADER_BYTES)
     }
 
     /// The finished batch. It must hold a record: an empty batch exists only after compaction.
     #[must_use]
     pub fn build(self) -> Bytes {
         assert!(self.count > 0, "a batch is built of at least one record");
-        let records = match self.compression {
-            Compression::None => Bytes::from(self.records),
-            codec => codec.compress(&self.records),
+        let mut batch = match self.compression {
+            Compression::None => self.bytes,
+            codec => {
+                let (header, records) = self.bytes.split_at(HEADER_BYTES);
+                [header, &codec.compress(records)].concat()
+            }
         };
-        let length =
-            i32::try_from(HEADER_BYTES - LENGTH_END + records.len()).expect("a batch is below 2 GiB");
-        let mut batch = Vec::with_capacity(HEADER_BYTES + records.len());
-        batch.extend_from_slice(&0_i64.to_be_bytes()); // base offset
-        batch.extend_from_slice(&length.to_be_bytes());
-        batch.extend_from_slice(&(-1_i32).to_be_bytes()); // leader epoch
-        batch.push(2); // magic
-        let crc_at = batch.len();
-        batch.extend_from_slice(&0_u32.to_be_bytes()); // CRC, filled in below
-        batch.extend_from_slice(&(self.compression.code() | self.attributes).to_be_bytes());
-        batch.extend_from_slice(&(self.count - 1).to_be_bytes());
-        batch.extend_from_slice(&self.base_timestamp.0.to_be_bytes());
-        batch.extend_from_slice(&self.max_timestamp.0.to_be_bytes());
+        let length = i32::try_from(batch.len() - LENGTH_END).expect("a batch is below 2 GiB");
+        let (mut header, _) = batch.split_at_mut(HEADER_BYTES);
+        header.put_i64(0); // base offset
+        header.put_i32(length);
+        header.put_i32(-1); // leader epoch
+        header.put_u8(2); // magic
+        let crc_at = HEADER_BYTES - header.len();
+        header.put_u32(0); // CRC, filled in below
+        header.put_i16(self.compression.code() | self.attributes);
+        header.put_i32(self.count - 1);
+        header.put_i64(self.base_timestamp.0);
+        header.put_i64(self.max_timestamp.0);
         let (producer_id, producer_epoch, base_sequence) = self.producer;
-        batch.extend_from_slice(&producer_id.0.to_be_bytes());
-        batch.extend_from_slice(&producer_epoch.to_be_bytes());
-        batch.extend_from_slice(&base_sequence.to_be_bytes());
-        batch.extend_from_slice(&self.count.to_be_bytes());
-        batch.extend_from_slice(&records);
+        header.put_i64(producer_id.0);
+        header.put_i16(producer_epoch);
+        header.put_i32(base_sequence);
+        header.put_i32(self.count);
         let crc = crc_of(&batch).to_be_bytes();
         for (target, byte) in batch.iter_mut().skip(crc_at).zip(crc) {
             *target = byte;

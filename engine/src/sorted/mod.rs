@@ -143,7 +143,8 @@ impl<K, V> SortedMap<K, V> {
     fn remove_at(&mut self, (number, place): Spot) -> (K, V) {
         self.length -= 1;
         let run = self.run_mut(number);
-        let entry = run.remove(place);
+        // Most often it is the last one, and `remove` would make a call to move nothing.
+        let entry = if place + 1 == run.len() { run.swap_remove(place) } else { run.remove(place) };
         if !self.others.is_empty() {
             self.tidy(number);
         }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, BytesMut};
 use tokio::io::ReadBuf;
 
 use super::host::HostId;
@@ -20,6 +20,28 @@ use super::link::FaultId;
 pub(super) struct Socket {
     pub(super) host: HostId,
     pub(super) port: u16,
+}
+
+/// The buffers of messages that were read. The next message is written into the last of them, on whatever connection: that one
+/// is still in the processor's cache.
+#[derive(Default)]
+pub(super) struct Spares(RefCell<Vec<BytesMut>>);
+
+impl Spares {
+    const COUNT_MAX: usize = 16;
+    const BYTES_MAX: usize = 16 * 1024;
+
+    fn take(&self) -> BytesMut {
+        self.0.borrow_mut().pop().unwrap_or_default()
+    }
+
+    fn keep(&self, mut buffer: BytesMut) {
+        let mut spares = self.0.borrow_mut();
+        if buffer.capacity() <= Self::BYTES_MAX && spares.len() < Self::COUNT_MAX {
+            buffer.clear();
+            spares.push(buffer);
+        }
+    }
 }
 
 /// What the sender wrote and the network has not taken.
@@ -36,7 +58,7 @@ struct Outgoing {
 /// What has arrived and is unread.
 #[derive(Default)]
 struct Incoming {
-    messages: VecDeque<Bytes>,
+    messages: VecDeque<BytesMut>,
     closed: bool,
     /// Kept from one wait to the next: it is nearly always the same.
     reader: Option<Waker>,
@@ -102,12 +124,21 @@ impl Flow {
     }
 
     /// Takes what the sender writes, as far as its socket has room, and says whether the network must be told.
-    pub(super) fn write(&self, context: &Context<'_>, bytes: &[u8], room: usize) -> Poll<(usize, bool)> {
+    pub(super) fn write(
+        &self,
+        context: &Context<'_>,
+        bytes: &[u8],
+        room: usize,
+        spares: &Spares,
+    ) -> Poll<(usize, bool)> {
         let outgoing = &mut *self.outgoing.borrow_mut();
         let taken = bytes.len().min(room.saturating_sub(outgoing.bytes.len()));
         if taken == 0 && !bytes.is_empty() {
             outgoing.writer = Some(context.waker().clone());
             return Poll::Pending;
+        }
+        if outgoing.bytes.capacity() == 0 {
+            outgoing.bytes = spares.take();
         }
         outgoing.bytes.extend_from_slice(&bytes[..taken]);
         let news = !outgoing.waits && !outgoing.listed && taken > 0;
@@ -127,16 +158,18 @@ impl Flow {
 
     /// The next message for the network: at most `size_max` bytes, and only while less than `window` bytes are on
     /// the way or unread. After `None` the flow is off the network's list.
-    pub(super) fn next_message(&self, size_max: usize, window: u64) -> Option<Bytes> {
+    pub(super) fn next_message(&self, size_max: usize, window: u64) -> Option<BytesMut> {
         let outgoing = &mut *self.outgoing.borrow_mut();
         outgoing.waits = self.outstanding.get() >= window && !outgoing.bytes.is_empty();
         if outgoing.waits || outgoing.bytes.is_empty() {
             outgoing.listed = false;
             return None;
         }
-        let size = outgoing.bytes.len().min(size_max);
-        let message = outgoing.bytes.split_to(size).freeze();
-        self.outstanding.set(self.outstanding.get() + size as u64);
+        let message = match outgoing.bytes.len() > size_max {
+            true => outgoing.bytes.split_to(size_max),
+            false => std::mem::take(&mut outgoing.bytes),
+        };
+        self.outstanding.set(self.outstanding.get() + message.len() as u64);
         if let Some(writer) = outgoing.writer.take() {
             writer.wake();
         }
@@ -144,7 +177,7 @@ impl Flow {
     }
 
     /// A message reached the receiver's socket. Gives it back if nobody will ever read it.
-    pub(super) fn arrived(&self, message: Bytes) -> Option<Bytes> {
+    pub(super) fn arrived(&self, message: BytesMut) -> Option<BytesMut> {
         let incoming = &mut *self.incoming.borrow_mut();
         if incoming.closed || self.ended.get() || self.gone.get() {
             return Some(message);
@@ -155,17 +188,23 @@ impl Flow {
     }
 
     /// Copies what has arrived into `buffer`; waits if there is nothing.
-    pub(super) fn read(&self, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<usize> {
+    pub(super) fn read(
+        &self,
+        context: &Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+        spares: &Spares,
+    ) -> Poll<usize> {
         let incoming = &mut *self.incoming.borrow_mut();
         let before = buffer.filled().len();
-        while let Some(message) = incoming.messages.front_mut() {
+        while let Some(mut message) = incoming.messages.pop_front() {
             let part = message.len().min(buffer.remaining());
             buffer.put_slice(&message[..part]);
-            message.advance(part);
-            if !message.is_empty() {
+            if part < message.len() {
+                message.advance(part);
+                incoming.messages.push_front(message);
                 break;
             }
-            incoming.messages.pop_front();
+            spares.keep(message);
         }
         let read = buffer.filled().len() - before;
         if read == 0 && incoming.messages.is_empty() {

@@ -21,12 +21,13 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
+use tokio::io::ReadBuf;
 use tribunal_engine::rng::Rng;
 use turmoil_net::{EnterGuard, KernelConfig, Net, Packet, TcpFlags, TcpSegment, Transport};
 
 use super::core::Runtime;
-use super::flow::{Flow, Flows, Socket};
+use super::flow::{Flow, Flows, Socket, Spares};
 use super::host::{HostId, HostStatus};
 use super::link::{FaultId, Links, NetworkSettings};
 use super::trace::{Digest, TraceKind};
@@ -47,9 +48,9 @@ thread_local! {
 /// What travels.
 enum Load {
     /// What the stacks say to each other.
-    Stack(Packet),
+    Stack(Box<Packet>),
     /// Bytes of a connection.
-    Bytes(Bytes),
+    Bytes(BytesMut),
 }
 
 /// A packet on its way.
@@ -94,6 +95,9 @@ pub(super) struct Network {
     pub(super) links: RefCell<Links>,
     transit: RefCell<Transit>,
     outbox: RefCell<Vec<Packet>>,
+    spares: Spares,
+    /// What the stacks read into. They clear all the room they are given unless it was written before, even if nothing has arrived.
+    pub(super) cleared: RefCell<Vec<u8>>,
 }
 
 impl Network {
@@ -126,6 +130,8 @@ impl Network {
                 connecting: Vec::new(),
             }),
             outbox: RefCell::default(),
+            spares: Spares::default(),
+            cleared: RefCell::default(),
         }
     }
 
@@ -191,7 +197,7 @@ impl Network {
 
     /// Takes what a process writes to its socket.
     pub(super) fn write(&self, flow: &Rc<Flow>, context: &Context<'_>, bytes: &[u8]) -> Poll<usize> {
-        let (taken, news) = ready!(flow.write(context, bytes, SEND_BUFFER_BYTES));
+        let (taken, news) = ready!(flow.write(context, bytes, SEND_BUFFER_BYTES, &self.spares));
         if news {
             self.written.borrow_mut().push(Rc::clone(flow));
         }
@@ -260,7 +266,7 @@ impl Network {
             flow.finished.set(flow.finished.get() || flags.fin);
             flow
         };
-        self.launch(runtime, &flow, Load::Stack(packet));
+        self.launch(runtime, &flow, Load::Stack(Box::new(packet)));
     }
 
     fn launch(&self, runtime: &Runtime, flow: &Rc<Flow>, load: Load) {
@@ -282,11 +288,13 @@ impl Network {
         transit.schedule(arrival, InFlight { load, flow: Rc::clone(flow), sent: now, sequence });
     }
 
-    /// Tells the network that the owner of `flow`'s far end has read `bytes`.
-    pub(super) fn consumed(&self, flow: &Rc<Flow>, bytes: u64) {
-        if flow.consumed(bytes, self.links.borrow().window_bytes()) {
+    /// Gives a process what has arrived at its socket. That may open the sender's window.
+    pub(super) fn read(&self, flow: &Rc<Flow>, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<()> {
+        let bytes = ready!(flow.read(context, buffer, &self.spares));
+        if flow.consumed(bytes as u64, self.links.borrow().window_bytes()) {
             self.written.borrow_mut().push(Rc::clone(flow));
         }
+        Poll::Ready(())
     }
 
     /// Ends a connection whose owner closes it with bytes unread, as Linux does: what the window keeps back is given up.
@@ -352,10 +360,10 @@ impl Network {
         match load {
             Load::Bytes(bytes) => {
                 if let Some(unwanted) = flow.arrived(bytes) {
-                    self.refuse(runtime, &flow, unwanted);
+                    self.refuse(runtime, &flow, unwanted.freeze());
                 }
             }
-            Load::Stack(packet) => self.arrive_at_stack(runtime, packet, &flow),
+            Load::Stack(packet) => self.arrive_at_stack(runtime, *packet, &flow),
         }
     }
 
@@ -538,7 +546,7 @@ impl Load {
 
     fn flags(&self) -> TcpFlags {
         match self {
-            Load::Stack(Packet { payload: Transport::Tcp(segment), .. }) => segment.flags,
+            Load::Stack(packet) if let Transport::Tcp(segment) = &packet.payload => segment.flags,
             _ => TcpFlags::default(),
         }
     }

@@ -54,6 +54,23 @@ impl SimStream {
         }
         Ok(Pin::new(self.inner.as_mut().expect("a stream has its socket until it is dropped")))
     }
+
+    fn read_from_stack(
+        &mut self,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let runtime = Rc::clone(&self.runtime);
+        let mut cleared = runtime.network.cleared.borrow_mut();
+        if cleared.len() < buffer.remaining() {
+            cleared.resize(buffer.remaining(), 0);
+        }
+        let mut read = ReadBuf::new(&mut cleared[..buffer.remaining()]);
+        ready!(self.socket()?.poll_read(context, &mut read))?;
+        buffer.put_slice(read.filled());
+        runtime.network.dirty.set(true);
+        Poll::Ready(Ok(()))
+    }
 }
 
 impl AsyncRead for SimStream {
@@ -65,13 +82,9 @@ impl AsyncRead for SimStream {
         if let Some((_, incoming)) = &self.flows
             && (!incoming.ended.get() || incoming.is_unread())
         {
-            let read = ready!(incoming.read(context, buffer));
-            self.runtime.network.consumed(incoming, read as u64);
-            return Poll::Ready(Ok(()));
+            return self.runtime.network.read(incoming, context, buffer).map(Ok);
         }
-        ready!(self.socket()?.poll_read(context, buffer))?;
-        self.runtime.network.dirty.set(true);
-        Poll::Ready(Ok(()))
+        self.read_from_stack(context, buffer)
     }
 }
 

@@ -31,10 +31,16 @@ struct Slot {
     waker: Option<Waker>,
 }
 
+/// A deadline, the number of its timer, and its slot.
+type Entry = (u64, u64, u32);
+
 /// All timers of one simulation.
 #[derive(Default)]
 pub(super) struct Timers {
-    heap: BinaryHeap<Reverse<(u64, u64, u32)>>,
+    /// Earlier than all in the heap. Most timers are for the microseconds that a request takes: each would rise through the whole
+    /// heap only to be taken out at once.
+    first: Option<Entry>,
+    heap: BinaryHeap<Reverse<Entry>>,
     slots: Vec<Slot>,
     free: Vec<u32>,
     sequence: u64,
@@ -54,7 +60,11 @@ impl Timers {
             u32::try_from(self.slots.len() - 1).expect("fewer than 2^32 timers at a time")
         };
         self.live += 1;
-        self.heap.push(Reverse((deadline, self.sequence, slot)));
+        let entry = (deadline, self.sequence, slot);
+        let is_first = self.peek().is_none_or(|(earliest, ..)| deadline < earliest);
+        if let Some(later) = if is_first { self.first.replace(entry) } else { Some(entry) } {
+            self.heap.push(Reverse(later));
+        }
         TimerKey { slot, sequence: self.sequence }
     }
 
@@ -85,11 +95,11 @@ impl Timers {
 
     /// The earliest deadline.
     pub(super) fn next(&mut self) -> Option<u64> {
-        while let Some(&Reverse((deadline, sequence, slot))) = self.heap.peek() {
+        while let Some((deadline, sequence, slot)) = self.peek() {
             if self.slots[slot as usize].sequence == sequence {
                 return Some(deadline);
             }
-            self.heap.pop();
+            self.pop();
         }
         None
     }
@@ -99,7 +109,7 @@ impl Timers {
         if self.next()? > now {
             return None;
         }
-        let Reverse((_, _, slot)) = self.heap.pop()?;
+        let (_, _, slot) = self.pop()?;
         let (host, waker) = self.release(slot);
         Some((host, waker?))
     }
@@ -114,6 +124,14 @@ impl Timers {
             }
         }
         fired
+    }
+
+    fn peek(&self) -> Option<Entry> {
+        self.first.or_else(|| Some(self.heap.peek()?.0))
+    }
+
+    fn pop(&mut self) -> Option<Entry> {
+        self.first.take().or_else(|| Some(self.heap.pop()?.0))
     }
 
     fn release(&mut self, slot: u32) -> (HostId, Option<Waker>) {
@@ -221,6 +239,16 @@ mod tests {
         assert_eq!(timers.next(), Some(50));
         assert!(timers.pop_due(49).is_none());
         assert!(!timers.rewake(keys[0], Waker::noop()));
+    }
+
+    #[test]
+    fn timers_of_one_instant_fire_in_the_order_they_were_set() {
+        let mut timers = Timers::default();
+        for (host, deadline) in [20, 20, 10, 10, 20, 5, 10].into_iter().enumerate() {
+            timers.set(deadline, HostId::from_index(host), Waker::noop().clone());
+        }
+        let fired = std::iter::from_fn(|| timers.pop_due(20)).map(|(host, _)| host.index());
+        assert_eq!(fired.collect::<Vec<_>>(), [5, 2, 3, 6, 0, 1, 4]);
     }
 
     #[test]
