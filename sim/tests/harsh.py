@@ -9,6 +9,7 @@ import argparse
 import json
 import os
 import random
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -262,6 +263,12 @@ def toml(value):
     return json.dumps(value)
 
 
+def without_build(results):
+    """Results without the two fields that say which build wrote them."""
+    del results["run"]["id"], results["run"]["engine_version"]
+    return results
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tribunal", help="the program")
@@ -272,23 +279,38 @@ def main():
     parser.add_argument("--duration", default="10s", help="time under load (default: %(default)s)")
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
+    parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
+    for program in filter(None, [asked.tribunal, asked.same_as]):
+        if not shutil.which(program):
+            parser.error(f"there is no program {program}")
     asked.out.mkdir(parents=True, exist_ok=True)
 
-    def run(number):
-        file = asked.out / f"{number}.toml"
+    def run(program, file, out):
+        """How it ended, and its results if it wrote any."""
+        results = out / "run.json"
+        results.unlink(missing_ok=True)
+        options = ["--seeds", asked.seeds, "--jobs", "1", "--no-advice", "--out", out]
+        ended = subprocess.run([program, "run", file, *options], capture_output=True, text=True)
+        return ended, without_build(json.loads(results.read_bytes())) if results.exists() else None
+
+    def problem(number):
+        file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
         file.write_text(scenario(number, asked.load, asked.duration, asked.wide))
-        options = ["--seeds", asked.seeds, "--jobs", "1", "--no-advice", "--out", asked.out / str(number)]
-        return file, subprocess.run([asked.tribunal, "run", file, *options], capture_output=True, text=True)
+        ended, results = run(asked.tribunal, file, own)
+        if asked.same_as and run(asked.same_as, file, other)[1] != results:
+            return f"{file}: {own}/run.json and {other}/run.json differ"
+        # 3 is a run that was too short to decide.
+        if ended.returncode not in (0, 3):
+            headline = ended.stdout.split("\n\n")[1:2] or [ended.stderr]
+            return f"{file}: exit code {ended.returncode}\n{headline[0]}"
+        return None
 
     failed = 0
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        for file, ended in pool.map(run, range(asked.first, asked.last + 1)):
-            # 3 is a run that was too short to decide.
-            if ended.returncode not in (0, 3):
-                failed += 1
-                headline = ended.stdout.split("\n\n")[1:2] or [ended.stderr]
-                print(f"{file}: exit code {ended.returncode}\n{headline[0]}", flush=True)
+        for found in filter(None, pool.map(problem, range(asked.first, asked.last + 1))):
+            failed += 1
+            print(found, flush=True)
     print(f"{failed} of {asked.last + 1 - asked.first} scenarios failed")
     return 1 if failed else 0
 
