@@ -1,9 +1,11 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
-//! records a second. A run is timed whole: boot, load, final read and checkers. Prints a table and draws the cost of an event.
+//! records a second; and as more and more records are lost (`losses.toml`). A run is timed whole: boot, load, final read, checkers,
+//! verdicts and figures. Prints a table and draws the cost of an event.
 
 #![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
 
 use std::error::Error;
+use std::hint::black_box;
 use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{env, fs};
@@ -11,6 +13,7 @@ use std::{env, fs};
 use plotters::prelude::*;
 use tribunal_bench::steady::{self, LOADS};
 use tribunal_bench::table;
+use tribunal_sim::judge::{self, promise::Verdict};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
 use tribunal_sim::scenario::units::Rate;
@@ -24,7 +27,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 3] = [
+const AXES: [Axis; 4] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -47,6 +50,14 @@ const AXES: [Axis; 3] = [
             plan.producers[0].rate = Rate { records: 40, per: Duration::from_secs(size.into()) };
         },
     },
+    Axis {
+        name: "power losses",
+        sizes: &[2, 4, 8, 16, 32],
+        grow: |plan, size| {
+            *plan = steady::plan_of("losses.toml");
+            plan.run.duration = Duration::from_secs(30) * size.into();
+        },
+    },
 ];
 
 struct Point {
@@ -62,9 +73,13 @@ fn measure(axis: &Axis, size: u16) -> Point {
     (axis.grow)(&mut plan, size);
     let start = Instant::now();
     let outcome = run::run(&plan, 1, RunOptions::default());
+    let judgements = judge::promise::judge_all(&plan, &outcome);
+    black_box(judge::measure::measure(&plan, &outcome));
     let seconds = start.elapsed().as_secs_f64();
     let acknowledged = outcome.history.load_sends().filter(|(_, send)| send.acknowledged().is_some()).count();
-    let is_sound = outcome.findings.iter().all(|finding| finding.violations.is_empty());
+    let is_quiet = outcome.findings.iter().all(|finding| finding.violations.is_empty());
+    let is_sound =
+        is_quiet == plan.faults.is_empty() && judgements.iter().all(|one| one.verdict != Verdict::Broken);
     assert!(acknowledged > 2_000 && is_sound, "{size} {}: {acknowledged} records acknowledged", axis.name);
     let (events, speed) = (outcome.event_count, plan.run.duration.as_secs_f64() / seconds);
     Point { size, events, speed, micros_per_event: seconds * 1e6 / events as f64 }
@@ -78,7 +93,7 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (1080, 320)).into_drawing_area();
+    let picture = SVGBackend::new(file, (1440, 320)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
     for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((1, AXES.len()))) {

@@ -26,16 +26,25 @@ pub const LOADS: [Load; 2] =
 /// If the scenario cannot be read.
 #[must_use]
 pub fn plan(load: Load) -> Plan {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/steady.toml");
-    let (scenario, _) = tribunal_sim::scenario::load(&path)
-        .unwrap_or_else(|problems| panic!("{} cannot be read: {problems:?}", path.display()));
-    let mut plan = scenario.variants.into_iter().next().expect("a scenario has a variant");
+    let mut plan = plan_of("../scenarios/steady.toml");
     if let Some(records) = load.rate {
         for producer in &mut plan.producers {
             producer.rate = Rate { records, per: Duration::from_secs(1) };
         }
     }
     plan
+}
+
+/// The first plan of a scenario, by its path from the folder of the benches.
+///
+/// # Panics
+/// If the scenario cannot be read.
+#[must_use]
+pub fn plan_of(file: &str) -> Plan {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
+    let (scenario, _) = tribunal_sim::scenario::load(&path)
+        .unwrap_or_else(|problems| panic!("{} cannot be read: {problems:?}", path.display()));
+    scenario.variants.into_iter().next().expect("a scenario has a variant")
 }
 
 /// Records per second of all producers together.
