@@ -17,6 +17,8 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
+import floor
+
 HERE = Path(__file__).resolve().parent
 FLOOD, ONE_BY_ONE, PREPARED = 0, -1, -2
 
@@ -29,6 +31,7 @@ class Case(NamedTuple):
     fsync: bool = False
     rate: int = FLOOD
     past_a_segment: bool = False
+    java: bool = False
 
     def records(self):
         if self.past_a_segment:
@@ -48,6 +51,7 @@ class Case(NamedTuple):
             "one by one": self.rate == ONE_BY_ONE,
             "prepared": self.rate == PREPARED,
             "past a full segment": self.past_a_segment,
+            "Java": self.java,
         }
         return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
 
@@ -85,12 +89,38 @@ def cluster(command, count):
         yield f"127.0.0.1:{ports[0]}", ids
 
 
-def kafka(_node, file, _port):
+def java():
     jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
     # The heap and the collector of Kafka's own start script.
-    java = ["java", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
-    subprocess.check_output([*java, "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
-    return [*java, "kafka.Kafka", file]
+    return ["java", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
+
+
+def kafka(_node, file, _port):
+    subprocess.check_output([*java(), "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
+    return [*java(), "kafka.Kafka", file]
+
+
+@contextlib.contextmanager
+def librdkafka():
+    """Gives a client: a function from the arguments of a measurement to its JSON."""
+    with tempfile.TemporaryDirectory() as folder:
+        client = Path(folder, "client")
+        subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
+        yield lambda given: subprocess.check_output([client, *map(str, given)], timeout=600)
+
+
+@contextlib.contextmanager
+def java_client():
+    """The same with Apache Kafka's own client."""
+    with subprocess.Popen([*java(), HERE / "Client.java"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+
+        def ask(given):
+            print(*given, file=process.stdin, flush=True)
+            if not (answer := process.stdout.readline()):
+                raise subprocess.CalledProcessError(process.wait(), "Client.java")
+            return answer
+
+        yield ask
 
 
 def processor_seconds(ids):
@@ -105,19 +135,29 @@ def peak_megabytes(ids):
 def measure(command, nodes, client, cases, rounds):
     """The median of each figure, by case and name. A first round does not count: a JVM compiles in it."""
     found, topics = {}, itertools.count()
-    with cluster(command, nodes) as (bootstrap, ids):
+    with client() as ask, cluster(command, nodes) as (bootstrap, ids):
         for turn, case in itertools.product(range(rounds + 1), cases):
             print(f"round {turn} of {rounds}: {case}", file=sys.stderr)
             topic = [f"bench-{next(topics)}", case.partitions, case.replicas, int(case.fsync)]
-            given = [client, bootstrap, *topic, case.acks, case.size, case.records(), case.rate]
+            given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate]
             before = processor_seconds(ids)
-            figures = json.loads(subprocess.check_output(list(map(str, given)), timeout=600))
+            figures = json.loads(ask(given))
             figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
             for name in case.figures() if turn > 0 else []:
                 found.setdefault((str(case), name), []).append(figures[name])
         found["all of these", "CPU s, with the start"] = [processor_seconds(ids)]
         found["all of these", "peak memory MiB"] = [peak_megabytes(ids)]
     return {key: statistics.median(values) for key, values in found.items()}
+
+
+def floors(cases, rounds):
+    """The same for what the machine needs without a broker, where a case writes as fast as it can and nothing is synced."""
+    found = {}
+    for case in cases:
+        if case.rate in [FLOOD, PREPARED] and case.acks == "all" and not case.fsync:
+            _, *counted = (floor.measure(case.size, case.records(), case.replicas) for _ in range(rounds + 1))
+            found |= {(str(case), name): statistics.median(one[name] for one in counted) for name in counted[0]}
+    return found
 
 
 def shown(number):
@@ -138,20 +178,22 @@ def main():
     def noida(_node, file, port):
         return [given.noida, "start", "--only", "kafka", "--kafka-port", str(port), "--data-dir", file.with_suffix("")]
 
-    name, peer, nodes, cases = "Apache Kafka", kafka, 3, (EVERY if given.all else USUAL) + LATENCIES
+    cases = (EVERY if given.all else USUAL) + LATENCIES
+    in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
+    # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
+    name, peer, nodes, series = "Apache Kafka", kafka, 3, [(librdkafka, cases), (librdkafka, LONG), (java_client, in_java)]
     if given.noida:
-        name, peer, nodes, cases = "noida-db", noida, 1, ALONE
-    with tempfile.TemporaryDirectory() as folder:
-        client = Path(folder, "client")
-        subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
-        ours, theirs = (measure(command, nodes, client, cases, given.rounds) for command in [tribunal, peer])
-        # On clusters of its own: so many bytes would be most of the totals.
-        for found, command in [] if given.noida else [(ours, tribunal), (theirs, peer)]:
-            for key, figure in measure(command, nodes, client, LONG, given.rounds).items():
-                found.setdefault(key, figure)  # the totals stay those of the other loads
-    print(f"| Load | Figure | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|")
+        name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
+    least, ours, theirs = {}, {}, {}
+    for client, cases in series:
+        least |= floors(cases, given.rounds)
+        for found, command in [(ours, tribunal), (theirs, peer)]:
+            for key, figure in measure(command, nodes, client, cases, given.rounds).items():
+                found.setdefault(key, figure)
+    print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|--:|")
     for key, own in ours.items():
-        print("|", " | ".join([*key, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")
+        bare = shown(least[key]) if key in least else ""
+        print("|", " | ".join([*key, bare, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")
 
 
 if __name__ == "__main__":
