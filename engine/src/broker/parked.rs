@@ -16,6 +16,7 @@ pub(super) struct ParkId(u64);
 #[derive(Debug)]
 struct Entry<T> {
     content: T,
+    connection: ConnectionId,
     place: PlaceId,
     deadline: Option<Instant>,
 }
@@ -26,7 +27,6 @@ type PlaceId = u64;
 /// Where an entry waits: it is found there by each of these partitions.
 #[derive(Debug)]
 struct Place {
-    connection: ConnectionId,
     /// In order, each once.
     partitions: Vec<TopicPartition>,
     occupant: Option<ParkId>,
@@ -76,7 +76,7 @@ impl<T> Parked<T> {
         }
         let place = self.place(connection, partitions, id);
         self.deadlines.insert((deadline, id));
-        self.entries.insert(id, Entry { content, place, deadline: Some(deadline) });
+        self.entries.insert(id, Entry { content, connection, place, deadline: Some(deadline) });
         id
     }
 
@@ -99,7 +99,7 @@ impl<T> Parked<T> {
         for partition in &partitions {
             self.by_partition.get_or_default(partition).insert(id);
         }
-        self.places.insert(id, Place { connection, partitions, occupant: Some(occupant) });
+        self.places.insert(id, Place { partitions, occupant: Some(occupant) });
         id
     }
 
@@ -156,13 +156,13 @@ impl<T> Parked<T> {
 
     /// Takes an entry out.
     pub(super) fn take(&mut self, id: ParkId) -> Option<T> {
-        let Entry { content, place: left, deadline } = self.entries.remove(&id)?;
+        let Entry { content, connection, place: left, deadline } = self.entries.remove(&id)?;
         if let Some(deadline) = deadline {
             self.deadlines.remove(&(deadline, id));
         }
         if let Some(place) = self.places.get_mut(&left) {
             place.occupant = None;
-            let before = self.vacant.insert(place.connection, left);
+            let before = self.vacant.insert(connection, left);
             before.into_iter().for_each(|before| self.remove_place(before));
         }
         Some(content)
@@ -180,10 +180,15 @@ impl<T> Parked<T> {
         }
     }
 
+    /// The entries of a connection.
+    pub(super) fn of_connection(&self, connection: ConnectionId) -> Vec<ParkId> {
+        let its = self.entries.iter().filter(|(_, entry)| entry.connection == connection);
+        its.map(|(id, _)| *id).collect()
+    }
+
     /// Drops the entries of a connection that is gone.
     pub(super) fn forget(&mut self, connection: ConnectionId) {
-        let its = self.places.values().filter(|place| place.connection == connection);
-        for id in its.filter_map(|place| place.occupant).collect::<Vec<_>>() {
+        for id in self.of_connection(connection) {
             self.take(id);
         }
         if let Some(vacant) = self.vacant.remove(&connection) {

@@ -11,13 +11,19 @@
 //! The timeout of a request limits how long it waits for other replicas. Kafka has written the records before that time
 //! begins, so nobody is told that time is up while only this broker's own disk is waited for.
 
+mod appended;
+mod waiting;
+
 use std::collections::BTreeMap;
 
+pub(super) use appended::Appended;
+pub(super) use waiting::ParkedProduces;
+use waiting::Waiting;
+
 use super::Broker;
-use super::parked::{ParkId, Parked};
+use super::parked::ParkId;
 use super::transactions::Guards;
 use super::validate::{self, Refusal};
-use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::TopicPartition;
@@ -37,40 +43,6 @@ const NEW_LEADERS: i16 = 10;
 
 /// What coordinators have said of the transactions of a request: guards that hold, and partitions that are refused.
 pub(super) type Permission = (Guards, BTreeMap<TopicPartition, ErrorCode>);
-
-/// Produce requests that wait.
-pub(super) type ParkedProduces = Parked<Waiting>;
-
-/// A request some of whose records are not acknowledged yet.
-#[derive(Debug)]
-pub(super) struct Waiting {
-    context: RequestContext,
-    acks: Acks,
-    /// In the order of the request. Where records are `open`, it is what is said if their time is up.
-    answers: Vec<ProducedPartition>,
-    /// The records that are not acknowledged yet, and the place of their answer.
-    open: SortedMap<TopicPartition, (usize, Appended)>,
-    /// Its time is up: it waits for this broker's own disk at most.
-    is_late: bool,
-}
-
-/// Records appended and not yet acknowledged.
-#[derive(Clone, Debug)]
-pub(super) struct Appended {
-    partition: TopicPartition,
-    epoch: LeaderEpoch,
-    base: Offset,
-    last: Offset,
-    /// The broker's time, if the records carry it.
-    log_append_time: Timestamp,
-}
-
-impl Appended {
-    /// The offset behind the records.
-    pub(super) fn end(&self) -> Offset {
-        self.last.next()
-    }
-}
 
 impl Broker {
     pub(super) fn on_produce(
@@ -127,10 +99,19 @@ impl Broker {
                 return finish_unacknowledged(context, has_failed, effects);
             }
         }
-        let (connection, partitions) = (context.connection, open.keys().cloned().collect());
+        // A retry may be acknowledged already.
+        open.retain(|partition, (place, appended)| {
+            let Some(answer) = judge(self.replicas.get(partition), acks, appended, effects) else {
+                return true;
+            };
+            answers[*place] = answer;
+            false
+        });
         let waiting = Waiting { context, acks, answers, open, is_late: false };
-        let id = self.produces.park(connection, waiting, partitions, now.mono.after(request.timeout));
-        self.judge_all(id, effects);
+        if waiting.open.is_empty() {
+            return self.answer_produce(waiting, effects);
+        }
+        self.produces.park(waiting, now.mono.after(request.timeout));
     }
 
     /// Checks one batch and appends it to its leader.
@@ -199,30 +180,19 @@ impl Broker {
         Ok(Appended { partition, epoch, base, last, log_append_time: Timestamp::NONE })
     }
 
-    /// Looks at this partition in every request that waits for it. A request may have thousands of others.
+    /// Answers the requests for which a change of this partition was the last thing missing. A request may have thousands of others.
     pub(super) fn release_produces(&mut self, partition: &TopicPartition, effects: &mut Effects) {
-        for id in self.produces.waiting_on(partition) {
-            let Some(waiting) = self.produces.get_mut(id) else { continue };
-            if let Some((place, appended)) = waiting.open.get(partition)
+        let has_outcome =
+            |appended: &Appended, acks| appended.outcome(self.replicas.get(partition), acks).is_some();
+        for id in self.produces.due(partition, has_outcome) {
+            if let Some(waiting) = self.produces.get(id)
+                && let Some((_, appended)) = waiting.open.get(partition)
                 && let Some(answer) = judge(self.replicas.get(partition), waiting.acks, appended, effects)
             {
-                waiting.answers[*place] = answer;
-                waiting.open.remove(partition);
+                self.produces.settle(id, answer);
             }
             self.respond_if_settled(id, effects);
         }
-    }
-
-    fn judge_all(&mut self, id: ParkId, effects: &mut Effects) {
-        let Some(Waiting { acks, answers, open, .. }) = self.produces.get_mut(id) else { return };
-        open.retain(|partition, (place, appended)| {
-            let Some(answer) = judge(self.replicas.get(partition), *acks, appended, effects) else {
-                return true;
-            };
-            answers[*place] = answer;
-            false
-        });
-        self.respond_if_settled(id, effects);
     }
 
     fn respond_if_settled(&mut self, id: ParkId, effects: &mut Effects) {
@@ -231,10 +201,14 @@ impl Broker {
             waiting.is_late
                 && !appended.waits_for_own_disk(self.replicas.get(&appended.partition), waiting.acks)
         };
-        if !waiting.open.values().all(is_given_up) {
-            return;
+        if waiting.open.values().all(is_given_up)
+            && let Some(waiting) = self.produces.take(id)
+        {
+            self.answer_produce(waiting, effects);
         }
-        let Some(waiting) = self.produces.take(id) else { return };
+    }
+
+    fn answer_produce(&self, waiting: Waiting, effects: &mut Effects) {
         if waiting.acks == Acks::None {
             return finish_unacknowledged(waiting.context, false, effects);
         }
@@ -273,12 +247,15 @@ impl Broker {
     }
 
     pub(super) fn expire_produces(&mut self, now: Now, effects: &mut Effects) {
-        while let Some(id) = self.produces.expired(now.mono) {
-            self.produces.drop_deadline(id);
-            if let Some(waiting) = self.produces.get_mut(id) {
-                waiting.is_late = true;
+        while let Some(id) = self.produces.expire(now.mono) {
+            let Some(Waiting { acks, open, .. }) = self.produces.get(id) else { continue };
+            let known = open.iter().filter_map(|(partition, (_, appended))| {
+                judge(self.replicas.get(partition), *acks, appended, effects)
+            });
+            for answer in known.collect::<Vec<_>>() {
+                self.produces.settle(id, answer);
             }
-            self.judge_all(id, effects);
+            self.respond_if_settled(id, effects);
         }
     }
 }
@@ -301,42 +278,6 @@ fn last_of_each(parts: Vec<ProducePartition>) -> Vec<ProducePartition> {
         }
     }
     last
-}
-
-impl Appended {
-    /// The partition.
-    pub(super) fn partition(&self) -> &TopicPartition {
-        &self.partition
-    }
-
-    /// Whether the records are not written yet, and nobody else has to have them.
-    fn waits_for_own_disk(&self, replica: Option<&Replica>, acks: Acks) -> bool {
-        let Some((replica, leader)) = replica.and_then(|replica| Some((replica, replica.leader().ok()?)))
-        else {
-            return false;
-        };
-        let is_written = replica.log().progress().submitted() > self.last;
-        !is_written && (acks != Acks::All || leader.maximal_isr().len() == 1)
-    }
-
-    /// What became of the records, once it is known.
-    pub(super) fn outcome(&self, replica: Option<&Replica>, acks: Acks) -> Option<Result<(), ErrorCode>> {
-        // A reassignment gives the same leader a new epoch. An error would make the producer write its records twice.
-        let leads = |replica: &&Replica| {
-            replica.leader().is_ok_and(|leader| (leader.since..=leader.epoch()).contains(&self.epoch))
-        };
-        let Some(replica) = replica.filter(leads) else {
-            let error = replica.and_then(|replica| replica.leader().err());
-            return Some(Err(error.unwrap_or(ErrorCode::NotLeaderOrFollower)));
-        };
-        let end = match acks {
-            Acks::All => replica.high_watermark(),
-            Acks::Leader | Acks::None => replica.log().progress().submitted(),
-        };
-        let is_unsafe = acks == Acks::All && !replica.has_enough_replicas();
-        let outcome = if is_unsafe { Err(ErrorCode::NotEnoughReplicasAfterAppend) } else { Ok(()) };
-        (end > self.last).then_some(outcome)
-    }
 }
 
 /// The outcome of appended records, once it is known.

@@ -1,0 +1,65 @@
+//! What becomes of records that a leader has appended: when they count as written, and when their writer is told of an error.
+
+use crate::epoch::LeaderEpoch;
+use crate::error::ErrorCode;
+use crate::id::TopicPartition;
+use crate::message::Acks;
+use crate::offset::Offset;
+use crate::replica::Replica;
+use crate::time::Timestamp;
+
+/// Records appended and not yet acknowledged.
+#[derive(Clone, Debug)]
+pub(in crate::broker) struct Appended {
+    pub(super) partition: TopicPartition,
+    pub(super) epoch: LeaderEpoch,
+    pub(super) base: Offset,
+    pub(super) last: Offset,
+    /// The broker's time, if the records carry it.
+    pub(super) log_append_time: Timestamp,
+}
+
+impl Appended {
+    /// The offset behind the records.
+    pub(in crate::broker) fn end(&self) -> Offset {
+        self.last.next()
+    }
+
+    /// The partition.
+    pub(in crate::broker) fn partition(&self) -> &TopicPartition {
+        &self.partition
+    }
+
+    /// Whether the records are not written yet, and nobody else has to have them.
+    pub(super) fn waits_for_own_disk(&self, replica: Option<&Replica>, acks: Acks) -> bool {
+        let Some((replica, leader)) = replica.and_then(|replica| Some((replica, replica.leader().ok()?)))
+        else {
+            return false;
+        };
+        let is_written = replica.log().progress().submitted() > self.last;
+        !is_written && (acks != Acks::All || leader.maximal_isr().len() == 1)
+    }
+
+    /// What became of the records, once it is known.
+    pub(in crate::broker) fn outcome(
+        &self,
+        replica: Option<&Replica>,
+        acks: Acks,
+    ) -> Option<Result<(), ErrorCode>> {
+        // A reassignment gives the same leader a new epoch. An error would make the producer write its records twice.
+        let leads = |replica: &&Replica| {
+            replica.leader().is_ok_and(|leader| (leader.since..=leader.epoch()).contains(&self.epoch))
+        };
+        let Some(replica) = replica.filter(leads) else {
+            let error = replica.and_then(|replica| replica.leader().err());
+            return Some(Err(error.unwrap_or(ErrorCode::NotLeaderOrFollower)));
+        };
+        let end = match acks {
+            Acks::All => replica.high_watermark(),
+            Acks::Leader | Acks::None => replica.log().progress().submitted(),
+        };
+        let is_unsafe = acks == Acks::All && !replica.has_enough_replicas();
+        let outcome = if is_unsafe { Err(ErrorCode::NotEnoughReplicasAfterAppend) } else { Ok(()) };
+        (end > self.last).then_some(outcome)
+    }
+}
