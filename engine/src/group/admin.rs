@@ -78,7 +78,7 @@ impl Shard {
             return out.answers.push((caller.ticket, response.into()));
         }
         let offsets = self.stored.group(name).into_iter().flat_map(|stored| stored.offsets.keys());
-        let pending = self.stored.pending_of(name);
+        let pending = self.stored.pending.partitions_of(name);
         let partitions: BTreeSet<&TopicPartition> = offsets.chain(pending).collect();
         let mut records: Vec<Record> =
             partitions.into_iter().map(|partition| tombstone(name, partition)).collect();

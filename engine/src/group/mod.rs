@@ -22,6 +22,7 @@ mod classic;
 mod consumer;
 mod failure;
 mod offsets;
+mod pending;
 mod record;
 mod shard;
 mod stored;

@@ -137,7 +137,7 @@ impl Shard {
             return out.answers.push((caller.ticket, OffsetFetchResponse { groups }.into()));
         }
         let fetched = |partition: &TopicPartition, offset: Option<&CommittedOffset>| {
-            if require_stable && self.stored.has_pending(&request.group_id, partition) {
+            if require_stable && self.stored.pending.has(&request.group_id, partition) {
                 return FetchedOffset { error: ErrorCode::UnstableOffsetCommit, ..fetched(partition, None) };
             }
             fetched(partition, offset)
@@ -189,7 +189,7 @@ impl Shard {
                     .is_some_and(|group| group.state() != GroupState::Empty && group.is_subscribed_to(topic));
             let error = if subscribed { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
             let is_stored = stored.is_some_and(|stored| stored.offsets.contains_key(partition));
-            if !subscribed && (is_stored || self.stored.has_pending(&request.group_id, partition)) {
+            if !subscribed && (is_stored || self.stored.pending.has(&request.group_id, partition)) {
                 records.push(tombstone(&request.group_id, partition));
             }
             partitions.push(OffsetOutcome { partition: partition.clone(), error });
@@ -210,7 +210,7 @@ impl Shard {
             stored.offsets.iter().map(move |(partition, offset)| (name.as_str(), partition, offset))
         });
         let gone: BTreeSet<(&str, &TopicPartition)> = committed
-            .chain(self.stored.pending_offsets())
+            .chain(self.stored.pending.newest())
             .filter(|(_, partition, offset)| is_gone(partition, offset))
             .map(|(name, partition, _)| (name, partition))
             .collect();
@@ -232,7 +232,7 @@ impl Shard {
                 (None, Some(group)) => self.is_expired(now, group, partition, offset),
                 (None, None) => false,
             };
-            let is_pending = |partition: &TopicPartition| self.stored.has_pending(name, partition);
+            let is_pending = |partition: &TopicPartition| self.stored.pending.has(name, partition);
             let expired: Vec<&TopicPartition> = stored
                 .offsets
                 .iter()
@@ -243,8 +243,8 @@ impl Shard {
                 let partitions = expired.iter().copied().cloned().collect();
                 notes.push(Event::OffsetsExpired { group: name.clone(), partitions });
             }
-            let nothing_left =
-                expired.len() == stored.offsets.len() && self.stored.pending_of(name).next().is_none();
+            let nothing_left = expired.len() == stored.offsets.len()
+                && self.stored.pending.partitions_of(name).next().is_none();
             records.extend(expired.into_iter().map(|partition| tombstone(name, partition)));
             if let Some(consumers) = consumers.filter(|it| nothing_left && it.members.is_empty()) {
                 records.extend(consumers.tombstones(name));

@@ -103,7 +103,8 @@ impl Shard {
 
     /// A group that nothing is stored of, and that nobody is about to join, is none.
     fn forget_unborn(&mut self, name: &str) {
-        let stored = self.stored.group(name).is_some() || self.stored.pending_of(name).next().is_some();
+        let stored =
+            self.stored.group(name).is_some() || self.stored.pending.partitions_of(name).next().is_some();
         if !stored && self.groups.get(name).is_some_and(ClassicGroup::is_unborn) {
             self.groups.remove(name);
         }

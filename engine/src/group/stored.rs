@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use super::consumer::ConsumerGroup;
+use super::pending::PendingOffsets;
 use super::record::{CommittedOffset, GroupMetadata, Record};
-use super::transactional::PendingOffset;
 use crate::event::Event;
-use crate::id::TopicPartition;
+use crate::id::{ProducerId, TopicPartition};
 use crate::variant::Guard;
 
 /// Everything stored of the groups of one shard. Changes in [`Stored::replay`] only.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Stored {
     groups: BTreeMap<String, StoredGroup>,
-    /// Offsets of open transactions, in the order of the log.
-    pub(super) pending: Vec<PendingOffset>,
+    /// Offsets of open transactions.
+    pub(super) pending: PendingOffsets,
     epoch_on_reassign: Guard,
 }
 
@@ -59,7 +59,7 @@ impl Stored {
     /// Nothing; with the guard switched off, partition epochs are kept as before KAFKA-16147.
     #[must_use]
     pub fn new(epoch_on_reassign: Guard) -> Stored {
-        Stored { groups: BTreeMap::new(), pending: Vec::new(), epoch_on_reassign }
+        Stored { groups: BTreeMap::new(), pending: PendingOffsets::default(), epoch_on_reassign }
     }
 
     /// Takes one record in. A group without offsets stays until a record says that it is gone, as Kafka keeps it: the next
@@ -67,11 +67,11 @@ impl Stored {
     pub fn replay(&mut self, record: &Record) {
         match record {
             Record::Offset { group, partition, value: Some(value) } => {
-                self.overtake_pending(group, partition, false);
+                self.pending.overtake(group, partition);
                 self.store_offset(group, partition, value);
             }
             Record::Offset { group, partition, value: None } => {
-                self.overtake_pending(group, partition, true);
+                self.pending.forget(group, partition);
                 if let Some(group) = self.groups.get_mut(group) {
                     group.offsets.remove(partition);
                 }
@@ -108,7 +108,32 @@ impl Stored {
         self.groups.entry(name.to_owned()).or_default();
     }
 
-    pub(super) fn store_offset(&mut self, group: &str, partition: &TopicPartition, value: &CommittedOffset) {
+    /// Takes in an offset of an open transaction.
+    pub(super) fn hold(
+        &mut self,
+        producer: ProducerId,
+        group: &str,
+        partition: &TopicPartition,
+        value: &CommittedOffset,
+    ) {
+        self.begin(group);
+        self.pending.hold(producer, group, partition, value);
+    }
+
+    /// Returns the offsets of the transaction that count from now on.
+    pub(super) fn end_transaction(
+        &mut self,
+        producer: ProducerId,
+        commit: bool,
+    ) -> Vec<(String, TopicPartition, CommittedOffset)> {
+        let committed = self.pending.end(producer, commit);
+        for (group, partition, value) in &committed {
+            self.store_offset(group, partition, value);
+        }
+        committed
+    }
+
+    fn store_offset(&mut self, group: &str, partition: &TopicPartition, value: &CommittedOffset) {
         let group = self.groups.entry(group.to_owned()).or_default();
         group.offsets.insert(partition.clone(), value.clone());
     }

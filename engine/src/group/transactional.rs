@@ -3,10 +3,11 @@
 //! An offset that was committed later, without a transaction or by another one, is newer whenever the transaction ends
 //! (KAFKA-16246).
 
+use std::collections::BTreeMap;
+
 use super::classic::ClassicGroup;
-use super::record::{CommittedOffset, Record};
+use super::record::Record;
 use super::shard::Shard;
-use super::stored::Stored;
 use super::{Caller, Outcome};
 use crate::error::ErrorCode;
 use crate::event::Event;
@@ -14,23 +15,6 @@ use crate::id::{ProducerId, TopicPartition};
 use crate::message::{OffsetCommitRequest, OffsetOutcome, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use crate::time::Now;
 use crate::variant::Guard;
-
-/// An offset whose transaction is open.
-#[derive(Clone, PartialEq, Debug)]
-pub(super) struct PendingOffset {
-    producer: ProducerId,
-    group: String,
-    partition: TopicPartition,
-    value: CommittedOffset,
-    /// A later one counts already.
-    is_overtaken: bool,
-}
-
-impl PendingOffset {
-    fn is_of(&self, group: &str, partition: &TopicPartition) -> bool {
-        self.group == group && self.partition == *partition
-    }
-}
 
 impl Shard {
     /// A producer commits offsets of a group with its transaction. Topics must exist, and the transaction must know that the
@@ -98,15 +82,16 @@ impl Shard {
             return if commit { known } else { Vec::new() };
         }
         let committed = self.stored.end_transaction(producer, commit);
-        let told = committed.into_iter().map(|(group, partition, value)| {
-            let is_it = |note: &&Event| match note {
-                Event::OffsetCommitted { group: of, partition: at, offset, .. } => {
-                    (of, at, offset) == (&group, &partition, &value.offset)
-                }
-                _ => false,
-            };
+        let mut notes = BTreeMap::new();
+        for note in &known {
+            if let Event::OffsetCommitted { group, partition, offset, .. } = note {
+                notes.insert((group, partition, *offset), note);
+            }
+        }
+        let told = committed.iter().map(|(group, partition, value)| {
+            let note = notes.get(&(group, partition, value.offset)).copied();
             // A coordinator that took over since does not know who it was.
-            known.iter().rev().find(is_it).cloned().unwrap_or_else(|| Event::OffsetCommitted {
+            note.cloned().unwrap_or_else(|| Event::OffsetCommitted {
                 group: group.clone(),
                 partition: partition.clone(),
                 offset: value.offset,
@@ -117,69 +102,5 @@ impl Shard {
             })
         });
         told.collect()
-    }
-}
-
-impl Stored {
-    fn hold(
-        &mut self,
-        producer: ProducerId,
-        group: &str,
-        partition: &TopicPartition,
-        value: &CommittedOffset,
-    ) {
-        self.begin(group);
-        self.pending.retain(|old| old.producer != producer || !old.is_of(group, partition));
-        self.pending.push(PendingOffset {
-            producer,
-            group: group.to_owned(),
-            partition: partition.clone(),
-            value: value.clone(),
-            is_overtaken: false,
-        });
-    }
-
-    /// An offset was committed without a transaction, or forgotten.
-    pub(super) fn overtake_pending(&mut self, group: &str, partition: &TopicPartition, is_forgotten: bool) {
-        if is_forgotten {
-            self.pending.retain(|pending| !pending.is_of(group, partition));
-        }
-        let older = self.pending.iter_mut().filter(|pending| pending.is_of(group, partition));
-        older.for_each(|pending| pending.is_overtaken = true);
-    }
-
-    fn end_transaction(
-        &mut self,
-        producer: ProducerId,
-        commit: bool,
-    ) -> Vec<(String, TopicPartition, CommittedOffset)> {
-        let mut committed = Vec::new();
-        while let Some(place) = self.pending.iter().position(|pending| pending.producer == producer) {
-            let PendingOffset { group, partition, value, is_overtaken, .. } = self.pending.remove(place);
-            if !commit || is_overtaken {
-                continue;
-            }
-            let older = self.pending.iter_mut().take(place).filter(|older| older.is_of(&group, &partition));
-            older.for_each(|older| older.is_overtaken = true);
-            self.store_offset(&group, &partition, &value);
-            committed.push((group, partition, value));
-        }
-        committed
-    }
-
-    /// Whether a transaction is open that commits an offset of this partition.
-    pub(super) fn has_pending(&self, group: &str, partition: &TopicPartition) -> bool {
-        self.pending.iter().any(|pending| pending.is_of(group, partition))
-    }
-
-    /// The offsets that count if their transactions are committed, each with its group and partition.
-    pub(super) fn pending_offsets(&self) -> impl Iterator<Item = (&str, &TopicPartition, &CommittedOffset)> {
-        let newest = self.pending.iter().filter(|pending| !pending.is_overtaken);
-        newest.map(|pending| (pending.group.as_str(), &pending.partition, &pending.value))
-    }
-
-    /// The partitions of which open transactions commit offsets for a group.
-    pub(super) fn pending_of(&self, group: &str) -> impl Iterator<Item = &TopicPartition> {
-        self.pending.iter().filter(move |pending| pending.group == group).map(|pending| &pending.partition)
     }
 }

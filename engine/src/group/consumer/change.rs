@@ -17,7 +17,7 @@ use crate::variant::Guard;
 pub(super) struct Change<'a> {
     name: &'a str,
     old: &'a ConsumerGroup,
-    /// The group with the records so far.
+    /// The group with the records so far, but for that of [`Change::own`].
     pub(super) group: Cow<'a, ConsumerGroup>,
     epoch_on_reassign: Guard,
     pub(super) records: Vec<Record>,
@@ -157,12 +157,13 @@ impl<'a> Change<'a> {
         next
     }
 
-    /// Records what a member owns, if that is new.
+    /// Records what a member owns, if that is new. It is the last record of a change, and is not replayed: in a rebalance every member
+    /// writes one, and the whole group would be copied for each.
     pub(super) fn own(&mut self, member: &str, current: &CurrentAssignment, topics: &dyn Topics) {
         if self.group.current.get(member) == Some(current) {
             return;
         }
-        self.record(ConsumerRecord::Current(member.to_owned(), Some(current.clone())));
+        self.records.push(ConsumerRecord::Current(member.to_owned(), Some(current.clone())).of(self.name));
         self.notes.push(Event::GroupMemberOwns {
             group: self.name.to_owned(),
             member: member.to_owned(),
@@ -174,7 +175,14 @@ impl<'a> Change<'a> {
 
     /// Tells if the group has become stable by all this.
     pub(super) fn note_stable(&mut self) {
-        if self.records.is_empty() || !self.group.is_settled() {
+        let is_settled = match self.records.last() {
+            None => return,
+            Some(Record::Consumer { record: ConsumerRecord::Current(member, Some(current)), .. }) => {
+                self.group.is_settled_with(member, current)
+            }
+            Some(_) => self.group.is_settled(),
+        };
+        if !is_settled {
             return;
         }
         let epoch = self.group.group_epoch();

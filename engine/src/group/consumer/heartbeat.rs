@@ -156,24 +156,26 @@ fn update(
     (request, topics): (&ConsumerGroupHeartbeatRequest, &dyn Topics),
     is_new: bool,
 ) -> Option<RebalanceReason> {
-    let known = change.group.members.get(id).cloned();
-    let old = known.clone().unwrap_or_default();
+    let known = change.group.members.get(id);
+    let unknown = ConsumerMember::default();
+    let old = known.unwrap_or(&unknown);
     let (pattern, subscribed) = old.wants(request, topics);
     let member = ConsumerMember {
-        instance_id: request.instance_id.clone().or(old.instance_id),
-        rack_id: request.rack_id.clone().or(old.rack_id),
+        instance_id: request.instance_id.clone().or_else(|| old.instance_id.clone()),
+        rack_id: request.rack_id.clone().or_else(|| old.rack_id.clone()),
         client_id: caller.client_id.clone(),
         client_host: caller.client_host.clone(),
         subscribed,
         pattern,
         rebalance_timeout: request.rebalance_timeout.unwrap_or(old.rebalance_timeout),
-        server_assignor: request.server_assignor.clone().or(old.server_assignor),
+        server_assignor: request.server_assignor.clone().or_else(|| old.server_assignor.clone()),
     };
     let wants_more = member.subscribed != old.subscribed;
+    let is_news = known != Some(&member);
     if is_new {
         change.note_joined(id, member.instance_id.clone(), change.group.target_epoch);
     }
-    if known.as_ref() != Some(&member) {
+    if is_news {
         change.record(ConsumerRecord::Member(id.to_owned(), Some(member)));
     }
     let why = if is_new { RebalanceReason::MemberJoined } else { RebalanceReason::MemberChanged };

@@ -56,9 +56,21 @@ impl ConsumerMember {
         let said = request.subscribed_topic_regex.as_ref();
         let pattern = said.or(self.pattern.as_ref()).filter(|pattern| !pattern.is_empty()).cloned();
         let names = request.subscribed_topic_names.as_ref();
-        let mut wanted = names.map_or_else(|| self.named(), |names| names.iter().cloned().collect());
-        if let Some(compiled) = pattern.as_deref().and_then(|pattern| compile(pattern).ok()) {
-            wanted.extend(topics.names().into_iter().filter(|name| compiled.is_match(name.as_str())));
+        let compiled = pattern.as_deref().and_then(|pattern| compile(pattern).ok());
+        let mut wanted = match (names, &compiled) {
+            (Some(names), _) => names.iter().cloned().collect(),
+            // Nearly every heartbeat. To match a name takes long, and one that stays need not be matched again.
+            (None, Some(compiled)) if pattern == self.pattern => {
+                let stays =
+                    |name: &&TopicName| topics.topic(name).is_some() || !compiled.is_match(name.as_str());
+                self.subscribed.iter().filter(stays).cloned().collect()
+            }
+            (None, _) => self.named(),
+        };
+        if let Some(compiled) = compiled {
+            let mut more = topics.names();
+            more.retain(|name| !wanted.contains(name) && compiled.is_match(name.as_str()));
+            wanted.extend(more);
         }
         (pattern, wanted)
     }

@@ -255,10 +255,20 @@ impl ConsumerGroup {
         matches!(self.state(), "Stable" | "Empty")
     }
 
+    /// The same, if one of its members owned this.
+    pub(super) fn is_settled_with(&self, member: &str, current: &CurrentAssignment) -> bool {
+        self.group_epoch() <= self.target_epoch
+            && self.is_at_target(current)
+            && self.members.keys().all(|other| other == member || self.is_reconciled(other))
+    }
+
     /// Whether a member has what the target gives it.
     pub(super) fn is_reconciled(&self, member: &str) -> bool {
-        let current = self.current.get(member);
-        current.is_some_and(|it| it.state == MemberState::Stable && it.epoch == self.target_epoch)
+        self.current.get(member).is_some_and(|current| self.is_at_target(current))
+    }
+
+    fn is_at_target(&self, current: &CurrentAssignment) -> bool {
+        current.state == MemberState::Stable && current.epoch == self.target_epoch
     }
 
     /// Panics on a bug of ours: no partition has two owners, and what adds up does.

@@ -412,3 +412,22 @@ fn a_member_that_joins_right_after_an_assignment_waits_for_the_next() {
     bench.advance(Duration::from_millis(1));
     assert_eq!(bench.told(&topics, &beat("a", 1)), (1, Some(vec![0])));
 }
+
+#[test]
+fn a_pattern_follows_topics_that_come_and_go_and_names_stay() {
+    let (mut bench, mut epoch) = (Bench::new(&[]), 0);
+    let mut subscribed = |names: &[&str], pattern: Option<&str>| {
+        let topics = (1..).map(|number| SubscribedTopic { id: id_of(number), partitions: 1 });
+        let known = Known(names.iter().map(|name| TopicName::new(name)).zip(topics).collect());
+        let mut request = if epoch == 0 { joining("a", None) } else { beat("a", epoch) };
+        request.subscribed_topic_regex = pattern.map(str::to_owned);
+        epoch = bench.ask(&known, &request).member_epoch;
+        let group = bench.shard.consumer_group(GROUP).expect("it has a member");
+        group.members["a"].subscribed.iter().map(TopicName::as_str).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(subscribed(&["a1", "b1"], Some("a.")), "a1 orders");
+    assert_eq!(subscribed(&["a1", "b1", "a2"], None), "a1 a2 orders");
+    assert_eq!(subscribed(&["a1", "b1"], None), "a1 orders");
+    assert_eq!(subscribed(&["a1", "b1"], Some("b.")), "b1 orders");
+    assert_eq!(subscribed(&["a1", "b1"], Some("")), "orders");
+}
