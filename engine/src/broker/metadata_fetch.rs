@@ -159,8 +159,13 @@ impl Broker {
                 Ok(partition) => touched.extend(partition),
                 Err(unfit) => return self.give_metadata_up(*offset, unfit, effects),
             }
-            configs_changed |=
-                matches!(record, MetadataRecord::Config { .. } | MetadataRecord::Feature { .. });
+            match record {
+                MetadataRecord::Config { resource: ConfigResource::Topic(name), .. } => {
+                    touched.extend(self.replicas.of_topic(name).cloned());
+                }
+                MetadataRecord::Config { .. } | MetadataRecord::Feature { .. } => configs_changed = true,
+                _ => {}
+            }
             brokers_changed |= matches!(
                 record,
                 MetadataRecord::RegisterBroker { .. }

@@ -42,7 +42,11 @@ impl Quota {
 
 /// What clients have written and read of late. Who shares a quota shares a meter.
 #[derive(Debug, Default)]
-pub(super) struct Quotas(BTreeMap<(Quota, QuotaEntity), Meter>);
+pub(super) struct Quotas {
+    meters: BTreeMap<(Quota, QuotaEntity), Meter>,
+    /// When those of silent clients were last dropped.
+    swept: Option<Instant>,
+}
 
 /// The quota that counts for a client, and with whom it shares it.
 fn quota_of(image: &MetadataImage, quota: Quota, client: &str) -> Option<(QuotaEntity, f64)> {
@@ -195,15 +199,14 @@ impl Broker {
 
 impl Quotas {
     fn meter(&mut self, now: Instant, quota: Quota, shared: QuotaEntity, windows: Windows) -> &mut Meter {
-        let key = (quota, shared);
-        if !self.0.contains_key(&key) {
-            // Those who are silent need none.
-            self.0.retain(|_, meter| {
+        if self.swept.is_none_or(|swept| now.since(swept) >= windows.whole()) {
+            self.swept = Some(now);
+            self.meters.retain(|_, meter| {
                 meter.forget_old(now, windows);
                 !meter.is_empty()
             });
         }
-        let meter = self.0.entry(key).or_default();
+        let meter = self.meters.entry((quota, shared)).or_default();
         meter.forget_old(now, windows);
         meter
     }

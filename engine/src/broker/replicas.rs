@@ -5,11 +5,12 @@
 //! has changed, not what there is. Whoever takes a replica to change it ends its rest first, here and nowhere else: then the
 //! follower was last seen when its session was used last, and the session looks at the partition again.
 //! In the same way a partition rests for a consumer that has read all of it.
+//! The one exception is a change that no reader can see ([`Replicas::for_checkpoint`]).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Deref;
 
-use crate::id::TopicPartition;
+use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::message::IsrMember;
 use crate::replica::Replica;
 use crate::sorted::SortedMap;
@@ -59,6 +60,12 @@ impl Replicas {
     pub(super) fn remove(&mut self, partition: &TopicPartition) -> Option<Replica> {
         self.wake(partition);
         self.all.remove(partition)
+    }
+
+    /// The partitions of a topic that have a replica here.
+    pub(super) fn of_topic(&self, topic: &TopicName) -> impl Iterator<Item = &TopicPartition> {
+        let at = |index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) };
+        self.all.range(at(0)..=at(i32::MAX)).map(|(partition, _)| partition)
     }
 
     /// A replica, to change it.

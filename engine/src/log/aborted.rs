@@ -45,27 +45,23 @@ pub(super) struct AbortedIndex(Vec<Aborted>);
 
 impl AbortedIndex {
     /// Those with records from `from` on and before `up_to`.
-    fn within(&self, from: Offset, up_to: Offset) -> Vec<AbortedTransaction> {
-        let mut found = Vec::new();
+    fn within(&self, from: Offset, up_to: Offset) -> impl Iterator<Item = AbortedTransaction> {
         let first = self.0.partition_point(|aborted| aborted.last < from);
-        for aborted in self.0.get(first..).unwrap_or_default() {
-            if aborted.first < up_to {
-                found.push(AbortedTransaction { producer_id: aborted.producer, first_offset: aborted.first });
-            }
-            if aborted.stable >= up_to {
-                break;
-            }
-        }
-        found
+        let mut may_follow = true;
+        let near = self
+            .0
+            .iter()
+            .skip(first)
+            .take_while(move |aborted| std::mem::replace(&mut may_follow, aborted.stable < up_to));
+        near.filter(move |aborted| aborted.first < up_to)
+            .map(|aborted| AbortedTransaction { producer_id: aborted.producer, first_offset: aborted.first })
     }
 
     /// Whether a batch is part of one.
     pub(super) fn has(&self, batch: &RecordBatch) -> bool {
         let at = batch.base_offset();
-        let first = self.0.partition_point(|aborted| aborted.last < at);
-        let later = self.0.get(first..).unwrap_or_default();
-        let ends = later.iter().find(|aborted| aborted.producer == batch.producer_id());
-        batch.is_transactional() && ends.is_some_and(|aborted| aborted.first <= at)
+        batch.is_transactional()
+            && self.within(at, at.next()).any(|aborted| aborted.producer_id == batch.producer_id())
     }
 
     /// Whether one ends at `offset`.
@@ -122,7 +118,7 @@ impl PartitionLog {
             return Vec::new();
         }
         let end = self.segment_of(from).map_or(up_to, |segment| segment.end.min(up_to));
-        self.aborted.within(from, end)
+        self.aborted.within(from, end).collect()
     }
 
     /// A transaction has ended in the active segment.

@@ -19,6 +19,8 @@
 //! epoch that begins at the end. The price: if a disk lies about the sync of a cut, old batches can come back before new ones
 //! unnoticed, as in Kafka. That looks the same as a checkpoint that has rotted.
 
+use std::collections::BTreeSet;
+
 use super::checkpoint::Checkpoint;
 use super::epoch_cache::EpochCache;
 use super::io::{LogCompletion, LogIo};
@@ -470,7 +472,7 @@ impl PartitionLog {
     async fn restore_indexes<D: Disk>(&mut self, disk: &D) -> Result<(), DiskError> {
         let mut io = LogIo::default();
         let closed = self.segments.len() - 1;
-        let mut known: Vec<FileName> = Vec::new();
+        let mut known = BTreeSet::new();
         for segment in self.segments.iter_mut().take(closed) {
             let (offsets, times) = (segment.index_file(), segment.time_index_file());
             if !segment.has_indexes(read_file(disk, &offsets).await?, read_file(disk, &times).await?) {
