@@ -3,11 +3,23 @@
 //! Decompression is bounded: a small batch must not become a large allocation. Compression uses each library's
 //! default level, which is what Kafka's producers do. Which codec a topic stores is not decided here.
 
+use std::cell::Cell;
 use std::io::{Read, Write};
 
 use bytes::Bytes;
+use zstd::zstd_safe::{CCtx, DCtx};
 
 use super::snappy;
+
+/// A decoder that has grown beyond this is not kept: a frame may ask for a window of 128 MiB.
+const ZSTD_KEPT_BYTES_MAX: usize = 10 << 20;
+
+thread_local! {
+    // To make one of these takes several times as long as a small batch does. They are working memory: no result depends on what they
+    // were used for before.
+    static ZSTD_ENCODER: Cell<Option<CCtx<'static>>> = const { Cell::new(None) };
+    static ZSTD_DECODER: Cell<Option<DCtx<'static>>> = const { Cell::new(None) };
+}
 
 /// How the records of a batch are compressed; the low three bits of its attributes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,7 +123,12 @@ impl Compression {
                 Bytes::from(encoder.finish().expect(REASON))
             }
             Compression::Zstd => {
-                Bytes::from(zstd::stream::encode_all(content, zstd::DEFAULT_COMPRESSION_LEVEL).expect(REASON))
+                let mut context = ZSTD_ENCODER.take().unwrap_or_default();
+                let mut encoder = zstd::stream::write::Encoder::with_context(Vec::new(), &mut context);
+                encoder.write_all(content).expect(REASON);
+                let compressed = encoder.finish().expect(REASON);
+                ZSTD_ENCODER.set(Some(context));
+                Bytes::from(compressed)
             }
         }
     }
@@ -132,9 +149,11 @@ impl Compression {
                 self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max)
             }
             Compression::Zstd => {
-                let decoder =
-                    zstd::stream::read::Decoder::with_buffer(&content[..]).map_err(|_| self.malformed())?;
-                self.read_bounded(decoder, bytes_max)
+                let mut context = ZSTD_DECODER.take().unwrap_or_default();
+                let decoder = zstd::stream::read::Decoder::with_context(&content[..], &mut context);
+                let read = self.read_bounded(decoder, bytes_max)?;
+                ZSTD_DECODER.set((context.sizeof() <= ZSTD_KEPT_BYTES_MAX).then_some(context));
+                Ok(read)
             }
         }
     }
@@ -186,6 +205,23 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn zstd_gives_the_same_bytes_whatever_it_did_before(
+            contents in prop::collection::vec((prop::collection::vec(0_u8..4, 0..3000), 1_usize..60, any::<bool>()), 1..5),
+        ) {
+            for (content, repeat, follows_damage) in contents {
+                let content = content.repeat(repeat);
+                let compressed = Compression::Zstd.compress(&content);
+                let afresh = zstd::stream::encode_all(&content[..], zstd::DEFAULT_COMPRESSION_LEVEL).unwrap();
+                prop_assert_eq!(&compressed, &afresh);
+                if follows_damage {
+                    let cut = compressed.slice(..compressed.len() - 1);
+                    prop_assert!(Compression::Zstd.decompress(&cut, content.len()).is_err());
+                }
+                prop_assert_eq!(Compression::Zstd.decompress(&compressed, content.len()), Ok(content.into()));
+            }
+        }
+
         #[test]
         fn content_survives_every_codec(content in prop::collection::vec(any::<u8>(), 0..5000), repeat in 1_usize..30) {
             let content = content.repeat(repeat);
