@@ -34,6 +34,8 @@ use super::trace::{Digest, TraceKind};
 
 /// Room in a sender's socket.
 const SEND_BUFFER_BYTES: usize = 1 << 20;
+/// Room in a receiver's socket, within a host.
+pub(super) const RECEIVE_BUFFER_BYTES: usize = 64 * 1024;
 /// Largest payload of a packet: the window of the stack's headers, which have no scaling.
 const PAYLOAD_MAX: u32 = 65_535;
 const IP_AND_TCP_HEADER_BYTES: u32 = 40;
@@ -106,6 +108,7 @@ impl Network {
             .mtu(PAYLOAD_MAX + IP_AND_TCP_HEADER_BYTES)
             .loopback_mtu(PAYLOAD_MAX + IP_AND_TCP_HEADER_BYTES)
             .send_buf_cap(SEND_BUFFER_BYTES)
+            .recv_buf_cap(RECEIVE_BUFFER_BYTES)
             .default_backlog(BACKLOG)
             .retx_threshold(u32::MAX);
         Network {
@@ -309,6 +312,16 @@ impl Network {
         let flags = TcpFlags { rst: true, ..TcpFlags::default() };
         self.hand_over(made_up(incoming.from, incoming.to, flags, Bytes::new()));
         self.send(runtime, made_up(incoming.to, incoming.from, flags, Bytes::new()));
+    }
+
+    /// Tells a sender on the reader's own host that all was read.
+    pub(super) fn open_window(&self, reader: Socket, sender: Socket) {
+        let mut packet = made_up(reader, sender, TcpFlags { ack: true, ..TcpFlags::default() }, Bytes::new());
+        if let Transport::Tcp(segment) = &mut packet.payload {
+            segment.window = u16::MAX;
+        }
+        self.hand_over(packet);
+        self.dirty.set(true);
     }
 
     fn hand_over(&self, packet: Packet) {

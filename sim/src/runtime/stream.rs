@@ -22,7 +22,7 @@ use turmoil_net::shim::tokio::net::{TcpListener, TcpStream};
 use super::core::Runtime;
 use super::flow::{Flow, Socket};
 use super::host::HostId;
-use super::network::host_at;
+use super::network::{RECEIVE_BUFFER_BYTES, host_at};
 
 /// A connected socket.
 pub struct SimStream {
@@ -33,6 +33,8 @@ pub struct SimStream {
     flows: Option<(Rc<Flow>, Rc<Flow>)>,
     /// Whether its own direction is closed.
     shut: bool,
+    /// Bytes that were read from the stack since it had none.
+    taken: usize,
 }
 
 impl SimStream {
@@ -45,7 +47,7 @@ impl SimStream {
             }
             _ => None,
         };
-        Ok(SimStream { inner: Some(inner), runtime, host, flows, shut: false })
+        Ok(SimStream { inner: Some(inner), runtime, host, flows, shut: false, taken: 0 })
     }
 
     fn socket(&mut self) -> io::Result<Pin<&mut TcpStream>> {
@@ -66,9 +68,21 @@ impl SimStream {
             cleared.resize(buffer.remaining(), 0);
         }
         let mut read = ReadBuf::new(&mut cleared[..buffer.remaining()]);
-        ready!(self.socket()?.poll_read(context, &mut read))?;
+        // The stack tells the sender of new room only when one read takes half of its buffer. So after smaller reads it has nothing
+        // to send, and a sender that has filled the buffer would wait for ever.
+        if self.socket()?.poll_read(context, &mut read)?.is_pending() {
+            if std::mem::take(&mut self.taken) >= RECEIVE_BUFFER_BYTES {
+                let (host, socket) = (self.host, self.socket()?);
+                let at = |address: SocketAddr| Socket { host, port: address.port() };
+                runtime.network.open_window(at(socket.local_addr()?), at(socket.peer_addr()?));
+            }
+            return Poll::Pending;
+        }
+        if read.filled().len() >= RECEIVE_BUFFER_BYTES / 2 {
+            runtime.network.dirty.set(true);
+        }
+        self.taken += read.filled().len();
         buffer.put_slice(read.filled());
-        runtime.network.dirty.set(true);
         Poll::Ready(Ok(()))
     }
 }

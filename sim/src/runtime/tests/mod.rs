@@ -156,6 +156,29 @@ fn a_host_can_talk_to_itself() {
 }
 
 #[test]
+fn a_host_that_reads_in_small_pieces_gets_all_that_it_sends_itself() {
+    for piece in [100, 16 * 1024, 40_000, 1 << 20] {
+        let (mut simulation, server, _) = echo_pair(1, one_millisecond());
+        simulation.run_until(millis(1));
+        let (seen, platform) = (Seen::default(), simulation.platform(server));
+        let told = Rc::clone(&seen);
+        simulation.spawn(server, "slow", async move {
+            let sent: Vec<u8> = (0..251).cycle().take(300_000).collect();
+            let mut stream = connect(&platform).await.expect("the server listens");
+            stream.write_all(&sent).await.expect("the connection stands");
+            platform.clock().sleep(Duration::from_millis(1)).await;
+            let mut answer = vec![0; sent.len()];
+            for part in answer.chunks_mut(piece) {
+                stream.read_exact(part).await.expect("the connection stands");
+            }
+            see(&told, &platform, if answer == sent { "the same" } else { "other bytes" });
+        });
+        simulation.run_until(millis(100));
+        assert_eq!(words(&seen), ["the same"], "in pieces of {piece}");
+    }
+}
+
+#[test]
 fn dropping_the_writing_side_ends_the_reader() {
     let (mut simulation, _, client) = echo_pair(1, one_millisecond());
     let (seen, platform) = (Seen::default(), simulation.platform(client));
