@@ -38,6 +38,8 @@ impl Checker for ZombieProducerFenced {
         };
         let mut checked = 0;
         let mut found = Found::default();
+        // Most ids have one owner and thousands of transactions, which need not be compared with each other.
+        by_id.retain(|_, all| all.windows(2).any(|pair| pair[0].1.producer != pair[1].1.producer));
         for transactions in by_id.values() {
             for (number, old) in transactions {
                 // Epochs only grow: the coordinator had raised it before the successor could begin.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 
@@ -59,23 +60,25 @@ fn track(group: &Group<'_>, end: Instant) -> GroupTrack {
             members.push(&life.name);
         }
     }
-    let lane = |partition: &tribunal_engine::id::TopicPartition| {
-        let mut owners: Vec<OwnerInterval> = Vec::new();
-        for life in &group.lives {
-            let member = members.iter().position(|name| *name == life.name).unwrap_or(0);
-            let last = life.ended.unwrap_or(end);
-            for own in life.ownerships.iter().filter(|own| life.partition(own.partition) == Some(partition)) {
-                let until = own.until.unwrap_or(last).min(last);
-                let left = group.view.and_then(|view| view.left(&own.member, own.from));
-                owners.push(OwnerInterval {
-                    member: u32::try_from(member).unwrap_or(u32::MAX),
-                    epoch: own.epoch,
-                    start_ns: own.from.as_nanos(),
-                    end_ns: until.as_nanos(),
-                    zombie_from_ns: left.map(|left| left.at).filter(|at| *at < until).map(Instant::as_nanos),
-                });
-            }
+    let mut all: BTreeMap<&TopicPartition, Vec<OwnerInterval>> = BTreeMap::new();
+    for life in &group.lives {
+        let member = members.iter().position(|name| *name == life.name).unwrap_or(0);
+        let last = life.ended.unwrap_or(end);
+        for own in &life.ownerships {
+            let Some(partition) = life.partition(own.partition) else { continue };
+            let until = own.until.unwrap_or(last).min(last);
+            let left = group.view.and_then(|view| view.left(&own.member, own.from));
+            all.entry(partition).or_default().push(OwnerInterval {
+                member: u32::try_from(member).unwrap_or(u32::MAX),
+                epoch: own.epoch,
+                start_ns: own.from.as_nanos(),
+                end_ns: until.as_nanos(),
+                zombie_from_ns: left.map(|left| left.at).filter(|at| *at < until).map(Instant::as_nanos),
+            });
         }
+    }
+    let lane = |partition: &TopicPartition| {
+        let mut owners = all.get(partition).cloned().unwrap_or_default();
         owners.sort_by_key(|owner| (owner.start_ns, owner.end_ns));
         OwnerLane { partition: partition.to_string(), owners }
     };

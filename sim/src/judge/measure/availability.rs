@@ -7,6 +7,7 @@
 //! same, for as long as it has none. What a client keeps back is no partition's fault: records that linger for others, and those that wait
 //! for their turn while the client gets answers, as they do in a client that is slower than its load.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -95,7 +96,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
     }
     let committed = committed(&run.history);
     let mut found: BTreeMap<String, Availability> = BTreeMap::new();
-    let steps = steps(&run.view, |partition| readable.contains_key(partition));
+    let steps = LazyCell::new(|| steps(&run.view, |partition| readable.contains_key(partition)));
     for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
         let mut reads: BTreeMap<u32, Vec<(Instant, Offset)>> = BTreeMap::new();
         for read in &reader.reads {
@@ -136,7 +137,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                 };
                 let of_replicas = || {
                     (span.length() >= KEPT_MIN)
-                        .then(|| below_minimum(plan, steps.get(partition)?, partition, span))?
+                        .then(|| below_minimum(plan, (*steps).get(partition)?, partition, span))?
                 };
                 let of_quota = || {
                     let mut faults = run.faults.iter().filter_map(|fault| super::active(fault, load.end));

@@ -24,6 +24,7 @@ mod outage_setting;
 mod pauses;
 mod recovery;
 mod refusals;
+mod sends;
 mod strikes;
 mod transactions;
 
