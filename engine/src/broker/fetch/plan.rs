@@ -105,7 +105,7 @@ impl Plan {
             failed(broker, reader, target, error)
         });
         if self.reads.len() > reads || target.wanted.is_news(&answer) {
-            push_sparingly(&mut self.answers, (target.wanted.place, answer));
+            self.answers.push((target.wanted.place, answer));
         }
     }
 
@@ -160,18 +160,10 @@ impl Plan {
                 answer.aborted_transactions = log.aborted_within(fetch.fetch_offset, log.end_of_read(&read));
             }
             self.bytes += read.bytes;
-            push_sparingly(&mut self.reads, (self.answers.len(), read));
+            self.reads.push((self.answers.len(), read));
         }
         Ok(answer)
     }
-}
-
-/// Most plans have one entry. A `Vec` by itself makes room for four, and the allocator goes through four times as much memory.
-fn push_sparingly<T>(entries: &mut Vec<T>, entry: T) {
-    if entries.capacity() == 0 {
-        *entries = Vec::with_capacity(1);
-    }
-    entries.push(entry);
 }
 
 /// The replica of a partition, if this broker has it and the reader means the same topic.
