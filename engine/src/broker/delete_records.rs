@@ -26,19 +26,10 @@ pub(super) type ParkedDeletions = Parked<Waiting>;
 #[derive(Debug)]
 pub(super) struct Waiting {
     context: RequestContext,
-    partitions: Vec<Outcome>,
-}
-
-#[derive(Debug)]
-enum Outcome {
-    Known(DeletedRecords),
-    /// The log of every live replica has to start at `before` or later. When they were asked, one of them started at
-    /// `low_watermark`.
-    Waits {
-        partition: TopicPartition,
-        before: Offset,
-        low_watermark: Offset,
-    },
+    /// Those that are `open` hold the answer for a timeout.
+    answers: Vec<DeletedRecords>,
+    /// The place of each answer that is not known yet, and where the log of every live replica has to start at least.
+    open: BTreeMap<TopicPartition, (usize, Offset)>,
 }
 
 impl Broker {
@@ -55,21 +46,23 @@ impl Broker {
             .into_iter()
             .map(|RecordsToDelete { partition, before }| (partition, before))
             .collect();
-        let mut partitions = Vec::with_capacity(asked.len());
+        let (mut answers, mut open) = (Vec::with_capacity(asked.len()), BTreeMap::new());
         for (partition, before) in asked {
-            partitions.push(match self.delete_before(now, &partition, before, effects) {
-                Ok((before, low_watermark)) => Outcome::Waits { partition, before, low_watermark },
-                Err(error) => Outcome::Known(failed(partition, error)),
+            answers.push(match self.delete_before(now, &partition, before, effects) {
+                Ok((before, low_watermark)) if low_watermark < before => {
+                    open.insert(partition.clone(), (answers.len(), before));
+                    DeletedRecords { partition, error: ErrorCode::RequestTimedOut, low_watermark }
+                }
+                Ok((_, low_watermark)) => DeletedRecords { partition, error: ErrorCode::None, low_watermark },
+                Err(error) => failed(partition, error),
             });
         }
-        let waited_for = partitions.iter().filter_map(|outcome| match outcome {
-            Outcome::Waits { partition, .. } => Some(partition.clone()),
-            Outcome::Known(_) => None,
-        });
-        let (waited_for, connection) = (waited_for.collect(), context.connection);
+        if open.is_empty() {
+            return effects.respond(&context, DeleteRecordsResponse { partitions: answers }.into());
+        }
+        let (waited_for, connection) = (open.keys().cloned().collect(), context.connection);
         let deadline = now.mono.after(request.timeout);
-        let id = self.deletions.park(connection, Waiting { context, partitions }, waited_for, deadline);
-        self.try_answer_deletion(id, effects);
+        self.deletions.park(connection, Waiting { context, answers, open }, waited_for, deadline);
     }
 
     /// Moves the log start of a partition this broker leads; returns where every replica's log has to start, and where the first one
@@ -96,48 +89,33 @@ impl Broker {
         Ok((before, low_watermark))
     }
 
-    /// Looks at every request that waits for this partition.
+    /// Looks at this partition in every request that waits for it. A request may have thousands of others.
     pub(super) fn release_deletions(&mut self, partition: &TopicPartition, effects: &mut Effects) {
-        if self.deletions.is_empty() {
-            return;
-        }
         for id in self.deletions.waiting_on(partition) {
-            self.try_answer_deletion(id, effects);
-        }
-    }
-
-    fn try_answer_deletion(&mut self, id: ParkId, effects: &mut Effects) {
-        let Some(waiting) = self.deletions.get_mut(id) else { return };
-        for outcome in &mut waiting.partitions {
-            let Outcome::Waits { partition, before, .. } = outcome else { continue };
+            let Some(Waiting { answers, open, .. }) = self.deletions.get_mut(id) else { continue };
+            let Some(&(place, before)) = open.get(partition) else { continue };
             let low_watermark = match self.replicas.get(partition) {
                 Some(replica) => replica.low_watermark(),
                 None => Err(ErrorCode::NotLeaderOrFollower),
             };
-            *outcome = Outcome::Known(match low_watermark {
-                Ok(low_watermark) if low_watermark < *before => continue,
+            answers[place] = match low_watermark {
+                Ok(low_watermark) if low_watermark < before => continue,
                 Ok(low_watermark) => {
                     DeletedRecords { partition: partition.clone(), error: ErrorCode::None, low_watermark }
                 }
                 Err(error) => failed(partition.clone(), error),
-            });
-        }
-        if waiting.partitions.iter().all(|outcome| matches!(outcome, Outcome::Known(_))) {
-            self.answer_deletion(id, effects);
+            };
+            open.remove(partition);
+            if open.is_empty() {
+                self.answer_deletion(id, effects);
+            }
         }
     }
 
     /// Answers a parked request; what is still waiting has timed out.
     fn answer_deletion(&mut self, id: ParkId, effects: &mut Effects) {
         let Some(waiting) = self.deletions.take(id) else { return };
-        let known = |outcome| match outcome {
-            Outcome::Known(deleted) => deleted,
-            Outcome::Waits { partition, low_watermark, .. } => {
-                DeletedRecords { partition, error: ErrorCode::RequestTimedOut, low_watermark }
-            }
-        };
-        let partitions = waiting.partitions.into_iter().map(known).collect();
-        effects.respond(&waiting.context, DeleteRecordsResponse { partitions }.into());
+        effects.respond(&waiting.context, DeleteRecordsResponse { partitions: waiting.answers }.into());
     }
 
     pub(super) fn expire_deletions(&mut self, now: Now, effects: &mut Effects) {

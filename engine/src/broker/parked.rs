@@ -3,6 +3,7 @@
 //! An entry knows the partitions it waits for, its deadline and its connection, so that taking it out looks at
 //! nothing else. What an entry waits for is judged by the API that parked it; this structure only finds who is
 //! concerned by a change. Entries of one partition are found in the order in which they were parked.
+//! Produce requests name no partitions here: they have an order of their own (`produce/waiting`).
 
 use crate::id::{ConnectionId, TopicPartition};
 use crate::machine::Wakeup;

@@ -189,6 +189,28 @@ fn a_fetch_waits_for_the_bytes_it_asks_for_and_no_longer() {
 }
 
 #[test]
+fn the_bytes_of_many_partitions_add_up_for_a_fetch_that_waits() {
+    const BATCH_BYTES: i32 = 170;
+    let order = [0, 0, 1, 2, 1, 0, 3, 3];
+    for (before, needed) in [(0, 4), (0, 8), (2, 3), (2, 6), (4, 7)] {
+        let mut cluster = cluster(&[], &[[1, 2].as_slice(); 4]);
+        order[..before].iter().for_each(|partition| produce(&mut cluster, 1, *partition, &[1]));
+        let mut request = fetch((0..4).map(|partition| wanted(partition, 0)).collect());
+        (request.min_bytes, request.max_wait) =
+            (BATCH_BYTES * i32::try_from(needed).unwrap(), Duration::from_secs(10));
+        let waits = cluster.submit(1, 12, request.into());
+        for partition in &order[before..needed] {
+            assert_eq!(cluster.answer_to(waits), None, "fewer than {needed} batches");
+            produce(&mut cluster, 1, *partition, &[1]);
+        }
+        let Some(Response::Fetch(response)) = cluster.answer_to(waits) else {
+            panic!("{needed} batches are there")
+        };
+        assert_eq!(response.topics[0].partitions.iter().flat_map(|it| offsets(&it.records)).count(), needed);
+    }
+}
+
+#[test]
 fn bytes_that_do_not_fit_into_the_answer_count_for_a_fetch_that_waits() {
     let is_answered = |offset: i64, max_bytes: i32, of_partition: i32| {
         let mut cluster = cluster(&[], &[&[1]]);

@@ -68,9 +68,8 @@ impl SimStream {
             cleared.resize(buffer.remaining(), 0);
         }
         let mut read = ReadBuf::new(&mut cleared[..buffer.remaining()]);
-        // The stack tells the sender of new room only when one read takes half of its buffer. So after smaller reads it has nothing
-        // to send, and a sender that has filled the buffer would wait for ever.
         if self.socket()?.poll_read(context, &mut read)?.is_pending() {
+            // After small reads the stack tells nobody of new room, and a sender that had filled the buffer would wait for ever.
             if std::mem::take(&mut self.taken) >= RECEIVE_BUFFER_BYTES {
                 let (host, socket) = (self.host, self.socket()?);
                 let at = |address: SocketAddr| Socket { host, port: address.port() };
@@ -78,6 +77,7 @@ impl SimStream {
             }
             return Poll::Pending;
         }
+        // Only after so large a read does the stack have something to send.
         if read.filled().len() >= RECEIVE_BUFFER_BYTES / 2 {
             runtime.network.dirty.set(true);
         }

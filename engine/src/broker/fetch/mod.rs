@@ -11,7 +11,7 @@ mod session;
 
 use std::iter;
 
-use self::plan::{Limits, Plan, Reader, Target, Verdict};
+use self::plan::{Available, Limits, Plan, Reader, Target, Verdict};
 use self::session::{Answered, Place, Session, Sessions, TopicKey, Wanted};
 use super::parked::{ParkId, Parked};
 use super::replicas::{Rest, is_all_committed};
@@ -70,6 +70,8 @@ struct PendingFetch {
     /// The targets that have something to say: found when it was parked, or changed since. The others need not be looked
     /// at again.
     news: SortedSet<Place>,
+    /// The bytes of the targets in `news`. Empty until more than one has to be counted.
+    available: Available,
     deadline: Instant,
 }
 
@@ -154,6 +156,7 @@ impl Broker {
             },
             by_partition: SortedMap::new(),
             news: SortedSet::new(),
+            available: Available::default(),
             targets,
             deadline: now.mono.after(request.max_wait),
         });
@@ -480,7 +483,31 @@ impl Broker {
         if fetch.news.len() == 1 || !is_ready && plan.bytes == 0 {
             return is_ready.then_some(plan);
         }
+        if !is_ready && !self.may_have_enough(id, place, plan.available())? {
+            return None;
+        }
+        let fetch = self.fetches.waiting.get(id)?;
         Some(self.plan_news(fetch)).filter(|all| is_ready || all.is_ready(fetch.limits))
+    }
+
+    /// Whether it is worth planning all of a fetch, now that one target has so many bytes. With a large `fetch.min.bytes` it may wait
+    /// for thousands of partitions, too many to plan after each append. The first call counts them all, later ones what has changed.
+    fn may_have_enough(&mut self, id: ParkId, changed: Place, bytes: usize) -> Option<bool> {
+        let fetch = self.fetches.waiting.get(id)?;
+        if !fetch.reader.is_consumer() || self.settings.config.replica_selector_rack_aware {
+            // A throttle may end, or a nearer replica catch up, without a change of the partition.
+            return Some(true);
+        }
+        let counted = if fetch.available.is_empty() {
+            let alone =
+                |place: &Place| self.plan_fetch(fetch, iter::once(place), &SortedMap::new()).available();
+            fetch.news.iter().map(|place| (*place, alone(place))).collect()
+        } else {
+            vec![(changed, bytes)]
+        };
+        let fetch = self.fetches.waiting.get_mut(id)?;
+        counted.into_iter().for_each(|(place, bytes)| fetch.available.set(place, bytes));
+        Some(fetch.available.may_reach(fetch.limits))
     }
 
     fn plan_news(&self, fetch: &PendingFetch) -> Plan {

@@ -13,6 +13,7 @@ use crate::log::ReadPlan;
 use crate::message::{DivergingEpoch, FetchedPartition, LeaderIdAndEpoch};
 use crate::offset::Offset;
 use crate::replica::{ReadBound, Replica};
+use crate::sorted::SortedMap;
 
 /// The first version whose consumers may be served by a follower (KIP-392).
 const FOLLOWER_FETCHING: i16 = 11;
@@ -68,6 +69,29 @@ pub(super) struct Limits {
     pub(super) bytes_max: usize,
 }
 
+/// The bytes that each target of a fetch has by itself. A plan of them all has no more than their sum.
+#[derive(Debug, Default)]
+pub(super) struct Available {
+    each: SortedMap<Place, usize>,
+    /// A reader of an older segment has `usize::MAX`.
+    sum: u128,
+}
+
+impl Available {
+    pub(super) fn is_empty(&self) -> bool {
+        self.each.is_empty()
+    }
+
+    pub(super) fn set(&mut self, place: Place, bytes: usize) {
+        let before = self.each.insert(place, bytes).unwrap_or(0);
+        self.sum = self.sum + bytes as u128 - before as u128;
+    }
+
+    pub(super) fn may_reach(&self, limits: Limits) -> bool {
+        self.sum >= limits.bytes_min as u128
+    }
+}
+
 /// What a fetch would return right now.
 #[derive(Default)]
 pub(super) struct Plan {
@@ -87,7 +111,12 @@ pub(super) struct Plan {
 impl Plan {
     /// True if the answer should go out now.
     pub(super) fn is_ready(&self, limits: Limits) -> bool {
-        self.urgent || self.bytes.max(self.bytes_waiting) >= limits.bytes_min
+        self.urgent || self.available() >= limits.bytes_min
+    }
+
+    /// The bytes that count for `fetch.min.bytes`.
+    pub(super) fn available(&self) -> usize {
+        self.bytes.max(self.bytes_waiting)
     }
 
     /// Adds what a partition has to say.

@@ -25,11 +25,6 @@ impl Appended {
         self.last.next()
     }
 
-    /// The partition.
-    pub(in crate::broker) fn partition(&self) -> &TopicPartition {
-        &self.partition
-    }
-
     /// Whether the records are not written yet, and nobody else has to have them.
     pub(super) fn waits_for_own_disk(&self, replica: Option<&Replica>, acks: Acks) -> bool {
         let Some((replica, leader)) = replica.and_then(|replica| Some((replica, replica.leader().ok()?)))

@@ -1,7 +1,7 @@
 //! Produce requests that wait, in the order of their offsets.
 //!
 //! Thousands of producers may wait for one partition, and each of their appends changes it. But records are acknowledged in the order
-//! of their offsets, so a change needs to look only as far as the first request that has to wait on.
+//! of their offsets, so a change needs to look only as far as the first request that must keep waiting.
 
 use super::super::parked::{ParkId, Parked};
 use super::appended::Appended;
@@ -17,7 +17,7 @@ use crate::time::Instant;
 pub(super) struct Waiting {
     pub(super) context: RequestContext,
     pub(super) acks: Acks,
-    /// In the order of the request. Where records are `open`, it is what is said if their time is up.
+    /// In the order of the request. Those that are `open` hold the answer for a timeout.
     pub(super) answers: Vec<ProducedPartition>,
     /// The records that are not acknowledged yet, and the place of their answer.
     pub(super) open: SortedMap<TopicPartition, (usize, Appended)>,
@@ -144,7 +144,7 @@ impl ParkedProduces {
         self.requests.forget(connection);
     }
 
-    /// No more requests will come for this partition.
+    /// This broker does not lead the partition any more.
     pub(in crate::broker) fn forget_partition(&mut self, partition: &TopicPartition) {
         if self.lines.get(partition).is_some_and(|lines| lines.all().next().is_none()) {
             self.lines.remove(partition);
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_looks_no_further_than_the_first_that_waits_on() {
+    fn a_change_looks_no_further_than_the_first_that_keeps_waiting() {
         let (parked, looks) = (parked((0..1000).map(|last| (Acks::All, last))), Cell::new(0));
         let due = parked.due(&orders(), |appended, _| {
             looks.update(|looks| looks + 1);

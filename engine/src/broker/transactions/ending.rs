@@ -4,7 +4,7 @@
 //! the partition has it or is gone. A leader appends them with acks=all. Offsets of groups that the transaction commits count
 //! from then on.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::broker::hosting::Shard as _;
 use crate::broker::parked::{ParkId, Parked};
@@ -60,13 +60,24 @@ pub(super) type ParkedEnds = Parked<Waiting>;
 #[derive(Debug)]
 pub(super) struct Waiting {
     context: RequestContext,
-    ends: Vec<(ProducerId, Written)>,
+    /// In the order of the request. Those that are `open` hold the answer for a timeout.
+    answers: Vec<(ProducerId, TransactionOutcome)>,
+    /// The ends that are not committed yet, in the order of their log, and the place of their answer.
+    open: BTreeMap<TopicPartition, VecDeque<(usize, Appended)>>,
 }
 
-#[derive(Debug)]
-enum Written {
-    Known(TransactionOutcome),
-    Waits(Appended),
+impl Waiting {
+    fn answer(self, effects: &mut Effects) {
+        let (mut markers, mut places) = (Vec::new(), BTreeMap::new());
+        for (producer_id, outcome) in self.answers {
+            let place = *places.entry(producer_id).or_insert_with(|| {
+                markers.push(WrittenMarker { producer_id, partitions: Vec::new() });
+                markers.len() - 1
+            });
+            markers[place].partitions.push(outcome);
+        }
+        effects.respond(&self.context, WriteTxnMarkersResponse { markers }.into());
+    }
 }
 
 impl Broker {
@@ -160,11 +171,13 @@ impl Broker {
             Ok(Response::WriteTxnMarkers(response)) => response.markers,
             Ok(_) | Err(_) => Vec::new(),
         };
-        let error_of = |end: &PartEnd| {
-            let mut its = written.iter().filter(|marker| marker.producer_id == end.producer.0);
-            its.find_map(|marker| marker.partitions.iter().find(|one| one.partition == end.partition))
-                .map(|outcome| outcome.error)
-        };
+        let mut errors = BTreeMap::new();
+        for marker in &written {
+            for outcome in &marker.partitions {
+                errors.entry((marker.producer_id, &outcome.partition)).or_insert(outcome.error);
+            }
+        }
+        let error_of = |end: &PartEnd| errors.get(&(end.producer.0, &end.partition)).copied();
         // A producer or a coordinator of a later epoch has been there: then this end was, too.
         let later = match self.settings.variant.transaction_marker_retry {
             Guard::On => {
@@ -214,23 +227,31 @@ impl Broker {
         request: &WriteTxnMarkersRequest,
         effects: &mut Effects,
     ) {
-        let (mut ends, mut waits) = (Vec::new(), Vec::new());
+        let mut waiting = Waiting { context, answers: Vec::new(), open: BTreeMap::new() };
         for marker in &request.markers {
             for partition in &marker.partitions {
-                let written = match self.end_here(now, marker, partition, effects) {
+                let error = match self.end_here(now, marker, partition, effects) {
                     Ok(appended) => {
-                        waits.push(partition.clone());
-                        Written::Waits(appended)
+                        waiting
+                            .open
+                            .entry(partition.clone())
+                            .or_default()
+                            .push_back((waiting.answers.len(), appended));
+                        ErrorCode::RequestTimedOut
                     }
-                    Err(error) => Written::Known(TransactionOutcome { partition: partition.clone(), error }),
+                    Err(error) => error,
                 };
-                ends.push((marker.producer_id, written));
+                waiting
+                    .answers
+                    .push((marker.producer_id, TransactionOutcome { partition: partition.clone(), error }));
             }
         }
+        if waiting.open.is_empty() {
+            return waiting.answer(effects);
+        }
         let deadline = now.mono.after(self.settings.config.replica_socket_timeout);
-        let connection = context.connection;
-        let id = self.transactions.ended.park(connection, Waiting { context, ends }, waits, deadline);
-        self.try_release_ends(id, effects);
+        let partitions = waiting.open.keys().cloned().collect();
+        self.transactions.ended.park(waiting.context.connection, waiting, partitions, deadline);
     }
 
     fn end_here(
@@ -275,46 +296,30 @@ impl Broker {
         Ok(appended)
     }
 
-    /// Looks at every request that waits for this partition.
+    /// Looks at this partition in every request that waits for it. A request may have thousands of others.
     pub(in crate::broker) fn release_ends(&mut self, partition: &TopicPartition, effects: &mut Effects) {
         for id in self.transactions.ended.waiting_on(partition) {
-            self.try_release_ends(id, effects);
-        }
-    }
-
-    fn try_release_ends(&mut self, id: ParkId, effects: &mut Effects) {
-        let Some(waiting) = self.transactions.ended.get_mut(id) else { return };
-        for (_, written) in &mut waiting.ends {
-            let Written::Waits(appended) = written else { continue };
-            let replica = self.replicas.get(appended.partition());
-            if let Some(outcome) = appended.outcome(replica, Acks::All) {
-                let (partition, error) =
-                    (appended.partition().clone(), outcome.err().unwrap_or(ErrorCode::None));
-                *written = Written::Known(TransactionOutcome { partition, error });
+            let Some(Waiting { answers, open, .. }) = self.transactions.ended.get_mut(id) else { continue };
+            let Some(ends) = open.get_mut(partition) else { continue };
+            while let Some((place, appended)) = ends.front()
+                && let Some(outcome) = appended.outcome(self.replicas.get(partition), Acks::All)
+            {
+                answers[*place].1.error = outcome.err().unwrap_or(ErrorCode::None);
+                ends.pop_front();
             }
-        }
-        if waiting.ends.iter().all(|(_, written)| matches!(written, Written::Known(_))) {
-            self.answer_ends(id, effects);
+            if ends.is_empty() {
+                open.remove(partition);
+            }
+            if open.is_empty() {
+                self.answer_ends(id, effects);
+            }
         }
     }
 
     fn answer_ends(&mut self, id: ParkId, effects: &mut Effects) {
-        let Some(Waiting { context, ends }) = self.transactions.ended.take(id) else { return };
-        let mut markers: Vec<WrittenMarker> = Vec::new();
-        for (producer_id, written) in ends {
-            let outcome = match written {
-                Written::Known(outcome) => outcome,
-                Written::Waits(appended) => TransactionOutcome {
-                    partition: appended.partition().clone(),
-                    error: ErrorCode::RequestTimedOut,
-                },
-            };
-            match markers.iter_mut().find(|marker| marker.producer_id == producer_id) {
-                Some(marker) => marker.partitions.push(outcome),
-                None => markers.push(WrittenMarker { producer_id, partitions: vec![outcome] }),
-            }
+        if let Some(waiting) = self.transactions.ended.take(id) {
+            waiting.answer(effects);
         }
-        effects.respond(&context, WriteTxnMarkersResponse { markers }.into());
     }
 
     pub(super) fn expire_ends(&mut self, now: Now, effects: &mut Effects) {

@@ -157,8 +157,8 @@ impl<'a> Change<'a> {
         next
     }
 
-    /// Records what a member owns, if that is new. It is the last record of a change, and is not replayed: in a rebalance every member
-    /// writes one, and the whole group would be copied for each.
+    /// Records what a member owns, if that is new. It is the last record of a change, and is not replayed into `group`: in a rebalance
+    /// every member writes one, and the whole group would be copied for each.
     pub(super) fn own(&mut self, member: &str, current: &CurrentAssignment, topics: &dyn Topics) {
         if self.group.current.get(member) == Some(current) {
             return;

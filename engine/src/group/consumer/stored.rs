@@ -255,7 +255,7 @@ impl ConsumerGroup {
         matches!(self.state(), "Stable" | "Empty")
     }
 
-    /// The same, if one of its members owned this.
+    /// Whether it would be settled if `member` had `current`.
     pub(super) fn is_settled_with(&self, member: &str, current: &CurrentAssignment) -> bool {
         self.group_epoch() <= self.target_epoch
             && self.is_at_target(current)
