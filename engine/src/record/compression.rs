@@ -7,18 +7,14 @@ use std::cell::Cell;
 use std::io::{Read, Write};
 
 use bytes::Bytes;
-use zstd::zstd_safe::{CCtx, DCtx};
+use zstd::zstd_safe::CCtx;
 
 use super::snappy;
 
-/// A decoder that has grown beyond this is not kept: a frame may ask for a window of 128 MiB.
-const ZSTD_KEPT_BYTES_MAX: usize = 10 << 20;
-
 thread_local! {
-    // To make one of these takes several times as long as a small batch does. They are working memory: no result depends on what they
-    // were used for before.
+    /// To make one takes longer than to compress a small batch, and what it writes does not depend on its past. A decoder is not
+    /// kept: with the buffer of an earlier frame it would accept one that reaches back beyond its own window.
     static ZSTD_ENCODER: Cell<Option<CCtx<'static>>> = const { Cell::new(None) };
-    static ZSTD_DECODER: Cell<Option<DCtx<'static>>> = const { Cell::new(None) };
 }
 
 /// How the records of a batch are compressed; the low three bits of its attributes.
@@ -149,11 +145,9 @@ impl Compression {
                 self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max)
             }
             Compression::Zstd => {
-                let mut context = ZSTD_DECODER.take().unwrap_or_default();
-                let decoder = zstd::stream::read::Decoder::with_context(&content[..], &mut context);
-                let read = self.read_bounded(decoder, bytes_max)?;
-                ZSTD_DECODER.set((context.sizeof() <= ZSTD_KEPT_BYTES_MAX).then_some(context));
-                Ok(read)
+                let decoder =
+                    zstd::stream::read::Decoder::with_buffer(&content[..]).map_err(|_| self.malformed())?;
+                self.read_bounded(decoder, bytes_max)
             }
         }
     }
@@ -207,18 +201,13 @@ mod tests {
     proptest! {
         #[test]
         fn zstd_gives_the_same_bytes_whatever_it_did_before(
-            contents in prop::collection::vec((prop::collection::vec(0_u8..4, 0..3000), 1_usize..60, any::<bool>()), 1..5),
+            contents in prop::collection::vec((prop::collection::vec(0_u8..4, 0..3000), 1_usize..60), 1..5),
         ) {
-            for (content, repeat, follows_damage) in contents {
+            for (content, repeat) in contents {
                 let content = content.repeat(repeat);
                 let compressed = Compression::Zstd.compress(&content);
                 let afresh = zstd::stream::encode_all(&content[..], zstd::DEFAULT_COMPRESSION_LEVEL).unwrap();
                 prop_assert_eq!(&compressed, &afresh);
-                if follows_damage {
-                    let cut = compressed.slice(..compressed.len() - 1);
-                    prop_assert!(Compression::Zstd.decompress(&cut, content.len()).is_err());
-                }
-                prop_assert_eq!(Compression::Zstd.decompress(&compressed, content.len()), Ok(content.into()));
             }
         }
 
