@@ -43,7 +43,8 @@ cluster does, the more both pay for the engine's own work, and the less the sche
 
 ## Larger clusters
 
-Whole runs of `scenarios/steady.toml`, from the boot to the last checker, always with 40 records a second; the median of three.
+Whole runs of `scenarios/steady.toml`, from the boot to the last verdict, always with 40 records a second; the median of three.
+The power losses are those of `bench/losses.toml`, one every 30 seconds.
 
 ```text
 {scale}

@@ -3,7 +3,8 @@
 //     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
 //
 // RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record. -2 is as
-// fast as possible with prepared requests, to one partition with acks=all.
+// fast as possible with prepared requests, to one partition with acks=all. -3 is the same from a crowd of connections, each
+// of which writes one record and waits for the answer.
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,8 @@
 #include "prepared.h"
 
 #define PREPARED -2
+#define CROWD -3
+#define CROWD_SIZE 1000
 // Bytes of values in a prepared request: with their headers they stay below message.max.bytes.
 #define PREPARED_BYTES 800000
 #define PATIENCE_MS 120000
@@ -96,12 +99,12 @@ static int line_to_leader(rd_kafka_t *client, rd_kafka_topic_t *topic) {
 }
 
 // Seconds to write so many records with a prepared request.
-static double write_prepared(int line, const char *name, int bytes, long records) {
-    int each = PREPARED_BYTES / bytes;
+static double write_prepared(const int *lines, int count, const char *name, int bytes, long records) {
+    int each = count > 1 ? 1 : PREPARED_BYTES / bytes;
     need(records % each == 0, "the records do not fill whole requests");
     char *frame = calloc(each + 32, bytes + 16), *end = put_request(frame, name, each, bytes);
     double began = now();
-    need(repeat(line, name, frame, end - frame, records / each), "a prepared request was not acknowledged");
+    need(repeat(lines, count, name, frame, end - frame, records / each), "a prepared request was not acknowledged");
     return now() - began;
 }
 
@@ -133,7 +136,7 @@ int main(int count, char **given) {
     need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
 
     double began = now();
-    for (long next = 0; rate != PREPARED && next < records; next++) {
+    for (long next = 0; rate > PREPARED && next < records; next++) {
         // Late records are sent at once, so a stall of the broker counts for all that were due in it.
         while (rate > 0 && now() < began + (double)next / rate) rd_kafka_poll(client, 1);
         times[next] = now();
@@ -146,10 +149,11 @@ int main(int count, char **given) {
     }
     need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
     double writing = now() - began, reading;
-    if (rate == PREPARED) {
-        int line = line_to_leader(client, topic);
-        writing = write_prepared(line, given[2], bytes, records);
-        reading = read_prepared(line, given[2], bytes, records + partitions);
+    if (rate <= PREPARED) {
+        int lines[CROWD_SIZE], writers = rate == CROWD ? CROWD_SIZE : 1;
+        for (int next = 0; next < writers; next++) lines[next] = line_to_leader(client, topic);
+        writing = write_prepared(lines, writers, given[2], bytes, records);
+        reading = read_prepared(lines[0], given[2], bytes, records + partitions);
     } else {
         reading = read_back(given[1], given[2], partitions, records + partitions);
     }

@@ -65,14 +65,15 @@ static int line_to(int port) {
     return connect(line, (struct sockaddr *)&address, sizeof address) ? -1 : line;
 }
 
-// Sends a request so many times. False unless each is acknowledged.
-static int repeat(int line, const char *topic, const char *frame, long length, long times) {
-    int error_at = 22 + strlen(topic), answer_length = error_at + 22;
+// Sends a request so many times, over these connections in turn. False unless each is acknowledged.
+static int repeat(const int *lines, int count, const char *topic, const char *frame, long length, long times) {
+    int error_at = 22 + strlen(topic), answer_length = error_at + 22, in_flight = count > IN_FLIGHT ? count : IN_FLIGHT;
     for (long sent = 0, answered = 0; answered < times; answered++) {
-        for (; sent < times && sent < answered + IN_FLIGHT; sent++)
-            if (write(line, frame, length) != length) return 0;
+        for (; sent < times && sent < answered + in_flight; sent++)
+            if (write(lines[sent % count], frame, length) != length) return 0;
         char answer[answer_length];
-        if (recv(line, answer, answer_length, MSG_WAITALL) != answer_length || answer[error_at] || answer[error_at + 1]) return 0;
+        long got = recv(lines[answered % count], answer, answer_length, MSG_WAITALL);
+        if (got != answer_length || answer[error_at] || answer[error_at + 1]) return 0;
     }
     return 1;
 }

@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import json
 import os
+import resource
 import socket
 import statistics
 import subprocess
@@ -20,7 +21,7 @@ from typing import NamedTuple
 import floor
 
 HERE = Path(__file__).resolve().parent
-FLOOD, ONE_BY_ONE, PREPARED = 0, -1, -2
+FLOOD, ONE_BY_ONE, PREPARED, CROWD = 0, -1, -2, -3
 
 
 class Case(NamedTuple):
@@ -36,9 +37,13 @@ class Case(NamedTuple):
     def records(self):
         if self.past_a_segment:
             return 1_200_000_000 // self.size
+        if self.rate == CROWD:
+            return 100_000
         return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
+        if self.rate == CROWD:
+            return ["written/s", "CPU µs/record"]
         return ["written/s", "read/s", "CPU µs/record"] if self.rate in [FLOOD, PREPARED] else ["p50 ms", "p99 ms", "p99.9 ms"]
 
     def __str__(self):
@@ -50,6 +55,7 @@ class Case(NamedTuple):
             f"{self.rate} records/s": self.rate > 0,
             "one by one": self.rate == ONE_BY_ONE,
             "prepared": self.rate == PREPARED,
+            "1000 producers": self.rate == CROWD,
             "past a full segment": self.past_a_segment,
             "Java": self.java,
         }
@@ -60,6 +66,7 @@ LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
 USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED), Case(100, rate=PREPARED)]
 ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for size in [1000, 100]] + LATENCIES[1:]
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
+MANY = [Case(100, rate=CROWD)]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -83,7 +90,9 @@ def cluster(command, count):
                 f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters={voters}\n"
                 "auto.create.topics.enable=false\nlog.segment.delete.delay.ms=1000\n"
             )
-            process = stack.enter_context(subprocess.Popen(command(node, file, ports[node - 1]), stdout=subprocess.DEVNULL))
+            # A node ends with this script, even if that is killed.
+            tied = ["setpriv", "--pdeathsig", "KILL", *command(node, file, ports[node - 1])]
+            process = stack.enter_context(subprocess.Popen(tied, stdout=subprocess.DEVNULL))
             stack.callback(process.kill)
             ids.append(process.pid)
         yield f"127.0.0.1:{ports[0]}", ids
@@ -171,6 +180,9 @@ def main():
     parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
     parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
     given = parser.parse_args()
+    # The client of MANY needs more sockets than most shells allow at first.
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 
     def tribunal(node, file, _port):
         return [given.tribunal, "serve", "--node", str(node), "--config", file, "--log-level", "error"]
@@ -181,7 +193,7 @@ def main():
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
     # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
-    name, peer, nodes, series = "Apache Kafka", kafka, 3, [(librdkafka, cases), (librdkafka, LONG), (java_client, in_java)]
+    name, peer, nodes, series = "Apache Kafka", kafka, 3, [(librdkafka, cases), (librdkafka, LONG), (librdkafka, MANY), (java_client, in_java)]
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
     least, ours, theirs = {}, {}, {}
