@@ -6,6 +6,8 @@
 //! Most of a broker's settings cannot change while it runs and are read-only; those that can may be set for the whole
 //! cluster, which is the broker with the empty name, or for one broker. The value of a secret is never told.
 
+use std::collections::BTreeMap;
+
 use super::{ConfigResource, MetadataImage};
 use crate::config::kafka::SETTINGS;
 use crate::config::{Layers, Properties, Scope};
@@ -50,7 +52,7 @@ impl Described<'_> {
         Ok(level.map(entry).into_iter().collect())
     }
 
-    pub(crate) fn describe(&self, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
+    pub(crate) fn describe<'r>(&self, request: &'r DescribeConfigsRequest) -> DescribeConfigsResponse {
         let describe = |query: &ConfigQuery| {
             let (error, error_message, mut configs) = match self.configs_of(query) {
                 Ok(configs) => (ErrorCode::None, None, configs),
@@ -73,7 +75,17 @@ impl Described<'_> {
             }
             DescribedConfigs { resource: query.resource.clone(), error, error_message, configs }
         };
-        DescribeConfigsResponse { resources: request.resources.iter().map(describe).collect() }
+        // A tool may ask for thousands of topics, most of which are set alike.
+        let mut alike = BTreeMap::new();
+        let once = |query: &'r ConfigQuery| {
+            let is_topic = query.resource.kind == ConfigResourceType::Topic
+                && TopicName::check(&query.resource.name).is_ok();
+            let topic = is_topic.then(|| self.image.topics().get(&TopicName::new(&query.resource.name)));
+            let Some(topic) = topic.flatten() else { return describe(query) };
+            let first = alike.entry((&topic.settings, &query.keys)).or_insert_with(|| describe(query));
+            DescribedConfigs { resource: query.resource.clone(), ..first.clone() }
+        };
+        DescribeConfigsResponse { resources: request.resources.iter().map(once).collect() }
     }
 
     fn configs_of(&self, query: &ConfigQuery) -> Result<Vec<ConfigEntry>, Refusal> {

@@ -3,6 +3,8 @@
 //! A broker has one log directory, so that a log is where it shall be or cannot go there. The room on its file system is not
 //! known.
 
+use std::collections::BTreeSet;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -26,9 +28,8 @@ const UNKNOWN_BYTES: i64 = -1;
 
 impl Broker {
     pub(super) fn describe_log_dirs(&self, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
-        let asked = |partition: &TopicPartition| {
-            request.partitions.as_ref().is_none_or(|all| all.contains(partition))
-        };
+        let named: Option<BTreeSet<_>> = request.partitions.as_ref().map(|named| named.iter().collect());
+        let asked = |partition: &TopicPartition| named.as_ref().is_none_or(|named| named.contains(partition));
         let logs = self.replicas.iter().filter(|(partition, _)| asked(partition));
         let directory = LogDirectory {
             error: ErrorCode::None,

@@ -68,87 +68,81 @@ fn range<'a>(members: &Subscribers<'a>, topics: &Counts) -> Assigned<'a> {
 }
 
 fn uniform<'a>(members: &Subscribers<'a>, topics: &Counts) -> Assigned<'a> {
-    let mut owners: BTreeMap<Place, &'a str> = BTreeMap::new();
+    let mut owners: BTreeMap<Place, usize> = BTreeMap::new();
     let is_there = |(topic, partition): Place| {
         topics.get(&topic).is_some_and(|count| (0..*count).contains(&partition.0))
     };
-    for (id, member) in members {
+    for (rank, member) in members.values().enumerate() {
         for place in member.has.iter().flat_map(|has| has.iter()) {
             if is_there(place) && member.topics.contains(&place.0) {
-                owners.entry(place).or_insert(id);
+                owners.entry(place).or_insert(rank);
             }
         }
     }
     let mut plan = Plan::new(members, owners);
-    plan.trim(topics);
+    plan.trim(members, topics);
     for (topic, count) in topics {
         for partition in 0..*count {
             plan.give((*topic, PartitionIndex(partition)));
         }
     }
     plan.balance();
-    plan.assigned
+    let mut assigned = vec![Assignment::default(); members.len()];
+    for (place, owner) in plan.owners {
+        assigned[owner].insert(place);
+    }
+    members.keys().copied().zip(assigned).collect()
 }
 
-/// Who has what so far.
-struct Plan<'m, 'a> {
-    members: &'m Subscribers<'a>,
+/// Who has what so far. Members go by their rank, since the loads of all are compared for each partition.
+struct Plan {
     /// Each topic's subscribers.
-    takers: BTreeMap<TopicId, Vec<&'a str>>,
-    owners: BTreeMap<Place, &'a str>,
-    assigned: Assigned<'a>,
-    loads: BTreeMap<&'a str, usize>,
+    takers: BTreeMap<TopicId, Vec<usize>>,
+    owners: BTreeMap<Place, usize>,
+    loads: Vec<usize>,
 }
 
-impl<'m, 'a> Plan<'m, 'a> {
-    fn new(members: &'m Subscribers<'a>, owners: BTreeMap<Place, &'a str>) -> Plan<'m, 'a> {
-        let mut assigned: Assigned<'a> = members.keys().map(|id| (*id, Assignment::default())).collect();
-        let mut loads: BTreeMap<&'a str, usize> = members.keys().map(|id| (*id, 0)).collect();
-        for (place, owner) in &owners {
-            assigned.entry(owner).or_default().insert(*place);
-            *loads.entry(owner).or_default() += 1;
+impl Plan {
+    fn new(members: &Subscribers<'_>, owners: BTreeMap<Place, usize>) -> Plan {
+        let mut loads = vec![0; members.len()];
+        for owner in owners.values() {
+            loads[*owner] += 1;
         }
-        let mut takers: BTreeMap<TopicId, Vec<&'a str>> = BTreeMap::new();
-        for (id, member) in members {
+        let mut takers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
+        for (rank, member) in members.values().enumerate() {
             for topic in &member.topics {
-                takers.entry(*topic).or_default().push(id);
+                takers.entry(*topic).or_default().push(rank);
             }
         }
-        Plan { members, takers, owners, assigned, loads }
+        Plan { takers, owners, loads }
     }
 
     /// If everybody wants the same, whoever has more than its share gives the rest up: at most one member more than
     /// others have, and those that have most keep it.
-    fn trim(&mut self, topics: &Counts) {
-        let mut wanted = self.members.values().map(|member| &member.topics);
+    fn trim(&mut self, members: &Subscribers<'_>, topics: &Counts) {
+        let mut wanted = members.values().map(|member| &member.topics);
         let Some(first) = wanted.next() else { return };
         if !wanted.all(|topics| topics == first) {
             return;
         }
         let of_topic = |topic| topics.get(topic).and_then(|count| usize::try_from(*count).ok()).unwrap_or(0);
         let total: usize = first.iter().map(of_topic).sum();
-        let (share, mut more) = (total / self.members.len(), total % self.members.len());
-        for (id, mine) in &mut self.assigned {
-            let mut quota = share;
-            if more > 0 && mine.len() > share {
-                quota += 1;
-                more -= 1;
-            }
-            if mine.len() <= quota {
-                continue;
-            }
-            for given_up in mine.iter().skip(quota) {
-                self.owners.remove(&given_up);
-            }
-            *mine = mine.iter().take(quota).collect();
-            self.loads.insert(id, quota);
+        let (share, mut more) = (total / members.len(), total % members.len());
+        for load in self.loads.iter_mut().filter(|load| **load > share) {
+            *load = share + usize::from(more > 0);
+            more = more.saturating_sub(1);
         }
+        let mut seen = vec![0; members.len()];
+        self.owners.retain(|_, owner| {
+            seen[*owner] += 1;
+            seen[*owner] <= self.loads[*owner]
+        });
     }
 
     /// The subscriber of a topic that has least; of equals the first.
-    fn least(&self, topic: TopicId) -> Option<&'a str> {
+    fn least(&self, topic: TopicId) -> Option<usize> {
         let takers = self.takers.get(&topic)?;
-        takers.iter().min_by_key(|id| self.loads[*id]).copied()
+        takers.iter().copied().min_by_key(|rank| self.loads[*rank])
     }
 
     fn give(&mut self, place: Place) {
@@ -160,29 +154,26 @@ impl<'m, 'a> Plan<'m, 'a> {
         }
     }
 
-    fn put(&mut self, place: Place, taker: &'a str) {
+    fn put(&mut self, place: Place, taker: usize) {
         if let Some(old) = self.owners.insert(place, taker) {
-            let kept = self.assigned[old].iter().filter(|other| *other != place).collect();
-            self.assigned.insert(old, kept);
-            *self.loads.entry(old).or_default() -= 1;
+            self.loads[old] -= 1;
         }
-        self.assigned.entry(taker).or_default().insert(place);
-        *self.loads.entry(taker).or_default() += 1;
+        self.loads[taker] += 1;
     }
 
     /// Moves partitions to subscribers that have two less, until there is none. Every move makes the loads more equal,
     /// so it ends.
     fn balance(&mut self) {
         loop {
-            let unfair = |(place, owner): (&Place, &&'a str)| {
-                let least = self.least(place.0)?;
-                (self.loads[owner] > self.loads[least] + 1).then_some((*place, least))
-            };
-            let moves: Vec<(Place, &'a str)> = self.owners.iter().filter_map(unfair).collect();
+            let lowest = |topic: &TopicId| Some((*topic, self.loads[self.least(*topic)?]));
+            let lowest: BTreeMap<TopicId, usize> = self.takers.keys().filter_map(lowest).collect();
+            let unfair =
+                self.owners.iter().filter(|((topic, _), owner)| self.loads[**owner] > lowest[topic] + 1);
+            let moves: Vec<Place> = unfair.map(|(place, _)| *place).collect();
             if moves.is_empty() {
                 return;
             }
-            for (place, _) in moves {
+            for place in moves {
                 // Earlier moves may have made this one needless.
                 let Some(least) = self.least(place.0) else { continue };
                 if self.loads[self.owners[&place]] > self.loads[least] + 1 {
