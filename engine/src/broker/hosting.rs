@@ -25,6 +25,9 @@ use crate::replica::Leader;
 use crate::storage::{DiskDone, DiskOutcome};
 use crate::time::{Instant, Now};
 
+/// Most bytes of a log that one step replays. Kafka loads 5 MiB at a time, but on a thread that nobody else waits for.
+const LOAD_BYTES_MAX: usize = 256 << 10;
+
 /// What one partition of an internal topic adds up to.
 pub(super) trait Shard: Sized + Debug {
     /// What happens when a write is committed.
@@ -255,7 +258,7 @@ impl Broker {
             S::carry_out(self, now, index, out, effects);
             return S::loaded(self, now, index, effects);
         }
-        let bytes_max = S::load_bytes(&self.settings.config);
+        let bytes_max = S::load_bytes(&self.settings.config).min(LOAD_BYTES_MAX);
         let Some(log) = self.replicas.get(&partition).map(|replica| replica.log()) else { return };
         // What a follower took in just before it became the leader may not be written yet: then it goes on when it is.
         let Ok(Some(plan)) = log.read(next, bytes_max, end) else { return };

@@ -174,7 +174,7 @@ pub(super) const KEYS: &[Key] = &[
         "offsets.load.buffer.size",
         integer(1, INT_MAX),
         "5242880",
-        "Most bytes that a new coordinator reads of its log at once.",
+        "Most bytes that a new coordinator reads of its log at once. Above 256 KiB it makes no difference.",
     ),
     key(
         Broker,

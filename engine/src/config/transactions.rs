@@ -84,7 +84,7 @@ pub(super) const KEYS: &[Key] = &[
         "transaction.state.log.load.buffer.size",
         integer(1, INT_MAX),
         "5242880",
-        "Most bytes that a new coordinator of transactions reads of its log at once.",
+        "Most bytes that a new coordinator of transactions reads of its log at once. Above 256 KiB it makes no difference.",
     ),
     key(
         Broker,

@@ -10,9 +10,13 @@ use crate::log::io::{LogCompletion, LogIo};
 use crate::log::partition_log::PartitionLog;
 use crate::log::segment::Segment;
 use crate::offset::Offset;
-use crate::record::{BatchError, BatchHead, RecordBatch, batches};
+use crate::record::{BatchError, BatchHead, Compression, RecordBatch, batches};
 use crate::storage::DiskOp;
 use crate::time::Timestamp;
+
+/// About so many bytes of compressed batches are taken in one step. To unpack and pack a whole chunk may take a tenth of a second,
+/// in which the broker answers nobody.
+const COMPRESSED_BYTES_MAX: usize = 16 << 10;
 
 /// A compaction that goes on. A read is under way for it, and nothing else.
 #[derive(Clone, Debug)]
@@ -134,6 +138,21 @@ impl Compaction {
     }
 }
 
+/// As much of a chunk as one step takes, if it comes to the limit. The rest is read again.
+fn for_one_step(chunk: &Bytes) -> Option<Bytes> {
+    let (mut end, mut compressed) = (0, 0);
+    for batch in batches(chunk.clone()).map_while(Result::ok) {
+        end += batch.size();
+        if batch.compression() != Compression::None {
+            compressed += batch.size();
+        }
+        if compressed >= COMPRESSED_BYTES_MAX {
+            return Some(chunk.slice(..end));
+        }
+    }
+    None
+}
+
 /// The offset of the first batch that cannot be read, as far as that is known.
 fn first_damage(chunk: &Bytes) -> Option<Offset> {
     let (mut position, mut next) = (0, None);
@@ -162,10 +181,16 @@ impl PartitionLog {
             return;
         }
         let Some(mut compaction) = self.compaction.running.take() else { return };
+        let part = for_one_step(chunk);
+        let chunk = part.as_ref().unwrap_or(chunk);
         let misplaced =
             self.segment_of(compaction.segment).and_then(|segment| compaction.misplaced(chunk, segment));
         let taken =
             if misplaced.is_some() { Err(Unreadable) } else { self.take_chunk(&mut compaction, chunk, io) };
+        if let Some(part) = &part {
+            // The next step is likely to take as little.
+            compaction.want = compaction.want.min(2 * part.len() as u64);
+        }
         match taken {
             Ok(true) => self.read_on(compaction, io),
             Ok(false) => {}

@@ -148,7 +148,7 @@ mod tests {
     }
 
     fn keys(latest: &[(&str, i64)]) -> OffsetMap {
-        let mut keys = OffsetMap::default();
+        let mut keys = OffsetMap::with_salt(0);
         for (key, offset) in latest {
             keys.put(key.as_bytes(), Offset(*offset));
         }

@@ -344,3 +344,31 @@ fn a_follower_takes_a_gap_only_when_it_was_told_and_finds_it_again_after_a_crash
     let (recovered, cut) = follower.recover();
     assert_eq!((recovered.end_offset(), cut), (leader.log.end_offset(), None));
 }
+
+#[test]
+fn compressed_batches_are_rewritten_a_few_at_a_time() {
+    let mut bench = Bench::with(settings(1 << 20));
+    let mut rng = crate::rng::Rng::from_seed(1);
+    for number in 0..100 {
+        let noise: Vec<u8> = (0..250).flat_map(|_| rng.below(u64::MAX).to_be_bytes()).collect();
+        let mut builder = BatchBuilder::new(Compression::Gzip);
+        builder.push(Timestamp(1), Some(number.to_string().as_bytes()), Some(&noise), &[]);
+        builder.push(Timestamp(1), Some(b"same"), Some(b"1"), &[]);
+        let batch = RecordBatch::parse(builder.build()).expect("built");
+        bench.log.append_as_leader(batch, LeaderEpoch(0), &mut bench.io);
+    }
+    bench.log.roll(&mut bench.io);
+    bench.perform_all();
+    bench.log.compact(Timestamp(5), ALL, CompactionBuffers { read_bytes: 1 << 20, ..BUFFERS }, &mut bench.io);
+    let mut read = 0;
+    while let Some((op, _)) = bench.perform_one() {
+        match op {
+            DiskOp::Append { parts, .. } => assert!(parts.concat().len() < 20_000),
+            DiskOp::Read { length, .. } => read += length,
+            _ => {}
+        }
+    }
+    assert!(read < 1_400_000, "{read} bytes were read for two passes over 210 000");
+    let kept = (0..100).map(|number| (2 * number, number.to_string())).chain([(199, "same".to_owned())]);
+    assert_eq!(keys(&bench), kept.collect::<Vec<_>>());
+}
