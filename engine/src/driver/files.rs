@@ -90,13 +90,15 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
         if let DiskOp::Rename { to, .. } = &op {
             self.changed.insert(to.clone(), number);
         }
-        let execution = self.foreground.after(self.foreground.begun, self.disk.clone(), op);
+        let (disk, foreground, behind) =
+            (self.disk.clone(), self.foreground.ended.clone(), self.foreground.begun);
         // A compaction asks for its next chunk in the step that works on the last one. If that were read at once, the loop would
         // go from chunk to chunk for seconds without looking at a socket.
         let spawner = self.spawner.clone();
         let execution = Box::pin(async move {
             spawner.give_way().await;
-            execution.await
+            poll_fn(|context| foreground.poll_reached(behind, context)).await;
+            disk.execute_in_background(op).await
         });
         self.background.perform(token, execution, &self.spawner, &self.inbox);
     }

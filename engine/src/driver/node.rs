@@ -42,6 +42,9 @@ impl Ticks {
 /// How long a process that could not take a connection waits before it takes the next.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(20);
 
+/// Work in the background does not rest after a shorter step: real timers cannot wait less.
+const REST_MIN: Duration = Duration::from_millis(1);
+
 /// Addresses that are named when they are turned away.
 const REFUSED_TOLD_MAX: usize = 100;
 
@@ -143,11 +146,19 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let mut alarm = Alarm::new(self.platform.clock().clone());
         let mut ticks = Ticks::default();
         let mut is_open = true;
+        // Whether anything came over the network since work in the background last rested. If not, it need not rest.
+        let mut is_needed = false;
         while !self.machine.may_stop() {
             alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
             match alarm.or(&self.inbox).await {
+                Some(Mail::Input { input: input @ Input::Disk { token, .. }, .. })
+                    if is_needed && self.machine.is_in_background(token) =>
+                {
+                    is_needed = !self.step_in_background(input);
+                }
                 Some(Mail::Input { input, bytes }) => {
                     if bytes > 0 {
+                        is_needed = true;
                         self.platform.clock().work(bytes).await;
                     }
                     self.step(input);
@@ -172,6 +183,17 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             self.platform.spawner().take_turns().await;
         }
         Ok(self.machine)
+    }
+
+    /// True if it took so long that such work rests now.
+    fn step_in_background(&mut self, input: Input) -> bool {
+        let began = self.platform.clock().now().mono;
+        self.step(input);
+        let took = self.platform.clock().now().mono.since(began);
+        if took >= REST_MIN {
+            self.platform.spawner().held_up(took);
+        }
+        took >= REST_MIN
     }
 
     fn step(&mut self, input: Input) {

@@ -121,6 +121,10 @@ pub trait Spawner: Clone + 'static {
     fn give_way(&self) -> impl Future<Output = ()> {
         std::future::ready(())
     }
+
+    /// Told that work which can wait has just held up requests for so long: they get as much time before [`Spawner::give_way`]
+    /// ends again. One turn would not do, since a write with `acks=all` needs several, and other brokers' in between.
+    fn held_up(&self, _took: Duration) {}
 }
 
 /// The four together.

@@ -235,6 +235,11 @@ pub trait Disk: Clone + 'static {
     /// Performs one operation.
     fn execute(&self, op: DiskOp) -> impl Future<Output = DiskOutcome>;
 
+    /// Performs an operation that can wait. A disk may keep it back so that others need not queue.
+    fn execute_in_background(&self, op: DiskOp) -> impl Future<Output = DiskOutcome> {
+        self.execute(op)
+    }
+
     /// One file, by its directory and name: `data/lines`.
     fn file(&self, path: &str) -> DiskFile<Self> {
         DiskFile::new(self.clone(), path.into())

@@ -10,10 +10,21 @@ pub fn raise_file_limit() -> Option<u64> {
         use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
         let limit = getrlimit(Resource::Nofile);
         let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
-        if setrlimit(Resource::Nofile, raised).is_ok() { limit.maximum } else { limit.current }
+        let limit = if setrlimit(Resource::Nofile, raised).is_ok() { limit.maximum } else { limit.current };
+        make_room_for_files(limit);
+        limit
     }
     #[cfg(not(target_os = "linux"))]
     None
+}
+
+/// Linux doubles its table of a process's open files when it is full, and the thread that opens one more waits some ten
+/// milliseconds for that. The table never shrinks, so one descriptor with a high number has it grow before anybody waits.
+#[cfg(target_os = "linux")]
+fn make_room_for_files(limit: Option<u64>) {
+    const ROOM: i32 = 16_384;
+    let room = limit.and_then(|limit| i32::try_from(limit).ok()).map_or(ROOM, |limit| limit.min(ROOM));
+    let _ = rustix::io::fcntl_dupfd_cloexec(io::stderr(), room - 1);
 }
 
 /// How many files this process may open, if there is a limit and it is known.
@@ -57,3 +68,16 @@ pub(super) fn relief(error: &io::Error) -> &'static str {
 const SIGXFSZ: i32 = 25;
 const ENFILE: i32 = 23;
 const EMFILE: i32 = 24;
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_of_open_files_grows_before_it_is_needed() {
+        make_room_for_files(file_limit());
+        let status = std::fs::read_to_string("/proc/self/status").expect("a status");
+        let size = status.lines().find_map(|line| line.strip_prefix("FDSize:")?.trim().parse::<u64>().ok());
+        assert!(size >= Some(file_limit().unwrap_or(u64::MAX).min(16_384)), "{size:?}");
+    }
+}

@@ -27,6 +27,7 @@ pub use links::BrokenLink;
 pub use network::{TcpNetwork, listen};
 pub use process::{Hear, Process, ProcessEnd, ProcessSettings, Report, Role, Tell};
 
+use std::cell::Cell;
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
@@ -35,9 +36,12 @@ use futures_util::FutureExt;
 use tokio::sync::Notify;
 
 use super::platform::{Platform, Spawner};
+use crate::time::Duration;
 
 /// Turns of all tasks in which a request is read, handled and answered, with one to spare.
 const TURNS_OF_A_REQUEST: usize = 4;
+/// A task that goes on and on lets the others run after so long, however few steps it has made.
+const TURN: Duration = Duration::from_millis(1);
 
 /// Sockets, files, clocks and tasks of one process. Clones are the same process.
 #[derive(Clone)]
@@ -83,6 +87,10 @@ impl Platform for RealPlatform {
 #[derive(Clone, Debug, Default)]
 pub struct LocalSpawner {
     panicked: Rc<Notify>,
+    /// When the others last had their turn because of [`TURN`].
+    turned: Rc<Cell<Option<tokio::time::Instant>>>,
+    /// Work in the background rests until then.
+    rests_until: Rc<Cell<Option<tokio::time::Instant>>>,
 }
 
 impl LocalSpawner {
@@ -103,13 +111,24 @@ impl Spawner for LocalSpawner {
     }
 
     async fn take_turns(&self) {
-        tokio::task::consume_budget().await;
+        if self.turned.get().is_some_and(|turned| turned.elapsed() < TURN) {
+            return tokio::task::consume_budget().await;
+        }
+        tokio::task::yield_now().await;
+        self.turned.set(Some(tokio::time::Instant::now()));
     }
 
     async fn give_way(&self) {
         for _ in 0..TURNS_OF_A_REQUEST {
             tokio::task::yield_now().await;
         }
+        if let Some(end) = self.rests_until.get().filter(|end| *end > tokio::time::Instant::now()) {
+            tokio::time::sleep_until(end).await;
+        }
+    }
+
+    fn held_up(&self, took: Duration) {
+        self.rests_until.set(Some(tokio::time::Instant::now() + took));
     }
 }
 
@@ -173,7 +192,7 @@ mod tests {
 
     /// Sees how the machine is when it stops.
     #[derive(Default)]
-    struct Last(std::cell::Cell<Option<usize>>);
+    struct Last(Cell<Option<usize>>);
 
     impl Observer<Leader> for Last {
         fn note(&self, _now: Now, _event: &Event) {}
@@ -211,7 +230,7 @@ mod tests {
     /// Asks for each operation when the last one has ended, as a compaction does.
     struct Cleaner {
         is_in_background: bool,
-        ended: Rc<std::cell::Cell<u64>>,
+        ended: Rc<Cell<u64>>,
     }
 
     impl Machine for Cleaner {
@@ -247,7 +266,7 @@ mod tests {
     fn other_tasks_run_between_any_two_operations_in_the_background() {
         for is_in_background in [true, false] {
             let folder = test_folder("gives-way");
-            let ended = Rc::new(std::cell::Cell::new(0));
+            let ended = Rc::new(Cell::new(0));
             let seen = Rc::new(std::cell::RefCell::new(std::collections::BTreeSet::new()));
             let (cleaner, noted) = (Cleaner { is_in_background, ended: ended.clone() }, seen.clone());
             let runtime =
@@ -271,10 +290,24 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_long_step_ends_a_turn_and_lets_work_in_the_background_rest() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(async {
+            let (spawner, took) = (LocalSpawner::default(), Duration::from_millis(30));
+            spawner.take_turns().await;
+            let began = tokio::time::Instant::now();
+            spawner.held_up(took);
+            spawner.give_way().await;
+            assert!(began.elapsed() >= took);
+            assert_eq!(spawner.take_turns().now_or_never(), None);
+        });
+    }
+
     /// Makes its calls to one broker in one lane, and stops at the first reply.
     struct Caller {
         calls: Vec<(Endpoint, Request)>,
-        first: Rc<std::cell::Cell<Option<u64>>>,
+        first: Rc<Cell<Option<u64>>>,
     }
 
     impl Machine for Caller {
@@ -314,7 +347,7 @@ mod tests {
             (waits, Request::from(WriteTxnMarkersRequest::default())),
             (nobody(), Request::from(AddPartitionsToTxnRequest::default())),
         ];
-        let first = Rc::new(std::cell::Cell::new(None));
+        let first = Rc::new(Cell::new(None));
         let caller = Caller { calls, first: first.clone() };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         runtime.block_on(tokio::task::LocalSet::new().run_until(async {

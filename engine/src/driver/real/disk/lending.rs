@@ -109,14 +109,14 @@ mod linux {
             if length < LENT_BYTES_MIN || !self.0.lending.borrow().may_lend() {
                 return bytes(position, length).await;
             }
-            let file = self.open(name).await?;
+            let (target, file) = (self.target(name), self.open(name).await?);
             let there = file.metadata()?.len();
             let found = match search {
                 Some(search) => {
                     let search = BatchSearch { end: search.end.min(there), ..search };
                     let file = file.clone();
                     let search = move || search.run(|position, buffer| file.read_at(buffer, position));
-                    match self.0.pace.call(search).await? {
+                    match self.0.pace.call(target, search).await? {
                         Some(found) => found,
                         None => return bytes(position, length).await,
                     }

@@ -2,7 +2,7 @@
 //!
 //! Writes go to the page cache inline, as do reads: both are done by the time a task switch would be. If there are very many,
 //! they take turns with everything else, and if the disk is slow, they go to other threads ([`pace`]). What waits
-//! for the device (sync, replace, rename) waits on another thread, so that the loop goes on. A file's first sync also syncs
+//! for the device (sync, replace, rename, delete) waits on another thread, so that the loop goes on. A file's first sync also syncs
 //! the directory it stands in: without that a power loss could take the name of a file whose bytes are safe.
 //!
 //! Files stay open between operations, so many at most ([`handles`]). The system's words about an error go
@@ -10,6 +10,7 @@
 
 mod ahead;
 mod checks;
+mod deleting;
 mod handles;
 mod lending;
 mod pace;
@@ -38,7 +39,7 @@ use crate::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
 use checks::Checks;
 use handles::Handles;
 use lending::Lending;
-use pace::Pace;
+use pace::{Pace, Target};
 use presence::Presence;
 use together::Together;
 
@@ -46,8 +47,6 @@ use together::Together;
 const ASIDE: &str = ".replacing";
 /// How long an operation waits for a file descriptor before it is tried again.
 const STARVED_BACKOFF: Duration = Duration::from_millis(100);
-/// A file of this size is deleted on another thread: to free a gigabyte takes the system some tenths of a second.
-const LARGE_BYTES: u64 = 8 << 20;
 /// Most slices one system call takes (`IOV_MAX` is 1024 on every system we know).
 const SLICES_MAX: usize = 1024;
 
@@ -56,8 +55,12 @@ const SLICES_MAX: usize = 1024;
 const SYNCS_MAX: usize = 32;
 /// Most threads that read from the device what is about to be sent.
 pub(super) const LOADS_MAX: usize = 8;
-/// Both, and the threads that read and write for a slow disk.
-pub(super) const BLOCKING_THREADS_MAX: usize = SYNCS_MAX + LOADS_MAX + pace::THREADS;
+/// Both, the threads that read and write for a slow disk, and those that remove directories.
+pub(super) const BLOCKING_THREADS_MAX: usize = SYNCS_MAX + LOADS_MAX + 2 * pace::THREADS + deleting::THREADS;
+
+/// Most operations that run in the background at a time, as many as Kafka has `background.threads`. Retention may ask for thousands
+/// at once, and what a client waits for would queue behind them.
+const BACKGROUND_MAX: usize = 10;
 
 /// When so many wait for the device, it is faster to have all of the file system written, whatever else there is to write.
 const CROWD: usize = 300;
@@ -86,6 +89,9 @@ struct State {
     checks: RefCell<Checks>,
     /// Lets as many wait for the device as there are threads to wait on: the others would only hold files open.
     device: Semaphore,
+    /// The same for the removal of directories.
+    removals: Semaphore,
+    background: Semaphore,
     /// Lets one operation at a time go on of those that are too many to be done at once.
     turns: Semaphore,
     /// How many wait for their turn at the device.
@@ -111,6 +117,8 @@ impl FileDisk {
             presence: RefCell::default(),
             checks: RefCell::default(),
             device: Semaphore::new(SYNCS_MAX),
+            removals: Semaphore::new(deleting::THREADS),
+            background: Semaphore::new(BACKGROUND_MAX),
             turns: Semaphore::new(1),
             queued: Cell::new(0),
             together: Together::new(root),
@@ -147,7 +155,7 @@ impl FileDisk {
         let open = self.0.handles.borrow_mut().get(name);
         let Some(file) = open else {
             let path = self.path(name);
-            let file = self.0.pace.call(move || open_file(&path, false)).await?;
+            let file = self.0.pace.call(Target::Other, move || open_file(&path, false)).await?;
             return self.keep(name, file).await;
         };
         let mut handles = self.0.handles.borrow_mut();
@@ -156,6 +164,11 @@ impl FileDisk {
             return Err(io::ErrorKind::NotFound.into());
         }
         Ok(file)
+    }
+
+    /// A file that is not open has not been used of late, so what is read from it may have to come from the device, too.
+    fn target(&self, name: &FileName) -> Target {
+        if self.0.handles.borrow_mut().get(name).is_some() { Target::Open } else { Target::Other }
     }
 
     fn has_lost_its_name(&self, name: &FileName) -> bool {
@@ -171,7 +184,7 @@ impl FileDisk {
                 drop(oldest);
                 Ok(())
             };
-            self.0.pace.call(close).await?;
+            self.0.pace.call(Target::Other, close).await?;
         }
         Ok(file)
     }
@@ -184,7 +197,7 @@ impl FileDisk {
         }
         let (root, directory, path) = (self.0.root.clone(), name.directory.clone(), self.path(name));
         let create = move || create_directory(&root, &directory).and_then(|()| open_file(&path, true));
-        let file = self.0.pace.call(create).await?;
+        let file = self.0.pace.call(Target::Other, create).await?;
         self.0.checks.borrow_mut().made(name);
         self.note_change(&name.directory);
         self.keep(name, file).await
@@ -197,13 +210,15 @@ impl FileDisk {
         }
         self.0
             .pace
-            .call(move || parts.chunks(SLICES_MAX).try_for_each(|parts| write_slices(&file, parts)))
+            .call(Target::Open, move || {
+                parts.chunks(SLICES_MAX).try_for_each(|parts| write_slices(&file, parts))
+            })
             .await
     }
 
     async fn read(&self, name: &FileName, position: u64, length: u64) -> io::Result<Bytes> {
-        let file = self.open(name).await?;
-        self.0.pace.call(move || read_range(&file, position, length)).await
+        let (target, file) = (self.target(name), self.open(name).await?);
+        self.0.pace.call(target, move || read_range(&file, position, length)).await
     }
 
     async fn truncate(&self, name: &FileName, length: u64) -> io::Result<()> {
@@ -219,7 +234,7 @@ impl FileDisk {
         if length == 0 {
             self.0.handles.borrow_mut().note_cut(name);
         }
-        self.0.pace.call(move || file.set_len(length)).await
+        self.0.pace.call(Target::Open, move || file.set_len(length)).await
     }
 
     /// Cuts a file of which bytes behind the cut may be on their way to a reader: what is kept goes to a new file of
@@ -247,66 +262,6 @@ impl FileDisk {
         self.0.lending.borrow_mut().forget(name);
         self.0.presence.borrow_mut().forget(name);
         self.0.checks.borrow_mut().forget(name);
-    }
-
-    async fn delete(&self, name: &FileName) -> io::Result<()> {
-        self.close(name);
-        self.0.unsynced.borrow_mut().remove(name);
-        let path = self.path(name);
-        let is_large = fs::metadata(&path).is_ok_and(|known| known.len() >= LARGE_BYTES);
-        let remove = move || fs::remove_file(path);
-        match if is_large { elsewhere(remove).await } else { self.0.pace.call(remove).await } {
-            Ok(()) => {
-                self.note_change(&name.directory);
-                self.remove_if_empty(&name.directory).await
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
-    async fn remove_directory(&self, directory: &Arc<str>) -> io::Result<()> {
-        for (name, _) in files(&self.0.root.join(&**directory))? {
-            self.delete(&FileName::new(directory, &name)).await?;
-        }
-        self.0.presence.borrow_mut().forget_directory(directory);
-        let path = self.0.root.join(&**directory);
-        if path.is_symlink() {
-            // The folder it leads to may be the root of a disk, or have something else in it.
-            let _ = fs::canonicalize(&path).and_then(fs::remove_dir);
-            fs::remove_file(&path)?;
-            self.0.changed.borrow_mut().remove(directory);
-            self.sync_root().await?;
-        }
-        Ok(())
-    }
-
-    /// A directory ends with its last file; the root stays, and so does a link, since what comes next belongs where it leads.
-    async fn remove_if_empty(&self, directory: &str) -> io::Result<()> {
-        if directory.is_empty() {
-            return Ok(());
-        }
-        let path = self.0.root.join(directory);
-        match self.0.pace.call(move || fs::remove_dir(path)).await {
-            Ok(()) => {
-                self.0.changed.borrow_mut().remove(directory);
-                self.sync_root().await
-            }
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::NotADirectory
-                ) =>
-            {
-                Ok(())
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    async fn sync_root(&self) -> io::Result<()> {
-        let root = self.0.root.clone();
-        self.0.pace.call(move || sync_directory(&root)).await
     }
 
     async fn sync(&self, name: &FileName) -> io::Result<()> {
@@ -354,7 +309,7 @@ impl FileDisk {
     }
 
     async fn sync_with_others(&self, name: &FileName) -> io::Result<bool> {
-        let admitted = self.0.pace.admit().await;
+        let admitted = self.0.pace.admit(Target::Other).await;
         self.open(name).await?;
         drop(admitted);
         let change = self.sync_begins(name);
@@ -385,8 +340,8 @@ impl FileDisk {
 
     /// A call of an operation that was not admitted as a whole, because it waits with thousands of others.
     async fn call_alone(&self, work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
-        let _admitted = self.0.pace.admit().await;
-        self.0.pace.call(work).await
+        let _admitted = self.0.pace.admit(Target::Other).await;
+        self.0.pace.call(Target::Other, work).await
     }
 
     async fn replace(&self, name: &FileName, content: Bytes) -> io::Result<()> {
@@ -446,8 +401,8 @@ impl FileDisk {
             self.note_change(to);
         }
         let (from, to) = (self.0.root.join(&**directory), self.0.root.join(&**to));
-        self.0.pace.call(move || fs::rename(from, to)).await?;
-        self.sync_root().await
+        let root = self.0.root.clone();
+        elsewhere(move || fs::rename(from, to).and_then(|()| sync_directory(&root))).await
     }
 
     fn told<T>(&self, doing: &str, name: &FileName, outcome: io::Result<T>) -> Result<T, DiskError> {
@@ -495,6 +450,11 @@ impl Disk for FileDisk {
         }
     }
 
+    async fn execute_in_background(&self, op: DiskOp) -> DiskOutcome {
+        let _turn = self.0.background.acquire().await;
+        self.execute(op).await
+    }
+
     async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>, DiskError> {
         self.list_with(directory, files).await
     }
@@ -535,14 +495,16 @@ impl FileDisk {
 
     /// A step may ask for thousands of operations on files that are not in memory any more, which takes seconds, and heartbeats
     /// are sent by the same thread. So some are done at once, and the others one by one, between whatever else there is to do.
-    async fn take_turn(&self) -> Option<SemaphorePermit<'_>> {
-        if has_budget_remaining() {
+    /// Files that are open do not queue behind those: they are few, and the busiest.
+    async fn take_turn(&self, op: &DiskOp) -> Option<SemaphorePermit<'_>> {
+        let target = op.file().map_or(Target::Other, |name| self.target(name));
+        if has_budget_remaining() || target == Target::Open {
             consume_budget().await;
         } else {
             let _turn = self.0.turns.acquire().await;
             yield_now().await;
         }
-        self.0.pace.admit().await
+        self.0.pace.admit(target).await
     }
 
     async fn wait_for_device(&self) -> Option<SemaphorePermit<'_>> {
@@ -557,7 +519,9 @@ impl FileDisk {
         if waits && self.0.queued.get() >= CROWD && self.join_others(&op).await? {
             return Ok(DiskDone::Done);
         }
-        let _turn = if waits { self.wait_for_device().await } else { self.take_turn().await };
+        let turn = if waits { self.wait_for_device().await } else { self.take_turn(&op).await };
+        // Deletions wait for other threads, and must not keep appends from those of a slow disk meanwhile.
+        let _turn = turn.filter(|_| !matches!(op, DiskOp::Delete { .. } | DiskOp::RemoveDirectory { .. }));
         match op {
             DiskOp::Append { file, parts } => self.append(&file, parts).await?,
             DiskOp::Read { file, position, length } => {

@@ -584,6 +584,7 @@ fn files_that_were_cut_to_nothing_are_closed_elsewhere() {
     let names: Vec<FileName> = (0..kept + 50).map(|log| file(&format!("orders-{log}"), "epochs")).collect();
     let runtime =
         tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().expect("a runtime");
+    disk.0.pace.never_slow();
     runtime.block_on(async {
         // The only thread is busy until we look.
         let (go, wait) = std::sync::mpsc::channel::<()>();
@@ -602,4 +603,46 @@ fn files_that_were_cut_to_nothing_are_closed_elsewhere() {
     for name in &names {
         assert_eq!(read_all(&disk, name), Ok(DiskDone::Read(Bytes::from_static(b"0 2"))));
     }
+}
+
+/// Appends to another log while `work` waits for the only other thread, and calls `look` before that thread is free.
+#[expect(clippy::disallowed_methods, reason = "it keeps the only thread busy")]
+fn append_beside(disk: &FileDisk, work: impl Future<Output = DiskOutcome>, look: impl FnOnce()) {
+    disk.0.pace.never_slow();
+    let other = file("other-0", "a.log");
+    perform(disk, append(&other, b"one")).expect("written");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().expect("a runtime");
+    runtime.block_on(async {
+        let (go_on, waits) = std::sync::mpsc::channel::<()>();
+        tokio::task::spawn_blocking(move || waits.recv());
+        let mut work = pin!(work);
+        assert_eq!(futures_util::FutureExt::now_or_never(work.as_mut()), None);
+        disk.execute(append(&other, b"two")).await.expect("written");
+        look();
+        drop(go_on);
+        work.await.expect("done");
+    });
+}
+
+#[test]
+fn even_small_files_are_deleted_on_another_thread() {
+    let name = file("orders-0", "a.log");
+    let whole = DiskOp::RemoveDirectory { directory: name.directory.clone() };
+    for op in [DiskOp::Delete { file: name.clone() }, whole] {
+        let (root, disk) = disk("disk-deleting");
+        perform(&disk, append(&name, b"one")).expect("written");
+        append_beside(&disk, disk.execute(op), || assert!(disk.path(&name).exists()));
+        assert!(!root.join("orders-0").exists());
+    }
+}
+
+#[test]
+fn work_in_the_background_leaves_threads_for_a_flush() {
+    let (root, disk) = disk("disk-background");
+    let replace = |log| DiskOp::Replace { file: file(&format!("orders-{log}"), "a"), content: Bytes::new() };
+    let all = (0..2 * BACKGROUND_MAX).map(|log| disk.execute_in_background(replace(log)));
+    let all = async { futures_util::future::try_join_all(all).await.map(|_| DiskDone::Done) };
+    append_beside(&disk, all, || assert_eq!(disk.0.device.available_permits(), SYNCS_MAX - BACKGROUND_MAX));
+    assert!((0..2 * BACKGROUND_MAX).all(|log| root.join(format!("orders-{log}/a")).exists()));
 }
