@@ -1,10 +1,10 @@
 // One measurement with librdkafka, on a topic of its own; prints JSON. It is in C so that the client takes little of the machine.
 //
-//     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
+//     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [DELETED]
 //
 // RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record. -2 is as
 // fast as possible with prepared requests, to one partition with acks=all. -3 is the same from a crowd of connections, each
-// of which writes one record and waits for the answer.
+// of which writes one record and waits for the answer. A second topic of DELETED partitions is deleted while the records are sent.
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,6 +65,16 @@ static void create(rd_kafka_t *client, const char *name, int partitions, int rep
     need(0, "the topic cannot be created");
 }
 
+static void delete(rd_kafka_t *client, const char *name, rd_kafka_queue_t *answers) {
+    rd_kafka_DeleteTopic_t *topic = rd_kafka_DeleteTopic_new(name);
+    rd_kafka_DeleteTopics(client, &topic, 1, NULL, answers);
+}
+
+static void write_to_each(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions, char *value, int bytes) {
+    for (int partition = 0; partition < partitions; partition++) rd_kafka_produce(topic, partition, 0, value, bytes, NULL, 0, NULL);
+    need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
+}
+
 // Seconds to read so many records from the start.
 static double read_back(const char *servers, const char *name, int partitions, long records) {
     // With a full queue the client would pause for a second. noida-db answers with all that it has.
@@ -121,7 +131,7 @@ static double read_prepared(int line, const char *name, int bytes, long records)
 static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
 
 int main(int count, char **given) {
-    need(count == 10, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE");
+    need(count == 10 || count == 11, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [DELETED]");
     int partitions = atoi(given[3]), bytes = atoi(given[7]), rate = atoi(given[9]);
     long records = atol(given[8]);
     rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "acks", given[6], "log_level", "0",
@@ -131,9 +141,22 @@ int main(int count, char **given) {
     char *value = calloc(bytes, 1);
     double *times = calloc(records, sizeof *times);
 
+    // The second topic has a client of its own: a connection's requests are answered in order.
+    rd_kafka_t *other = NULL;
+    char second[256];
+    if (count == 11) {
+        other = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "log_level", "0", NULL});
+        snprintf(second, sizeof second, "%s-second", given[2]);
+        create(other, second, atoi(given[10]), atoi(given[4]), 0);
+        write_to_each(other, rd_kafka_topic_new(other, second, NULL), atoi(given[10]), value, bytes);
+        // Its files are on the device, as those of any topic that is not new.
+        sync();
+    }
+    rd_kafka_queue_t *deleted = other ? rd_kafka_queue_new(other) : NULL;
+
     // Connections are made and followers begin to fetch before anything counts.
-    for (int partition = 0; partition < partitions; partition++) rd_kafka_produce(topic, partition, 0, value, bytes, NULL, 0, NULL);
-    need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
+    write_to_each(client, topic, partitions, value, bytes);
+    if (other) delete(other, second, deleted);
 
     double began = now();
     for (long next = 0; rate > PREPARED && next < records; next++) {
@@ -158,12 +181,18 @@ int main(int count, char **given) {
         reading = read_back(given[1], given[2], partitions, records + partitions);
     }
 
+    if (other) {
+        size_t results;
+        rd_kafka_event_t *answer = rd_kafka_queue_poll(deleted, -1);
+        need(!rd_kafka_event_error(answer) && !rd_kafka_topic_result_error(rd_kafka_DeleteTopics_result_topics(answer, &results)[0]),
+            "the second topic cannot be deleted");
+    }
+
     qsort(times, records, sizeof *times, ascending);
     printf("{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}\n", records / writing, records / reading,
         times[records / 2] * 1e3, times[records * 99 / 100] * 1e3, times[records * 999 / 1000] * 1e3);
 
-    rd_kafka_DeleteTopic_t *done = rd_kafka_DeleteTopic_new(given[2]);
     rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
-    rd_kafka_DeleteTopics(client, &done, 1, NULL, answers);
+    delete(client, given[2], answers);
     rd_kafka_queue_poll(answers, PATIENCE_MS);
 }

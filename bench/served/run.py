@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import floor
+import memory
 
 HERE = Path(__file__).resolve().parent
 FLOOD, ONE_BY_ONE, PREPARED, CROWD = 0, -1, -2, -3
@@ -33,6 +34,7 @@ class Case(NamedTuple):
     rate: int = FLOOD
     past_a_segment: bool = False
     java: bool = False
+    deleted: int = 0
 
     def records(self):
         if self.past_a_segment:
@@ -57,6 +59,7 @@ class Case(NamedTuple):
             "prepared": self.rate == PREPARED,
             "1000 producers": self.rate == CROWD,
             "past a full segment": self.past_a_segment,
+            f"while {self.deleted} partitions are deleted": self.deleted > 0,
             "Java": self.java,
         }
         return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
@@ -67,6 +70,7 @@ USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED
 ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for size in [1000, 100]] + LATENCIES[1:]
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
+DISTURBED = [Case(100, rate=2000, deleted=1000)]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -144,11 +148,11 @@ def peak_megabytes(ids):
 def measure(command, nodes, client, cases, rounds):
     """The median of each figure, by case and name. A first round does not count: a JVM compiles in it."""
     found, topics = {}, itertools.count()
-    with client() as ask, cluster(command, nodes) as (bootstrap, ids):
+    with memory.at_hand(), client() as ask, cluster(command, nodes) as (bootstrap, ids):
         for turn, case in itertools.product(range(rounds + 1), cases):
             print(f"round {turn} of {rounds}: {case}", file=sys.stderr)
             topic = [f"bench-{next(topics)}", case.partitions, case.replicas, int(case.fsync)]
-            given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate]
+            given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + ([case.deleted] if case.deleted else [])
             before = processor_seconds(ids)
             figures = json.loads(ask(given))
             figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
@@ -193,12 +197,14 @@ def main():
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
     # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
-    name, peer, nodes, series = "Apache Kafka", kafka, 3, [(librdkafka, cases), (librdkafka, LONG), (librdkafka, MANY), (java_client, in_java)]
+    series = [(librdkafka, some) for some in [cases, LONG, MANY, DISTURBED]] + [(java_client, in_java)]
+    name, peer, nodes = "Apache Kafka", kafka, 3
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
     least, ours, theirs = {}, {}, {}
     for client, cases in series:
-        least |= floors(cases, given.rounds)
+        with memory.at_hand():
+            least |= floors(cases, given.rounds)
         for found, command in [(ours, tribunal), (theirs, peer)]:
             for key, figure in measure(command, nodes, client, cases, given.rounds).items():
                 found.setdefault(key, figure)
