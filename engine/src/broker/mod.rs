@@ -141,6 +141,8 @@ enum DiskWait {
     CommittedMetadata,
     /// Nobody waits for it any more.
     Nothing,
+    /// A log is removed or set aside. A clean stop waits for it, or the files of a deleted topic would stay.
+    Directory,
     Lookup(offsets::LookupSlot),
 }
 
@@ -433,7 +435,7 @@ impl Broker {
             Some(DiskWait::HighWatermarks | DiskWait::CommittedMetadata) => self.on_checkpoint(now, &outcome),
             Some(DiskWait::Lookup(slot)) => self.on_lookup_read(slot, outcome, effects),
             Some(DiskWait::OldMarker) => self.on_mark_removed(now, &outcome, effects),
-            Some(DiskWait::Marker | DiskWait::Nothing) => {}
+            Some(DiskWait::Marker | DiskWait::Directory | DiskWait::Nothing) => {}
             None => panic!("end of a disk operation that was never started"),
         }
     }
@@ -562,14 +564,14 @@ impl Broker {
             Event::ReplicaSetAside { partition, end, directory: directory.clone() }
         });
         let token = self.disk_token();
-        self.disk.insert(token, DiskWait::Nothing);
+        self.disk.insert(token, DiskWait::Directory);
         let op = DiskOp::Rename { file: FileName::new(log.directory(), ""), to: directory.into() };
         effects.push(Effect::Disk { token, op });
     }
 
     fn remove_directory(&mut self, directory: Arc<str>, effects: &mut Effects) {
         let token = self.disk_token();
-        self.disk.insert(token, DiskWait::Nothing);
+        self.disk.insert(token, DiskWait::Directory);
         effects.push(Effect::Disk { token, op: DiskOp::RemoveDirectory { directory } });
     }
 

@@ -128,7 +128,9 @@ impl Broker {
     }
 
     fn is_writing(&self) -> bool {
-        self.disk.values().any(|wait| matches!(wait, DiskWait::Log(..) | DiskWait::Marker))
+        self.disk
+            .values()
+            .any(|wait| matches!(wait, DiskWait::Log(..) | DiskWait::Marker | DiskWait::Directory))
     }
 
     /// Deletes the mark of the stop before, which has been shown to the controller.

@@ -257,7 +257,7 @@ impl MiniCluster {
         self.holding = Some(key);
     }
 
-    /// Syncs of `orders` do not end until they are released.
+    /// Syncs and removals of `orders` do not end until they are released.
     pub(crate) fn hold_syncs(&mut self) {
         self.holds_syncs = true;
     }
@@ -537,7 +537,7 @@ impl MiniCluster {
                 }
                 let writes = matches!(op, DiskOp::Append { .. } | DiskOp::Replace { .. });
                 let is_held = self.holds_syncs
-                    && matches!(op, DiskOp::Sync { .. })
+                    && matches!(op, DiskOp::Sync { .. } | DiskOp::RemoveDirectory { .. })
                     && op.directory().starts_with("orders");
                 let outcome = match self.full.contains(&id) && writes {
                     true => Err(DiskError::Full),

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::id::{NodeId, PartitionIndex};
-use tribunal_engine::message::{BrokerHeartbeatRequest, CreateTopicsRequest, LogEnd, NewTopic};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicId, TopicName};
+use tribunal_engine::message::{
+    BrokerHeartbeatRequest, CreateTopicsRequest, DeleteTopicsRequest, LogEnd, NewTopic, TopicRef,
+};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
 use tribunal_engine::variant::ProtocolVariant;
@@ -133,4 +135,25 @@ fn partitions_of_a_broker_that_takes_long_to_stop_have_not_lost_their_logs() {
     }
     assert!(cluster.transcript.contains("leader=none epoch=1"), "{}", cluster.transcript);
     assert!(!cluster.transcript.contains("leaders-awaited"), "{}", cluster.transcript);
+}
+
+/// The next start would take what is left for a stray log, and keep it.
+#[test]
+fn a_broker_does_not_stop_before_the_files_of_a_deleted_topic_are_gone() {
+    let mut cluster = MiniCluster::new(1, 1, &[], ProtocolVariant::SERVED);
+    cluster.start(CONTROLLER);
+    cluster.start(1);
+    cluster.advance(Duration::from_secs(1));
+    let (topics, timeout) = (vec![NewTopic::new("orders", 1, 1)], Duration::from_secs(30));
+    cluster
+        .ask(1, 7, CreateTopicsRequest { topics, timeout, validate_only: false }.into())
+        .expect("an answer");
+    cluster.hold_syncs();
+    let topics = vec![TopicRef { name: Some(TopicName::new("orders")), id: TopicId::ZERO }];
+    cluster.ask(1, 6, DeleteTopicsRequest { topics, timeout }.into()).expect("an answer");
+    cluster.stop(1);
+    cluster.advance(Duration::from_secs(40));
+    assert!(!cluster.transcript.contains("1> stopped"), "{}", cluster.transcript);
+    cluster.release();
+    assert!(cluster.transcript.contains("1> stopped"), "{}", cluster.transcript);
 }
