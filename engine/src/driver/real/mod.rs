@@ -28,12 +28,13 @@ pub use network::{TcpNetwork, listen};
 pub use process::{Hear, Process, ProcessEnd, ProcessSettings, Report, Role, Tell};
 
 use std::cell::Cell;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
 
 use futures_util::FutureExt;
 use tokio::sync::Notify;
+use tokio::task::JoinHandle;
 
 use super::platform::{Platform, Spawner};
 use crate::time::Duration;
@@ -87,7 +88,7 @@ impl Platform for RealPlatform {
 #[derive(Clone, Debug, Default)]
 pub struct LocalSpawner {
     panicked: Rc<Notify>,
-    /// When the others last had their turn because of [`TURN`].
+    /// When the others last had their turn.
     turned: Rc<Cell<Option<tokio::time::Instant>>>,
     /// Work in the background rests until then.
     rests_until: Rc<Cell<Option<tokio::time::Instant>>>,
@@ -97,6 +98,16 @@ impl LocalSpawner {
     /// Ends when a task panicked: tokio itself would not tell anybody.
     pub async fn panicked(&self) {
         self.panicked.notified().await;
+    }
+
+    /// Runs the loop of a machine as a task. If the thread itself waited for it, tokio would look at all sockets again between
+    /// reading a request and its step. The time in which it sleeps does not count for its [`TURN`].
+    fn spawn_loop<T: 'static>(&self, work: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+        let (turned, mut work) = (self.turned.clone(), Box::pin(work));
+        tokio::task::spawn_local(poll_fn(move |context| {
+            turned.set(Some(tokio::time::Instant::now()));
+            work.as_mut().poll(context)
+        }))
     }
 }
 
@@ -302,6 +313,16 @@ mod tests {
             assert!(began.elapsed() >= took);
             assert_eq!(spawner.take_turns().now_or_never(), None);
         });
+    }
+
+    #[test]
+    fn the_turn_of_a_loop_begins_when_it_wakes_up() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(tokio::task::LocalSet::new().run_until(async {
+            let (spawner, wakes) = (LocalSpawner::default(), tokio::time::Instant::now() + 5 * TURN);
+            spawner.spawn_loop(tokio::time::sleep_until(wakes)).await.expect("no panic");
+            assert!(spawner.turned.get() >= Some(wakes));
+        }));
     }
 
     /// Makes its calls to one broker in one lane, and stops at the first reply.

@@ -189,12 +189,15 @@ fn run(
         let shutdown = ShutdownSignal::new();
         let mut stopped = pin!(stop.notified().fuse());
         let mut panicked = pin!(spawner.panicked().fuse());
-        let mut serving = pin!(serve(settings, others, &disk, &spawner, &shutdown, hear, tell).fuse());
+        let (hear, tell) = (hear.clone(), tell.clone());
+        let serving = serve(settings, others, disk.clone(), spawner.clone(), shutdown.clone(), hear, tell);
+        let mut serving = spawner.spawn_loop(serving).fuse();
         let mut checking = pin!(disk.check_files().fuse());
         loop {
             select_biased! {
                 () = panicked => return ProcessEnd::Panicked,
                 outcome = serving => {
+                    let Ok(outcome) = outcome else { return ProcessEnd::Panicked };
                     return outcome.map_or_else(ProcessEnd::Failed, |()| ProcessEnd::Stopped);
                 }
                 () = stopped => shutdown.request(SHUTDOWN_PATIENCE),
@@ -216,18 +219,17 @@ fn run(
 async fn serve(
     settings: ProcessSettings,
     others: Vec<(Endpoint, std::net::TcpListener)>,
-    disk: &FileDisk,
-    spawner: &LocalSpawner,
-    shutdown: &ShutdownSignal,
-    hear: &Hear,
-    tell: &Tell,
+    disk: FileDisk,
+    spawner: LocalSpawner,
+    shutdown: ShutdownSignal,
+    hear: Hear,
+    tell: Tell,
 ) -> Result<(), BootError> {
     let ProcessSettings { name, role, listener, directory: _ } = settings;
     let ready_when = match &role {
         Role::Broker { ready_at, .. } => Some(*ready_at),
         Role::Controller { .. } => None,
     };
-    let (hear, tell) = (hear.clone(), tell.clone());
     let trouble = {
         let (hear, name) = (hear.clone(), name.clone());
         move |words: &str| hear(&name, Err(words))
@@ -248,15 +250,15 @@ async fn serve(
     });
     let platform = |advertised: &Endpoint| {
         let network = TcpNetwork::with_listener(advertised.clone(), listener).and(others).telling(trouble);
-        RealPlatform::new(network, disk.clone(), spawner.clone())
+        RealPlatform::new(network, disk.clone(), spawner)
     };
     match role {
         Role::Broker { settings, .. } => {
             disk.read_ahead();
-            start_broker(platform(&settings.endpoint), settings, witness, shutdown).await
+            start_broker(platform(&settings.endpoint), settings, witness, &shutdown).await
         }
         Role::Controller { settings, endpoint } => {
-            start_controller(platform(&endpoint), settings, endpoint, witness, shutdown).await
+            start_controller(platform(&endpoint), settings, endpoint, witness, &shutdown).await
         }
     }
 }
