@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use super::{FileDisk, entries};
+use super::FileDisk;
+use super::calls::entries;
 use crate::driver::real::links::is_log_name;
 
 /// How many threads read. Others are left for what somebody waits for.

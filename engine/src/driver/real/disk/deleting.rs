@@ -8,7 +8,8 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{FileDisk, Target, elsewhere, files, sync_directory};
+use super::calls::files;
+use super::{FileDisk, elsewhere, sync_directory};
 use crate::storage::FileName;
 
 /// Threads that remove directories. They are not those that sync, so no flush queues behind a deleted topic.
@@ -27,10 +28,10 @@ impl FileDisk {
         if self.0.presence.borrow().has_directory(&name.directory) {
             return Ok(());
         }
-        // Not together with the file: an append may pass a deletion, and be about to make a new file there.
+        let change = self.last_change(&name.directory);
         let (root, directory) = (self.0.root.clone(), name.directory.clone());
-        if self.0.pace.call(Target::Other, move || remove_if_empty(&root, &directory)).await? {
-            self.directory_is_gone(&name.directory).await?;
+        if elsewhere(move || remove_if_empty(&root, &directory)).await? {
+            self.directory_is_gone(&name.directory, change).await?;
         }
         Ok(())
     }
@@ -42,8 +43,11 @@ impl FileDisk {
         // Closed first, because a deleted file is freed by whoever closes it last.
         for (name, _) in &found {
             self.give_up(&FileName::new(directory, name));
+        }
+        if !found.is_empty() {
             self.note_change(directory);
         }
+        let change = self.last_change(directory);
         self.0.presence.borrow_mut().forget_directory(directory);
         let (root, name) = (self.0.root.clone(), directory.clone());
         let remove = move || {
@@ -57,18 +61,14 @@ impl FileDisk {
             fs::remove_file(&path).map(|()| true)
         };
         if elsewhere(remove).await? {
-            self.directory_is_gone(directory).await?;
+            self.directory_is_gone(directory, change).await?;
         }
         Ok(())
     }
 
-    fn give_up(&self, name: &FileName) {
-        self.close(name);
-        self.0.unsynced.borrow_mut().remove(name);
-    }
-
-    async fn directory_is_gone(&self, directory: &str) -> io::Result<()> {
-        self.0.changed.borrow_mut().remove(directory);
+    /// An append may have passed the deletion and made the directory again: that change has yet to be synced.
+    async fn directory_is_gone(&self, directory: &str, change: Option<u64>) -> io::Result<()> {
+        self.forget_change(directory, change);
         let root = self.0.root.clone();
         elsewhere(move || sync_directory(&root)).await
     }

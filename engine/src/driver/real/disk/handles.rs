@@ -55,12 +55,20 @@ impl Handles {
         }
     }
 
-    /// The file, if it is open.
-    pub(super) fn get(&mut self, name: &FileName) -> Option<Arc<File>> {
+    pub(super) fn is_open(&self, name: &FileName) -> bool {
+        self.open.contains_key(name)
+    }
+
+    /// The file, if it is open, and whether it is time for the caller to look if it still has its name.
+    pub(super) fn get(&mut self, name: &FileName) -> Option<(Arc<File>, bool)> {
         self.uses += 1;
         let handle = self.open.get_mut(name)?;
         handle.last_use = self.uses;
-        Some(handle.file.clone())
+        let is_due = handle.seen.elapsed() >= LOOK_INTERVAL;
+        if is_due {
+            handle.seen = Instant::now();
+        }
+        Some((handle.file.clone(), is_due))
     }
 
     /// Keeps a file open. Answers the one that makes room for it, if the caller has to close that.
@@ -70,16 +78,6 @@ impl Handles {
         let handle = Handle { file, last_use: self.uses, seen: Instant::now(), is_cut: false };
         self.open.insert(name.clone(), handle);
         oldest
-    }
-
-    /// Whether it is time to look if an open file still has its name. It is looked at now.
-    pub(super) fn is_due(&mut self, name: &FileName) -> bool {
-        let Some(handle) = self.open.get_mut(name) else { return false };
-        let is_due = handle.seen.elapsed() >= LOOK_INTERVAL;
-        if is_due {
-            handle.seen = Instant::now();
-        }
-        is_due
     }
 
     /// An open file was cut to nothing.

@@ -109,7 +109,7 @@ mod linux {
             if length < LENT_BYTES_MIN || !self.0.lending.borrow().may_lend() {
                 return bytes(position, length).await;
             }
-            let (target, file) = (self.target(name), self.open(name).await?);
+            let (file, target) = self.open_to_read(name).await?;
             let there = file.metadata()?.len();
             let found = match search {
                 Some(search) => {

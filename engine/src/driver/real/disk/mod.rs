@@ -9,6 +9,7 @@
 //! to whoever made the disk; the core only hears which kind it was.
 
 mod ahead;
+mod calls;
 mod checks;
 mod deleting;
 mod handles;
@@ -22,7 +23,7 @@ mod together;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, IoSlice, Read, Seek, SeekFrom, Write};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -34,8 +35,10 @@ use tokio::task::{consume_budget, coop::has_budget_remaining, yield_now};
 
 use super::directory::{advice, sync_directory, write_durably};
 use super::limits::{file_limit, is_starved, relief};
-use super::links::{is_log_name, status};
 use crate::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
+use calls::{
+    ASIDE, create_directory, create_file, directories, files, open_file, read_range, sync_names, write_slices,
+};
 use checks::Checks;
 use handles::Handles;
 use lending::Lending;
@@ -43,8 +46,6 @@ use pace::{Pace, Target};
 use presence::Presence;
 use together::Together;
 
-/// Ends the name of a file that is being written aside; one that a crash left behind is no file of ours.
-const ASIDE: &str = ".replacing";
 /// How long an operation waits for a file descriptor before it is tried again.
 const STARVED_BACKOFF: Duration = Duration::from_millis(100);
 /// Most slices one system call takes (`IOV_MAX` is 1024 on every system we know).
@@ -135,7 +136,7 @@ impl FileDisk {
         let files = std::mem::take(&mut *self.0.unsynced.borrow_mut());
         for name in files {
             let open = self.0.handles.borrow_mut().get(&name).filter(|_| !self.has_lost_its_name(&name));
-            let file = open.map_or_else(|| open_file(&self.path(&name), false), Ok);
+            let file = open.map_or_else(|| open_file(&self.path(&name), false), |(file, _)| Ok(file));
             outcome = outcome.and(self.told("sync", &name, file.and_then(|file| file.sync_data())));
         }
         let directories = std::mem::take(&mut *self.0.changed.borrow_mut());
@@ -152,23 +153,22 @@ impl FileDisk {
 
     /// The file, which exists.
     async fn open(&self, name: &FileName) -> io::Result<Arc<File>> {
-        let open = self.0.handles.borrow_mut().get(name);
-        let Some(file) = open else {
-            let path = self.path(name);
-            let file = self.0.pace.call(Target::Other, move || open_file(&path, false)).await?;
-            return self.keep(name, file).await;
-        };
-        let mut handles = self.0.handles.borrow_mut();
-        if handles.is_due(name) && self.has_lost_its_name(name) {
-            handles.close(name);
-            return Err(io::ErrorKind::NotFound.into());
-        }
-        Ok(file)
+        Ok(self.open_to_read(name).await?.0)
     }
 
-    /// A file that is not open has not been used of late, so what is read from it may have to come from the device, too.
-    fn target(&self, name: &FileName) -> Target {
-        if self.0.handles.borrow_mut().get(name).is_some() { Target::Open } else { Target::Other }
+    /// A file that was not open has not been used of late, so what is read from it may have to come from the device, too.
+    async fn open_to_read(&self, name: &FileName) -> io::Result<(Arc<File>, Target)> {
+        let open = self.0.handles.borrow_mut().get(name);
+        let Some((file, is_due)) = open else {
+            let path = self.path(name);
+            let file = self.0.pace.call(Target::Other, move || open_file(&path, false)).await?;
+            return Ok((self.keep(name, file).await?, Target::Other));
+        };
+        if is_due && self.has_lost_its_name(name) {
+            self.0.handles.borrow_mut().close(name);
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        Ok((file, Target::Open))
     }
 
     fn has_lost_its_name(&self, name: &FileName) -> bool {
@@ -196,8 +196,7 @@ impl FileDisk {
             opened => return opened,
         }
         let (root, directory, path) = (self.0.root.clone(), name.directory.clone(), self.path(name));
-        let create = move || create_directory(&root, &directory).and_then(|()| open_file(&path, true));
-        let file = self.0.pace.call(Target::Other, create).await?;
+        let file = self.0.pace.call(Target::Other, move || create_file(&root, &directory, &path)).await?;
         self.0.checks.borrow_mut().made(name);
         self.note_change(&name.directory);
         self.keep(name, file).await
@@ -217,7 +216,7 @@ impl FileDisk {
     }
 
     async fn read(&self, name: &FileName, position: u64, length: u64) -> io::Result<Bytes> {
-        let (target, file) = (self.target(name), self.open(name).await?);
+        let (file, target) = self.open_to_read(name).await?;
         self.0.pace.call(target, move || read_range(&file, position, length)).await
     }
 
@@ -240,8 +239,7 @@ impl FileDisk {
     /// Cuts a file of which bytes behind the cut may be on their way to a reader: what is kept goes to a new file of
     /// that name, and the old one stays as it is for as long as somebody reads it.
     async fn cut_aside(&self, name: &FileName, file: Arc<File>, length: u64) -> io::Result<()> {
-        self.close(name);
-        self.0.unsynced.borrow_mut().remove(name);
+        self.give_up(name);
         let (directory, name) = (self.0.root.join(&*name.directory), name.clone());
         elsewhere(move || {
             let aside = directory.join(format!("{}{ASIDE}", name.name));
@@ -264,6 +262,12 @@ impl FileDisk {
         self.0.checks.borrow_mut().forget(name);
     }
 
+    /// The same for a file that need not be synced any more.
+    fn give_up(&self, name: &FileName) {
+        self.close(name);
+        self.0.unsynced.borrow_mut().remove(name);
+    }
+
     async fn sync(&self, name: &FileName) -> io::Result<()> {
         let file = self.open(name).await?;
         let change = self.sync_begins(name);
@@ -280,15 +284,14 @@ impl FileDisk {
     /// Notes that a file is being synced. Returns the last change of its directory, if that has to be synced with it.
     fn sync_begins(&self, name: &FileName) -> Option<u64> {
         self.0.unsynced.borrow_mut().remove(name);
-        self.0.changed.borrow().get(&name.directory).copied()
+        self.last_change(&name.directory)
     }
 
     fn sync_ends(&self, name: &FileName, change: Option<u64>, is_synced: bool) {
-        let mut changed = self.0.changed.borrow_mut();
         if !is_synced {
             self.0.unsynced.borrow_mut().insert(name.clone());
-        } else if changed.get(&name.directory).copied() == change {
-            changed.remove(&name.directory);
+        } else {
+            self.forget_change(&name.directory, change);
         }
     }
 
@@ -297,6 +300,18 @@ impl FileDisk {
         let number = self.0.changes.get() + 1;
         self.0.changes.set(number);
         self.0.changed.borrow_mut().insert(directory.clone(), number);
+    }
+
+    /// The number of the last change of a directory that is not synced.
+    fn last_change(&self, directory: &str) -> Option<u64> {
+        self.0.changed.borrow().get(directory).copied()
+    }
+
+    /// A directory needs no sync any more, unless there was another change after this one.
+    fn forget_change(&self, directory: &str, change: Option<u64>) {
+        if self.last_change(directory) == change {
+            self.0.changed.borrow_mut().remove(directory);
+        }
     }
 
     /// Does with many others what would have to queue for the device. False if it has to be done alone.
@@ -497,14 +512,14 @@ impl FileDisk {
     /// are sent by the same thread. So some are done at once, and the others one by one, between whatever else there is to do.
     /// Files that are open do not queue behind those: they are few, and the busiest.
     async fn take_turn(&self, op: &DiskOp) -> Option<SemaphorePermit<'_>> {
-        let target = op.file().map_or(Target::Other, |name| self.target(name));
-        if has_budget_remaining() || target == Target::Open {
+        let is_open = op.file().is_some_and(|name| self.0.handles.borrow().is_open(name));
+        if has_budget_remaining() || is_open {
             consume_budget().await;
         } else {
             let _turn = self.0.turns.acquire().await;
             yield_now().await;
         }
-        self.0.pace.admit(target).await
+        self.0.pace.admit(if is_open { Target::Open } else { Target::Other }).await
     }
 
     async fn wait_for_device(&self) -> Option<SemaphorePermit<'_>> {
@@ -557,147 +572,12 @@ fn words(op: &DiskOp) -> (&'static str, FileName) {
     (doing, op.file().cloned().unwrap_or_else(|| FileName::new(op.directory(), "")))
 }
 
-fn open_file(path: &Path, create: bool) -> io::Result<Arc<File>> {
-    fs::OpenOptions::new().read(true).append(true).create(create).open(path).map(Arc::new)
-}
-
-/// As much of a range as the file has.
-fn read_range(file: &File, position: u64, length: u64) -> io::Result<Bytes> {
-    let there = file.metadata()?.len().saturating_sub(position).min(length);
-    read_at(file, position, usize::try_from(there).map_err(io::Error::other)?).map(Bytes::from)
-}
-
-/// One system call, into memory that is not cleared first: `read_to_end` begins with 8 KiB and takes eight calls for a megabyte.
-#[cfg(target_os = "linux")]
-fn read_at(file: &File, position: u64, length: usize) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(length);
-    while bytes.len() < length {
-        let next = position + bytes.len() as u64;
-        match rustix::io::pread(file, rustix::buffer::spare_capacity(&mut bytes), next) {
-            Ok(0) => break,
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    // The allocator may have given more room than was asked for.
-    bytes.truncate(length);
-    Ok(bytes)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn read_at(mut file: &File, position: u64, length: usize) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(length);
-    if length > 0 {
-        file.seek(SeekFrom::Start(position))?;
-        file.take(length as u64).read_to_end(&mut bytes)?;
-    }
-    Ok(bytes)
-}
-
-/// Makes a directory below the root if it is not there. Never the root: if that is gone, somebody deleted the data of a
-/// running process, and what it would write into a new one would be taken for its data at the next start.
-fn create_directory(root: &Path, name: &str) -> io::Result<()> {
-    if name.is_empty() {
-        return Ok(());
-    }
-    match fs::create_dir(root.join(name)) {
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
-        created => created,
-    }
-}
-
 /// Runs what blocks on another thread.
 #[expect(clippy::disallowed_methods, reason = "a device takes milliseconds; the loop must go on meanwhile")]
 pub(super) async fn elsewhere<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?
-}
-
-/// Writes all of `parts`, which one system call may take.
-fn write_slices(mut file: &File, parts: &[Bytes]) -> io::Result<()> {
-    let mut slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
-    let mut rest = &mut slices[..];
-    // Slices of nothing would look like a disk that takes nothing.
-    IoSlice::advance_slices(&mut rest, 0);
-    while !rest.is_empty() {
-        match file.write_vectored(rest) {
-            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-            Ok(written) => IoSlice::advance_slices(&mut rest, written),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
-}
-
-/// Makes the names in a directory durable, and the directory's own.
-fn sync_names(root: &Path, directory: &str) -> io::Result<()> {
-    let path = root.join(directory);
-    if path.exists() {
-        sync_directory(&path)?;
-    }
-    sync_directory(root)
-}
-
-fn files(directory: &Path) -> io::Result<Vec<(String, u64)>> {
-    let mut found = Vec::new();
-    for entry in entries(directory)? {
-        let (entry, name) = entry?;
-        // Another part of the process may be writing it, and take it away while we look.
-        if name.ends_with(ASIDE) {
-            continue;
-        }
-        let status = match status(&entry.path()) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            status => status?,
-        };
-        if status.is_file() {
-            found.push((name, status.len()));
-        }
-    }
-    found.sort();
-    Ok(found)
-}
-
-fn directories(root: &Path) -> io::Result<Vec<String>> {
-    let mut found = Vec::new();
-    for entry in entries(root)? {
-        let (entry, name) = entry?;
-        let kind = entry.file_type()?;
-        let is_directory = kind.is_dir() || kind.is_symlink() && entry.path().is_dir();
-        if !is_directory {
-            continue;
-        }
-        match files(&entry.path()) {
-            Ok(files) if files.is_empty() => {}
-            Ok(_) => found.push(name),
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                // Others may have theirs here, as the root of a disk has `lost+found`.
-                if is_log_name(&name) {
-                    let words = format!("{}: {error}", entry.path().display());
-                    return Err(io::Error::new(error.kind(), words));
-                }
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    found.sort();
-    Ok(found)
-}
-
-/// The entries of a directory whose names are text; ours all are. None if there is no such directory.
-fn entries(directory: &Path) -> io::Result<impl Iterator<Item = io::Result<(fs::DirEntry, String)>>> {
-    let entries = match fs::read_dir(directory) {
-        Ok(entries) => Some(entries),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => return Err(error),
-    };
-    let named = |entry: io::Result<fs::DirEntry>| match entry {
-        Ok(entry) => entry.file_name().into_string().ok().map(|name| Ok((entry, name))),
-        Err(error) => Some(Err(error)),
-    };
-    Ok(entries.into_iter().flatten().filter_map(named))
 }
 
 fn kind(error: &io::Error) -> DiskError {

@@ -646,3 +646,37 @@ fn work_in_the_background_leaves_threads_for_a_flush() {
     append_beside(&disk, all, || assert_eq!(disk.0.device.available_permits(), SYNCS_MAX - BACKGROUND_MAX));
     assert!((0..2 * BACKGROUND_MAX).all(|log| root.join(format!("orders-{log}/a")).exists()));
 }
+
+#[test]
+fn a_file_that_is_made_just_after_its_directory_went_has_its_name_synced() {
+    let (root, disk) = disk("disk-made-again");
+    let [old, new] = ["a.log", "b.log"].map(|name| file("orders-0", name));
+    perform(&disk, append(&old, b"one")).expect("written");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().expect("a runtime");
+    runtime.block_on(async {
+        let mut deleting = pin!(futures_util::future::maybe_done(disk.execute(DiskOp::Delete { file: old })));
+        while root.join("orders-0").exists() {
+            futures_util::FutureExt::now_or_never(deleting.as_mut());
+            // Behind what the deletion has given to the only thread.
+            elsewhere(|| Ok(())).await.expect("nothing");
+        }
+        disk.execute(append(&new, b"two")).await.expect("written");
+        deleting.await;
+    });
+    assert!(disk.sync_begins(&new).is_some());
+}
+
+#[test]
+fn a_file_is_made_while_another_thread_removes_its_empty_directory() {
+    let root = test_folder("disk-race");
+    let (directory, path) = (root.join("orders-0"), root.join("orders-0/a.log"));
+    let both = std::sync::Barrier::new(2);
+    let rounds = || (0..3_000).inspect(|_| _ = both.wait());
+    let failed = std::thread::scope(|threads| {
+        threads.spawn(|| rounds().for_each(|_| _ = fs::remove_dir(&directory)));
+        let make = || create_file(&root, "orders-0", &path).and_then(|_| fs::remove_file(&path));
+        rounds().filter(|_| make().is_err()).count()
+    });
+    assert_eq!(failed, 0);
+}
