@@ -1,4 +1,4 @@
-"""Makes free memory equally fast for every measurement.
+"""Keeps free memory at hand during a measurement.
 
 A virtual machine may report free memory to its host within seconds, and has to wait when it needs it again. Writing to the page cache
 is then less than half as fast, so a figure would depend on the pause before it. Only whole blocks of 2 MiB are reported, and Linux

@@ -97,7 +97,7 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
         let spawner = self.spawner.clone();
         let execution = Box::pin(async move {
             spawner.give_way().await;
-            poll_fn(|context| foreground.poll_reached(behind, context)).await;
+            foreground.reached(behind).await;
             disk.execute_in_background(op).await
         });
         self.background.perform(token, execution, &self.spawner, &self.inbox);
@@ -132,7 +132,7 @@ impl Queue {
         }
         let ended = self.ended.clone();
         Box::pin(async move {
-            poll_fn(|context| ended.poll_reached(count, context)).await;
+            ended.reached(count).await;
             disk.execute(op).await
         })
     }
@@ -162,12 +162,14 @@ impl Queue {
 }
 
 impl Ended {
-    fn poll_reached(&self, count: u64, context: &Context<'_>) -> Poll<()> {
-        if self.count.get() >= count {
-            return Poll::Ready(());
-        }
-        self.waiting.set(Some(context.waker().clone()));
-        Poll::Pending
+    fn reached(&self, count: u64) -> impl Future<Output = ()> {
+        poll_fn(move |context| {
+            if self.count.get() >= count {
+                return Poll::Ready(());
+            }
+            self.waiting.set(Some(context.waker().clone()));
+            Poll::Pending
+        })
     }
 
     fn one_more(&self, inbox: &Mailbox<Mail>, token: DiskToken, outcome: DiskOutcome) {

@@ -39,11 +39,23 @@ impl Ticks {
     }
 }
 
+/// Decides when work in the background rests: after a long step, if anything came over the network since the last rest.
+#[derive(Default)]
+struct Rest {
+    has_traffic: bool,
+}
+
+impl Rest {
+    /// Real timers cannot wait less.
+    const MIN: Duration = Duration::from_millis(1);
+
+    fn begins_after(&mut self, step: Duration) -> bool {
+        step >= Self::MIN && std::mem::take(&mut self.has_traffic)
+    }
+}
+
 /// How long a process that could not take a connection waits before it takes the next.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(20);
-
-/// Work in the background does not rest after a shorter step: real timers cannot wait less.
-const REST_MIN: Duration = Duration::from_millis(1);
 
 /// Addresses that are named when they are turned away.
 const REFUSED_TOLD_MAX: usize = 100;
@@ -146,19 +158,18 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let mut alarm = Alarm::new(self.platform.clock().clone());
         let mut ticks = Ticks::default();
         let mut is_open = true;
-        // Whether anything came over the network since work in the background last rested. If not, it need not rest.
-        let mut is_needed = false;
+        let mut rest = Rest::default();
         while !self.machine.may_stop() {
             alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
             match alarm.or(&self.inbox).await {
                 Some(Mail::Input { input: input @ Input::Disk { token, .. }, .. })
-                    if is_needed && self.machine.is_in_background(token) =>
+                    if self.machine.is_in_background(token) =>
                 {
-                    is_needed = !self.step_in_background(input);
+                    self.step_in_background(input, &mut rest);
                 }
                 Some(Mail::Input { input, bytes }) => {
                     if bytes > 0 {
-                        is_needed = true;
+                        rest.has_traffic = true;
                         self.platform.clock().work(bytes).await;
                     }
                     self.step(input);
@@ -185,15 +196,13 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         Ok(self.machine)
     }
 
-    /// True if it took so long that such work rests now.
-    fn step_in_background(&mut self, input: Input) -> bool {
+    fn step_in_background(&mut self, input: Input, rest: &mut Rest) {
         let began = self.platform.clock().now().mono;
         self.step(input);
         let took = self.platform.clock().now().mono.since(began);
-        if took >= REST_MIN {
+        if rest.begins_after(took) {
             self.platform.spawner().held_up(took);
         }
-        took >= REST_MIN
     }
 
     fn step(&mut self, input: Input) {
@@ -367,6 +376,13 @@ impl<C: Clock> Alarm<C> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn work_in_the_background_rests_after_a_long_step_but_not_twice_for_the_same_traffic() {
+        let mut rest = Rest { has_traffic: true };
+        let steps = [Rest::MIN / 2, Rest::MIN, Rest::MIN * 100];
+        assert_eq!(steps.map(|step| rest.begins_after(step)), [false, true, false]);
+    }
 
     #[test]
     fn ticks_end_only_if_no_time_passes_between_very_many() {

@@ -78,11 +78,11 @@ impl Described<'_> {
         // A tool may ask for thousands of topics, most of which are set alike.
         let mut alike = BTreeMap::new();
         let once = |query: &'r ConfigQuery| {
-            let is_topic = query.resource.kind == ConfigResourceType::Topic
-                && TopicName::check(&query.resource.name).is_ok();
-            let topic = is_topic.then(|| self.image.topics().get(&TopicName::new(&query.resource.name)));
-            let Some(topic) = topic.flatten() else { return describe(query) };
-            let first = alike.entry((&topic.settings, &query.keys)).or_insert_with(|| describe(query));
+            let is_topic = query.resource.kind == ConfigResourceType::Topic;
+            let Some(Ok(settings)) = is_topic.then(|| self.topic_settings(&query.resource.name)) else {
+                return describe(query);
+            };
+            let first = alike.entry((settings, &query.keys)).or_insert_with(|| describe(query));
             DescribedConfigs { resource: query.resource.clone(), ..first.clone() }
         };
         DescribeConfigsResponse { resources: request.resources.iter().map(once).collect() }
@@ -91,7 +91,10 @@ impl Described<'_> {
     fn configs_of(&self, query: &ConfigQuery) -> Result<Vec<ConfigEntry>, Refusal> {
         let name = &query.resource.name;
         match query.resource.kind {
-            ConfigResourceType::Topic => self.topic_configs(name),
+            ConfigResourceType::Topic => {
+                let topic = Some(self.topic_settings(name)?);
+                Ok(described(Scope::Topic, &Layers { topic, ..self.layers() }))
+            }
             ConfigResourceType::Broker if *name == self.node.to_string() => {
                 Ok(described(Scope::Broker, &self.layers()))
             }
@@ -118,13 +121,12 @@ impl Described<'_> {
         }
     }
 
-    fn topic_configs(&self, name: &str) -> Result<Vec<ConfigEntry>, Refusal> {
+    fn topic_settings(&self, name: &str) -> Result<&Properties, Refusal> {
         TopicName::check(name).map_err(|problem| (ErrorCode::InvalidTopicException, problem))?;
         let topic = self.image.topics().get(&TopicName::new(name)).ok_or_else(|| {
             (ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.".to_owned())
         })?;
-
-        Ok(described(Scope::Topic, &Layers { topic: Some(&topic.settings), ..self.layers() }))
+        Ok(&topic.settings)
     }
 
     /// The places that set a setting of this broker.

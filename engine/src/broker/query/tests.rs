@@ -466,6 +466,28 @@ fn only_the_keys_asked_about_are_described() {
 }
 
 #[test]
+fn many_topics_in_one_request_are_described_as_each_is_alone() {
+    let mut broker = broker();
+    let like_users = MetadataRecord::Topic { name: TopicName::new("guests"), id: topic_id(3) };
+    broker.image.replay(Offset(12), &like_users);
+    let mut queries = Vec::new();
+    for name in ["users", "orders", "guests", "nobody", "no body"] {
+        for kind in [ConfigResourceType::Topic, ConfigResourceType::Group] {
+            for keys in [None, Some(vec!["max.message.bytes".to_owned()])] {
+                queries.push(ConfigQuery { resource: ConfigResource { kind, name: name.to_owned() }, keys });
+            }
+        }
+    }
+    let mut describe = |queries: &[ConfigQuery]| {
+        let resources = queries.to_vec();
+        let request =
+            DescribeConfigsRequest { resources, include_synonyms: true, include_documentation: false };
+        answer::<DescribeConfigsResponse>(&mut broker, request).resources
+    };
+    assert_eq!(describe(&queries), queries.chunks(1).flat_map(describe).collect::<Vec<_>>());
+}
+
+#[test]
 fn synonyms_and_documentation_come_only_if_asked_for() {
     let resource = ConfigResource { kind: ConfigResourceType::Topic, name: "orders".to_owned() };
     let resources = vec![ConfigQuery { resource, keys: None }];

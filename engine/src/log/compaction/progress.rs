@@ -94,20 +94,28 @@ impl Compaction {
         self.next = base;
     }
 
-    /// Follows the batches of a chunk through their segment; returns about where one is out of place. No checksum
-    /// covers a base offset: with a wrong one the wrong records would go, and the result would be no segment.
-    fn misplaced(&mut self, chunk: &Bytes, segment: &Segment) -> Option<Offset> {
-        let mut position = self.position;
+    /// Follows the batches of a chunk through their segment. If they come to the limit of one step, returns those up to there; the
+    /// rest is read again. The error says about where one is out of place. No checksum covers a base offset: with a wrong one the
+    /// wrong records would go, and the result would be no segment.
+    fn follow(&mut self, chunk: &Bytes, segment: &Segment) -> Result<Option<Bytes>, Offset> {
+        let (mut end, mut compressed) = (0, 0);
         for batch in batches(chunk.clone()).map_while(Result::ok) {
-            position += batch.size() as u64;
+            end += batch.size();
+            let position = self.position + end as u64;
             let next = batch.next_offset();
             let fits = if position < segment.bytes { next < segment.end } else { next == segment.end };
             if batch.base_offset() < self.next || !fits {
-                return Some(self.next);
+                return Err(self.next);
             }
             self.next = next;
+            if batch.compression() != Compression::None {
+                compressed += batch.size();
+            }
+            if compressed >= COMPRESSED_BYTES_MAX {
+                return Ok(Some(chunk.slice(..end)));
+            }
         }
-        None
+        Ok(None)
     }
 
     /// Notes the keys of a chunk; returns how many of its bytes are done with, and whether that was all to note. If
@@ -138,21 +146,6 @@ impl Compaction {
     }
 }
 
-/// As much of a chunk as one step takes, if it comes to the limit. The rest is read again.
-fn for_one_step(chunk: &Bytes) -> Option<Bytes> {
-    let (mut end, mut compressed) = (0, 0);
-    for batch in batches(chunk.clone()).map_while(Result::ok) {
-        end += batch.size();
-        if batch.compression() != Compression::None {
-            compressed += batch.size();
-        }
-        if compressed >= COMPRESSED_BYTES_MAX {
-            return Some(chunk.slice(..end));
-        }
-    }
-    None
-}
-
 /// The offset of the first batch that cannot be read, as far as that is known.
 fn first_damage(chunk: &Bytes) -> Option<Offset> {
     let (mut position, mut next) = (0, None);
@@ -181,10 +174,12 @@ impl PartitionLog {
             return;
         }
         let Some(mut compaction) = self.compaction.running.take() else { return };
-        let part = for_one_step(chunk);
+        let segment = self.segment_of(compaction.segment);
+        let (part, misplaced) = match segment.map_or(Ok(None), |segment| compaction.follow(chunk, segment)) {
+            Ok(part) => (part, None),
+            Err(at) => (None, Some(at)),
+        };
         let chunk = part.as_ref().unwrap_or(chunk);
-        let misplaced =
-            self.segment_of(compaction.segment).and_then(|segment| compaction.misplaced(chunk, segment));
         let taken =
             if misplaced.is_some() { Err(Unreadable) } else { self.take_chunk(&mut compaction, chunk, io) };
         if let Some(part) = &part {
