@@ -72,10 +72,27 @@ pub struct LogIo {
     turns: Vec<(Range<usize>, Turn)>,
 }
 
+/// [`LogIo::push`] or [`LogIo::join`].
+pub(super) type Emit = fn(&mut LogIo, DiskOp, LogCompletion);
+
 impl LogIo {
     /// Adds an operation.
     pub fn push(&mut self, op: DiskOp, completion: LogCompletion) {
         self.pending.push((op, completion));
+    }
+
+    /// Adds the append of a batch. If the last operation appends the batch before it, the two become one.
+    pub(super) fn join(&mut self, op: DiskOp, completion: LogCompletion) {
+        match (self.pending.last_mut(), op) {
+            (
+                Some((DiskOp::Append { file, parts }, meaning @ LogCompletion::Appended { .. })),
+                DiskOp::Append { file: same, parts: more },
+            ) if *file == same => {
+                parts.extend(more.into_iter().filter(|part| !part.is_empty()));
+                *meaning = completion;
+            }
+            (_, op) => self.push(op, completion),
+        }
     }
 
     /// What `emit` adds may run in the background.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::aborted::AbortedIndex;
 use super::compaction::CompactionState;
 use super::epoch_cache::{EpochCache, EpochEnd};
-use super::io::{LogCompletion, LogIo, Turn};
+use super::io::{Emit, LogCompletion, LogIo, Turn};
 use super::owner::{self, Owner};
 use super::producer_state::ProducerStates;
 use super::recovery_point::OwnPoint;
@@ -308,7 +308,9 @@ impl PartitionLog {
             self.partition,
             self.newest_epoch
         );
-        self.append(&batch.with_position(self.end_offset(), epoch), self.sharing, io)
+        let id = self.append(&batch.with_position(self.end_offset(), epoch), LogIo::push, io);
+        self.flush(self.sharing, io);
+        id
     }
 
     /// Appends what the leader sent, as it is.
@@ -318,6 +320,27 @@ impl PartitionLog {
     /// is taken then; a gap is taken where [`PartitionLog::allow_gaps_before`] said so. An empty log takes a batch that begins before it and ends behind, and begins with it.
     #[expect(clippy::needless_pass_by_value, reason = "the log takes the batch, whoever wrote it")]
     pub fn append_as_follower(&mut self, batch: RecordBatch, io: &mut LogIo) -> Result<BatchId, AppendError> {
+        let id = self.copy(&batch, LogIo::push, io)?;
+        self.end_fetch(io);
+        Ok(id)
+    }
+
+    /// The same for one of the batches that a fetch has brought; [`PartitionLog::end_fetch`] comes after the last. As in Kafka they
+    /// are written together and share one flush, so a follower keeps up however small the batches are.
+    pub(crate) fn append_fetched(
+        &mut self,
+        batch: &RecordBatch,
+        io: &mut LogIo,
+    ) -> Result<BatchId, AppendError> {
+        self.copy(batch, LogIo::join, io)
+    }
+
+    /// Begins the flush that the batches of a fetch wait for, if they do.
+    pub(crate) fn end_fetch(&mut self, io: &mut LogIo) {
+        self.flush(Flushes::Shared, io);
+    }
+
+    fn copy(&mut self, batch: &RecordBatch, emit: Emit, io: &mut LogIo) -> Result<BatchId, AppendError> {
         if self.start == self.end_offset()
             && batch.base_offset() < self.start
             && batch.next_offset() > self.start
@@ -333,11 +356,10 @@ impl PartitionLog {
         if epoch < latest || epoch < LeaderEpoch::ZERO {
             return Err(AppendError::OldEpoch { epoch, latest });
         }
-        // Kafka's follower appends all that a fetch has brought, and then flushes.
-        Ok(self.append(&batch, Flushes::Shared, io))
+        Ok(self.append(batch, emit, io))
     }
 
-    fn append(&mut self, batch: &RecordBatch, sharing: Flushes, io: &mut LogIo) -> BatchId {
+    fn append(&mut self, batch: &RecordBatch, emit: Emit, io: &mut LogIo) -> BatchId {
         if let Owner::Unwritten(topic) = self.owner {
             let file = FileName::new(&self.directory, owner::FILE);
             io.push(DiskOp::Append { file, parts: vec![owner::encode(topic)] }, LogCompletion::Housekeeping);
@@ -356,13 +378,12 @@ impl PartitionLog {
         let op = DiskOp::Append { file: active.file.clone(), parts: batch.parts().into() };
         let end = batch.next_offset();
         self.progress.accept(end);
-        io.push(op, LogCompletion::Appended { generation: self.generation, end });
+        emit(io, op, LogCompletion::Appended { generation: self.generation, end });
         if let Some(ended) = self.producers.take(batch) {
             self.note_ended(&ended, io);
         }
         if end.since(self.unflushed_from) >= self.settings.flush_messages {
             self.flushes.push_back((batch.base_offset(), end));
-            self.flush(sharing, io);
         }
         batch.id()
     }

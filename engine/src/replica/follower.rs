@@ -182,37 +182,10 @@ impl Replica {
             return self.pause_fetching(now.mono.after(backoff));
         }
         self.reconciled();
-        let mut all = batches(fetched.records.clone());
-        for batch in &mut all {
-            // No checksum covers the epoch. One that has not begun yet would keep this replica from ever writing
-            // as the leader. Kafka does not take such a batch either (KAFKA-18723).
-            let batch = batch
-                .ok()
-                .filter(|batch| self.check_epoch(batch.leader_epoch()) != Err(ErrorCode::UnknownLeaderEpoch));
-            if batch.is_none() {
-                self.note_damage(effects);
-            }
-            let appended = batch.ok_or(()).and_then(|batch| {
-                if batch.base_offset() > self.log.end_offset() {
-                    // The leader's log was compacted below its high watermark, which may still be on its way back.
-                    self.log.allow_gaps_before(fetched.high_watermark.max(batch.next_offset()), io);
-                }
-                self.log.append_as_follower(batch, io).map_err(|_| ())
-            });
-            let Ok(id) = appended else {
-                // The leader sent something that does not fit: ask again later rather than guess.
-                self.pause_fetching(now.mono.after(backoff));
-                return;
-            };
-            effects.note(Event::Appended {
-                partition: self.partition().clone(),
-                batch: id,
-                as_leader: false,
-            });
-        }
-        // A leader sends the first batch whole (KIP-74). One that seems to be cut short has a damaged length.
-        if !fetched.records.is_empty() && all.rest().len() == fetched.records.len() {
-            self.note_damage(effects);
+        let is_copied = self.copy(fetched, io, effects);
+        self.log.end_fetch(io);
+        if !is_copied {
+            // The leader sent something that does not fit: ask again later rather than guess.
             return self.pause_fetching(now.mono.after(backoff));
         }
         let caught_up = fetched.high_watermark <= self.log.end_offset();
@@ -223,6 +196,34 @@ impl Replica {
         let high_watermark = fetched.high_watermark.min(self.log.end_offset()).max(self.log.start_offset());
         self.set_high_watermark(high_watermark, effects);
         self.follow_log_start(fetched.log_start_offset, io, effects);
+    }
+
+    /// Appends the batches of a fetch. False if it stops at one that is damaged or out of place.
+    fn copy(&mut self, fetched: &FetchedPartition, io: &mut LogIo, effects: &mut Effects) -> bool {
+        let mut all = batches(fetched.records.clone());
+        for batch in &mut all {
+            // No checksum covers the epoch. One that has not begun yet would keep this replica from ever writing
+            // as the leader. Kafka does not take such a batch either (KAFKA-18723).
+            let batch = batch
+                .ok()
+                .filter(|batch| self.check_epoch(batch.leader_epoch()) != Err(ErrorCode::UnknownLeaderEpoch));
+            let Some(batch) = batch else {
+                self.note_damage(effects);
+                return false;
+            };
+            if batch.base_offset() > self.log.end_offset() {
+                // The leader's log was compacted below its high watermark, which may still be on its way back.
+                self.log.allow_gaps_before(fetched.high_watermark.max(batch.next_offset()), io);
+            }
+            let Ok(batch) = self.log.append_fetched(&batch, io) else { return false };
+            effects.note(Event::Appended { partition: self.partition().clone(), batch, as_leader: false });
+        }
+        // A leader sends the first batch whole (KIP-74). One that seems to be cut short has a damaged length.
+        if !fetched.records.is_empty() && all.rest().len() == fetched.records.len() {
+            self.note_damage(effects);
+            return false;
+        }
+        true
     }
 
     /// The leader's log is damaged where ours ends. Told once, and asked for again and again.

@@ -242,3 +242,27 @@ fn a_flush_waits_for_the_background_only_if_that_makes_earlier_records_durable()
         assert_eq!(turns_of_syncs_and_cuts(&mut bench), [expected], "case {number}");
     }
 }
+
+/// Kafka 4.4.0 made 32 writes and 32 syncs on a follower for 10 001 batches with `flush.messages=1`.
+#[test]
+fn the_batches_of_a_fetch_share_one_write_and_one_sync_in_each_segment() {
+    let segment_bytes = 5 * batch(2, 0).size();
+    for (count, segments) in [(5, 1), (8, 2)] {
+        let mut bench =
+            Bench::with(LogSettings { segment_bytes, flush_messages: 1, ..LogSettings::default() });
+        for salt in 0..count {
+            let fetched = batch(2, salt).with_position(Offset(2 * salt), LeaderEpoch(1));
+            bench.log.append_fetched(&fetched, &mut bench.io).expect("it follows the end");
+        }
+        bench.log.end_fetch(&mut bench.io);
+        let (mut writes, mut syncs) = (0, 0);
+        while let Some((_, completion)) = bench.perform_one() {
+            writes += u32::from(matches!(completion, LogCompletion::Appended { .. }));
+            syncs += u32::from(matches!(completion, LogCompletion::Synced { .. }));
+            assert_eq!(bench.log.progress().submitted(), bench.log.progress().durable());
+        }
+        assert_eq!((writes, syncs), (segments, segments));
+        assert_eq!(bench.log.progress().durable(), Offset(2 * count));
+        assert_eq!(index_of(&bench.recover().0), index_of(&bench.log));
+    }
+}
