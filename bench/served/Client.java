@@ -3,11 +3,13 @@
 //     BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE
 //
 // and is answered with a line of JSON. One process takes them all, so that its start and its compiler are not measured.
+// With a RATE of -4, a hundred producers write each record in a transaction of its own.
 import java.time.Duration;
 import java.util.*;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -18,6 +20,7 @@ import org.apache.kafka.common.serialization.*;
 
 public record Client(String servers, String topic, int partitions, short replicas, int fsync, String acks, int bytes, int records, int rate) {
     static final Duration PATIENCE = Duration.ofMinutes(2);
+    static final int TRANSACTIONS = -4, PRODUCERS = 100;
 
     public static void main(String[] none) throws Exception {
         for (var in = new Scanner(System.in); in.hasNext(); )
@@ -29,7 +32,7 @@ public record Client(String servers, String topic, int partitions, short replica
         try (var admin = Admin.create(Map.of("bootstrap.servers", servers))) {
             create(admin);
             var nanos = new long[records];
-            double writing = write(nanos), reading = readBack();
+            double writing = rate == TRANSACTIONS ? writeTransactions(nanos) : write(nanos), reading = readBack();
             admin.deleteTopics(List.of(topic)).all().get();
             Arrays.sort(nanos);
             System.out.printf(Locale.ROOT, "{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}%n",
@@ -76,6 +79,42 @@ public record Client(String servers, String topic, int partitions, short replica
             if (failure.get() != null) throw failure.get();
             return since(began);
         }
+    }
+
+    // The same with a transaction for each record.
+    double writeTransactions(long[] nanos) throws Exception {
+        var producers = IntStream.range(0, PRODUCERS)
+            .mapToObj(own -> Map.<String, Object>of("bootstrap.servers", servers, "transactional.id", "bench-" + own, "linger.ms", 0))
+            .map(settings -> new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()))
+            .toList();
+        onThreads(own -> {
+            producers.get(own).initTransactions();
+            for (int partition = 0; partition < partitions; partition++) commitOne(producers.get(own), partition);
+        });
+        long began = System.nanoTime();
+        onThreads(own -> {
+            for (int next = own; next < records; next += PRODUCERS) nanos[next] = commitOne(producers.get(own), next % partitions);
+        });
+        double seconds = since(began);
+        producers.forEach(Producer::close);
+        return seconds;
+    }
+
+    // Nanoseconds for a transaction of one record.
+    long commitOne(Producer<byte[], byte[]> producer, int partition) {
+        long began = System.nanoTime();
+        producer.beginTransaction();
+        producer.send(new ProducerRecord<>(topic, partition, null, new byte[bytes]));
+        producer.commitTransaction();
+        return System.nanoTime() - began;
+    }
+
+    // Calls `work` with the number of each producer, all at once.
+    static void onThreads(IntConsumer work) throws Exception {
+        var threads = Executors.newCachedThreadPool();
+        var running = IntStream.range(0, PRODUCERS).mapToObj(own -> threads.submit(() -> work.accept(own))).toList();
+        threads.shutdown();
+        for (var one : running) one.get();
     }
 
     // Seconds to read all records from the start.

@@ -22,7 +22,7 @@ import floor
 import memory
 
 HERE = Path(__file__).resolve().parent
-FLOOD, ONE_BY_ONE, PREPARED, CROWD = 0, -1, -2, -3
+FLOOD, ONE_BY_ONE, PREPARED, CROWD, TRANSACTIONS = 0, -1, -2, -3, -4
 
 
 class Case(NamedTuple):
@@ -41,10 +41,12 @@ class Case(NamedTuple):
             return 1_200_000_000 // self.size
         if self.rate == CROWD:
             return 100_000
+        if self.rate == TRANSACTIONS:
+            return 3_000
         return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
-        if self.rate == CROWD:
+        if self.rate in [CROWD, TRANSACTIONS]:
             return ["written/s", "CPU µs/record"]
         return ["written/s", "read/s", "CPU µs/record"] if self.rate in [FLOOD, PREPARED] else ["p50 ms", "p99 ms", "p99.9 ms"]
 
@@ -58,6 +60,7 @@ class Case(NamedTuple):
             "one by one": self.rate == ONE_BY_ONE,
             "prepared": self.rate == PREPARED,
             "1000 producers": self.rate == CROWD,
+            "transactions of 100 producers": self.rate == TRANSACTIONS,
             "past a full segment": self.past_a_segment,
             f"while {self.deleted} partitions are deleted": self.deleted > 0,
             "Java": self.java,
@@ -71,6 +74,7 @@ ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for siz
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
+TRANSACTIONAL = [Case(100, rate=TRANSACTIONS, java=True)]
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -197,7 +201,7 @@ def main():
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
     # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
-    series = [(librdkafka, some) for some in [cases, LONG, MANY, DISTURBED]] + [(java_client, in_java)]
+    series = [(librdkafka, some) for some in [cases, LONG, MANY, DISTURBED]] + [(java_client, some) for some in [in_java, TRANSACTIONAL]]
     name, peer, nodes = "Apache Kafka", kafka, 3
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
