@@ -47,6 +47,7 @@ mod throttles;
 mod transactions;
 mod validate;
 mod whole_logs;
+mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -117,7 +118,7 @@ enum Call {
     Forward(Box<forward::Forwarded>),
     AllocateProducerIds,
     AutoCreate(Vec<TopicName>),
-    /// A leader asks a coordinator for the transaction whose records it holds back.
+    /// A leader asks a coordinator for the transactions whose records it holds back.
     AddToTransaction(transactions::Verification),
     /// A coordinator tells a leader of the ends of transactions.
     EndTransactions(NodeId, Vec<transactions::PartEnd>),
@@ -189,6 +190,7 @@ pub struct Broker {
     auto_creation: auto_create::AutoCreation,
     calls: SortedMap<CallToken, Call>,
     disk: SortedMap<DiskToken, DiskWait>,
+    gathered: BTreeMap<TopicPartition, writing::Gathered>,
     next_token: u64,
 }
 
@@ -232,6 +234,7 @@ impl Broker {
             auto_creation: auto_create::AutoCreation::default(),
             calls: SortedMap::new(),
             disk: SortedMap::new(),
+            gathered: BTreeMap::new(),
             next_token: 0,
         }
     }
@@ -412,6 +415,7 @@ impl Broker {
         self.taken_over(token);
         match self.disk.remove(&token) {
             Some(DiskWait::Log(partition, completion)) => {
+                self.after_write(token, &partition, &outcome, effects);
                 let Ok(done) = outcome else { return self.fail_replica(now, &partition, effects) };
                 if let LogCompletion::Synced { end, .. } = completion {
                     self.maintenance.note_synced(now.mono, &partition, end);
@@ -531,6 +535,7 @@ impl Broker {
     /// still happens to it.
     fn remove_replica(&mut self, now: Now, partition: &TopicPartition, why: Gone, effects: &mut Effects) {
         let Some(replica) = self.replicas.remove(partition) else { return };
+        self.write_gathered(partition, Turn::InOrder, effects);
         for wait in self.disk.values_mut() {
             if matches!(wait, DiskWait::Log(of, _) if of == partition) {
                 *wait = DiskWait::Nothing;
@@ -615,20 +620,6 @@ impl Broker {
         self.release_deletions(partition, effects);
         self.propose_isr(partition, effects);
         self.fetch_on(partition);
-    }
-
-    fn submit(&mut self, partition: &TopicPartition, io: LogIo, effects: &mut Effects) {
-        for (op, completion, turn) in io.into_operations() {
-            let DiskToken(number) = self.disk_token();
-            let token = DiskToken(match turn {
-                Turn::InOrder => number,
-                Turn::Passing => number | PASSING,
-                Turn::Background => number | IN_BACKGROUND,
-            });
-            self.taking_over.begins(token, partition, completion);
-            self.disk.insert(token, DiskWait::Log(partition.clone(), completion));
-            effects.push(Effect::Disk { token, op });
-        }
     }
 
     fn disk_token(&mut self) -> DiskToken {
@@ -778,6 +769,7 @@ impl Machine for Broker {
     }
 
     fn invariants(&self) {
+        self.writing_invariants();
         for replica in self.replicas.values() {
             replica.invariants();
         }

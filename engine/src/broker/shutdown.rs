@@ -115,6 +115,7 @@ impl Broker {
 
     fn on_last_write(&mut self, now: Now, token: DiskToken, outcome: &DiskOutcome, effects: &mut Effects) {
         let Some(DiskWait::Log(partition, completion)) = self.disk.remove(&token) else { return };
+        self.after_write(token, &partition, outcome, effects);
         let Some(replica) = self.replicas.get_mut(&partition) else { return };
         let mut io = LogIo::default();
         match outcome {

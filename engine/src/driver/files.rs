@@ -289,7 +289,7 @@ mod tests {
                     let joins = matches!(op, DiskOp::Read { .. }) && open.values().any(waits);
                     open.insert(DiskToken(number), (op.clone(), if joins { Turn::Background } else { turn }));
                     match turn {
-                        Turn::InOrder => directory.perform(DiskToken(number), op),
+                        Turn::InOrder | Turn::Gathering => directory.perform(DiskToken(number), op),
                         Turn::Passing => directory.perform_passing(DiskToken(number), op),
                         Turn::Background => directory.perform_in_background(DiskToken(number), op),
                     }

@@ -58,6 +58,8 @@ pub enum LogCompletion {
 pub(crate) enum Turn {
     /// For all before it.
     InOrder,
+    /// The same, for an append that may wait for the end of the one before, and then be written together with later ones.
+    Gathering,
     /// See [`Machine::may_pass`](crate::machine::Machine::may_pass).
     Passing,
     /// See [`Machine::is_in_background`](crate::machine::Machine::is_in_background).
@@ -72,7 +74,7 @@ pub struct LogIo {
     turns: Vec<(Range<usize>, Turn)>,
 }
 
-/// [`LogIo::push`] or [`LogIo::join`].
+/// [`LogIo::push`], [`LogIo::gather`] or [`LogIo::join`].
 pub(super) type Emit = fn(&mut LogIo, DiskOp, LogCompletion);
 
 impl LogIo {
@@ -81,8 +83,13 @@ impl LogIo {
         self.pending.push((op, completion));
     }
 
+    /// Adds the append of a batch that may share a write with later ones.
+    pub(super) fn gather(&mut self, op: DiskOp, completion: LogCompletion) {
+        self.in_turn(Turn::Gathering, |io| io.push(op, completion));
+    }
+
     /// Adds the append of a batch. If the last operation appends the batch before it, the two become one.
-    pub(super) fn join(&mut self, op: DiskOp, completion: LogCompletion) {
+    pub(crate) fn join(&mut self, op: DiskOp, completion: LogCompletion) {
         match (self.pending.last_mut(), op) {
             (
                 Some((DiskOp::Append { file, parts }, meaning @ LogCompletion::Appended { .. })),

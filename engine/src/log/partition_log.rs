@@ -15,7 +15,7 @@ use super::tail::{BatchPlace, Tail};
 use super::{EPOCH_CHECKPOINT, LogSettings};
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
-use crate::id::{TopicId, TopicPartition};
+use crate::id::{TopicId, TopicName, TopicPartition};
 use crate::message::Reach;
 use crate::offset::Offset;
 use crate::record::RecordBatch;
@@ -308,8 +308,13 @@ impl PartitionLog {
             self.partition,
             self.newest_epoch
         );
-        let id = self.append(&batch.with_position(self.end_offset(), epoch), LogIo::push, io);
-        self.flush(self.sharing, io);
+        // Kafka's group coordinator makes one batch of all that has come meanwhile, except within transactions.
+        let is_of_group =
+            self.partition.topic.as_str() == TopicName::CONSUMER_OFFSETS && !batch.is_transactional();
+        let sharing = if is_of_group { Flushes::Shared } else { self.sharing };
+        let emit = if sharing == Flushes::Shared { LogIo::gather } else { LogIo::push };
+        let id = self.append(&batch.with_position(self.end_offset(), epoch), emit, io);
+        self.flush(sharing, io);
         id
     }
 
@@ -325,8 +330,8 @@ impl PartitionLog {
         Ok(id)
     }
 
-    /// The same for one of the batches that a fetch has brought; [`PartitionLog::end_fetch`] comes after the last. As in Kafka they
-    /// are written together and share one flush, so a follower keeps up however small the batches are.
+    /// The same for one of the batches that a fetch has brought; [`PartitionLog::end_fetch`] or a sync comes after the last. As in
+    /// Kafka they are written together and share one flush, so a follower keeps up however small the batches are.
     pub(crate) fn append_fetched(
         &mut self,
         batch: &RecordBatch,

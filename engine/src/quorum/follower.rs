@@ -9,6 +9,7 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::{Event, TruncationReason};
 use crate::id::{DirectoryId, NodeId, PartitionIndex, TopicId};
+use crate::log::LogIo;
 use crate::machine::{CallError, CallToken, Effects, Lane};
 use crate::message::{
     DivergingEpoch, FetchPartition, FetchRequest, FetchTopic, FetchedPartition, Request, Response, SnapshotId,
@@ -147,14 +148,18 @@ impl Quorum {
         };
         self.regain(fetched.high_watermark);
         let mut all = batches(fetched.records.clone());
-        let accepted =
-            all.by_ref().skip(known).all(|batch| batch.is_ok_and(|batch| self.accept(batch, effects)));
+        let mut io = LogIo::default();
+        let accepted = all
+            .by_ref()
+            .skip(known)
+            .all(|batch| batch.is_ok_and(|batch| self.accept(batch, &mut io, effects)));
         // A leader sends whole batches only. One that seems to be cut short has a damaged length.
         if !accepted || !all.rest().is_empty() {
             self.note_damage(effects);
             self.pause(now);
         }
-        self.with_log(effects, crate::log::PartitionLog::sync);
+        self.log.sync(&mut io);
+        self.submit(io, effects);
         let end = self.log.end_offset();
         self.high_watermark = self.high_watermark.max(fetched.high_watermark.min(end));
         if let Role::Follower(following) = &mut self.role {
@@ -172,12 +177,12 @@ impl Quorum {
         }
     }
 
-    fn accept(&mut self, batch: RecordBatch, effects: &mut Effects) -> bool {
+    fn accept(&mut self, batch: RecordBatch, io: &mut LogIo, effects: &mut Effects) -> bool {
         let known = batch.leader_epoch() <= self.election.epoch;
         if !known || decode_batch(&batch, &mut Vec::new()).is_err() {
             return false;
         }
-        let appended = self.with_log(effects, |log, io| log.append_as_follower(batch.clone(), io));
+        let appended = self.log.append_fetched(&batch, io);
         if appended.is_ok() {
             self.read_voters(&batch, effects);
             self.remember(batch.id());

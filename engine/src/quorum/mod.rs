@@ -552,11 +552,15 @@ impl Quorum {
     ) -> R {
         let mut io = LogIo::default();
         let result = act(&mut self.log, &mut io);
+        self.submit(io, effects);
+        result
+    }
+
+    fn submit(&mut self, mut io: LogIo, effects: &mut Effects) {
         for (op, completion) in io.drain() {
             let token = self.disk_token(DiskWait::Log(completion));
             effects.push(Effect::Disk { token, op });
         }
-        result
     }
 }
 

@@ -6,6 +6,7 @@ mod admin;
 mod choices;
 mod client;
 mod dialogue;
+mod gathering;
 mod groups;
 mod in_sync;
 mod lost_disks;

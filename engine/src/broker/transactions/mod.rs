@@ -2,8 +2,9 @@
 //!
 //! The broker that leads a partition of `__transaction_state` coordinates the transactions that hash to it
 //! (`coordinating`, `hosting`). It sends their ends to the leaders of their partitions (`ending`). A leader asks the
-//! coordinator before it takes the first records of a transaction (`verifying`).
+//! coordinator before it takes the first records of a transaction (`verifying`, `asking`).
 
+mod asking;
 mod coordinating;
 mod ending;
 mod hosting;
@@ -11,9 +12,11 @@ mod verifying;
 
 use std::collections::BTreeMap;
 
+pub(super) use self::asking::Verification;
 pub(super) use self::ending::PartEnd;
-pub(super) use self::verifying::{Guards, Verification};
+pub(super) use self::verifying::Guards;
 
+use self::asking::Questions;
 use self::coordinating::{Asked, Gather};
 use self::ending::{Ends, ParkedEnds};
 use self::verifying::Held;
@@ -37,6 +40,7 @@ pub(super) struct Transactions {
     ended: ParkedEnds,
     /// Requests with records of transactions, until the coordinator has answered.
     held: Held,
+    questions: Questions,
 }
 
 impl Transactions {

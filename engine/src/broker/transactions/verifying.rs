@@ -1,5 +1,5 @@
 //! The first records of a transaction in a partition: the leader asks the coordinator before it takes them (KIP-890; Kafka's
-//! `AddPartitionsToTxnManager`, `VerificationStateEntry`).
+//! `VerificationStateEntry`).
 //!
 //! Otherwise a request that arrives late would open a transaction that nobody ends. Producers of the newer protocol leave it
 //! to the leader to add the partition to the transaction; for others it only asks whether the partition is part of it.
@@ -10,23 +10,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::broker::{Broker, Call};
+use crate::broker::Broker;
 use crate::error::ErrorCode;
 use crate::id::{ProducerId, TopicName, TopicPartition};
-use crate::machine::{CallError, Effects, Lane, RequestContext};
+use crate::machine::{Effects, RequestContext};
 use crate::message::{
-    Acks, AddPartitionsToTxnRequest, PartitionsToAdd, ProduceRequest, Request, Response,
-    TxnOffsetCommitRequest,
+    Acks, PartitionsToAdd, ProduceRequest, Request, TransactionOutcome, TxnOffsetCommitRequest,
 };
 use crate::record::BatchWriter;
 use crate::time::{Duration, Instant, Now};
 
 /// Guards that hold for a request, by partition.
 pub(in crate::broker) type Guards = BTreeMap<TopicPartition, u64>;
-
-/// Which request waits for an answer of a coordinator: the first of this producer.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::broker) struct Verification(ProducerId);
 
 /// What a partition remembers of a producer whose transaction it does not have yet.
 #[derive(Clone, Copy, Debug)]
@@ -191,11 +186,7 @@ impl Broker {
             if let Some(queue) = self.transactions.held.requests.get_mut(&producer) {
                 queue.push_front(held);
             }
-            let request = Request::from(AddPartitionsToTxnRequest { transactions: vec![adding] });
-            let timeout = self.settings.config.replica_socket_timeout;
-            let call = Call::AddToTransaction(Verification(producer));
-            self.call(coordinator, Lane::Transactions, call, request, timeout, effects);
-            return;
+            return self.ask_to_add(coordinator, vec![adding], effects);
         }
     }
 
@@ -243,24 +234,23 @@ impl Broker {
         needed
     }
 
-    /// A coordinator has answered, or will not.
-    pub(in crate::broker) fn on_added(
+    /// Goes on with the first request of a producer, by what the coordinator has said, if it has answered.
+    pub(super) fn take_answer(
         &mut self,
         now: Now,
-        Verification(producer): Verification,
-        outcome: Result<Response, CallError>,
+        producer: ProducerId,
+        answer: Option<Vec<TransactionOutcome>>,
         effects: &mut Effects,
     ) {
         let Some(held) = self.transactions.held.requests.get_mut(&producer).and_then(VecDeque::pop_front)
         else {
             return;
         };
-        let mut errors: BTreeMap<TopicPartition, ErrorCode> = match outcome {
-            Ok(Response::AddPartitionsToTxn(response)) if !response.error.is_error() => {
-                let outcomes = response.transactions.into_iter().flat_map(|it| it.partitions);
-                outcomes.map(|outcome| (outcome.partition, outcome.error)).collect()
+        let mut errors: BTreeMap<TopicPartition, ErrorCode> = match answer {
+            Some(outcomes) => {
+                outcomes.into_iter().map(|outcome| (outcome.partition, outcome.error)).collect()
             }
-            Ok(_) | Err(_) => {
+            None => {
                 held.guards.keys().map(|partition| (partition.clone(), ErrorCode::NetworkException)).collect()
             }
         };

@@ -2,6 +2,7 @@
 
 use std::pin::pin;
 
+use futures_util::FutureExt as _;
 use proptest::prelude::*;
 
 use super::*;
@@ -655,14 +656,14 @@ fn a_file_that_is_made_just_after_its_directory_went_has_its_name_synced() {
     let runtime =
         tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().expect("a runtime");
     runtime.block_on(async {
-        let mut deleting = pin!(futures_util::future::maybe_done(disk.execute(DiskOp::Delete { file: old })));
-        while root.join("orders-0").exists() {
-            futures_util::FutureExt::now_or_never(deleting.as_mut());
+        let deleting = disk.execute(DiskOp::Delete { file: old }).shared();
+        while root.join("orders-0").exists() && deleting.clone().now_or_never().is_none() {
             // Behind what the deletion has given to the only thread.
             elsewhere(|| Ok(())).await.expect("nothing");
         }
+        assert!(!root.join("orders-0").exists());
         disk.execute(append(&new, b"two")).await.expect("written");
-        deleting.await;
+        deleting.await.expect("deleted");
     });
     assert!(disk.sync_begins(&new).is_some());
 }

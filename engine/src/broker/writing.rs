@@ -1,0 +1,90 @@
+//! Hands the disk operations of logs to the shell, and gathers small appends ([`Turn::Gathering`]).
+//!
+//! While such an append is under way, those behind it become one. It is handed over when the first has ended, or before any other
+//! change of its log, so the order stays. No batch is fetched or acknowledged before its append has ended.
+
+use super::{Broker, DiskWait, IN_BACKGROUND, PASSING};
+use crate::id::TopicPartition;
+use crate::log::{LogCompletion, LogIo, Turn};
+use crate::machine::{Effect, Effects};
+use crate::storage::{DiskOp, DiskOutcome, DiskToken};
+
+/// A larger write would save next to nothing, and keep everybody else waiting.
+const GATHERED_BYTES_MAX: u64 = 256 << 10;
+
+/// The appends of a log that wait for the end of an earlier one.
+#[derive(Debug)]
+pub(super) struct Gathered {
+    behind: DiskToken,
+    appends: LogIo,
+    bytes: u64,
+}
+
+impl Broker {
+    pub(super) fn submit(&mut self, partition: &TopicPartition, io: LogIo, effects: &mut Effects) {
+        for (op, completion, turn) in io.into_operations() {
+            if turn == Turn::Gathering
+                && let Some(gathered) = self.gathered.get_mut(partition)
+                && gathered.bytes + op.bytes() <= GATHERED_BYTES_MAX
+            {
+                gathered.bytes += op.bytes();
+                gathered.appends.join(op, completion);
+                continue;
+            }
+            self.write_gathered(partition, Turn::InOrder, effects);
+            self.hand_over(partition, (op, completion), turn, effects);
+        }
+    }
+
+    /// An operation of a log has ended: what was gathered behind it is next, unless it has failed and left a hole.
+    pub(super) fn after_write(
+        &mut self,
+        token: DiskToken,
+        partition: &TopicPartition,
+        outcome: &DiskOutcome,
+        effects: &mut Effects,
+    ) {
+        if self.gathered.get(partition).is_some_and(|gathered| gathered.behind == token) {
+            match outcome {
+                Ok(_) => self.write_gathered(partition, Turn::Gathering, effects),
+                Err(_) => drop(self.gathered.remove(partition)),
+            }
+        }
+    }
+
+    /// Hands over what was gathered for a log. Its turn says whether more may be gathered behind it.
+    pub(super) fn write_gathered(&mut self, partition: &TopicPartition, turn: Turn, effects: &mut Effects) {
+        let Some(mut gathered) = self.gathered.remove(partition) else { return };
+        gathered.appends.drain().for_each(|append| self.hand_over(partition, append, turn, effects));
+    }
+
+    fn hand_over(
+        &mut self,
+        partition: &TopicPartition,
+        (op, completion): (DiskOp, LogCompletion),
+        turn: Turn,
+        effects: &mut Effects,
+    ) {
+        let DiskToken(number) = self.disk_token();
+        let token = DiskToken(match turn {
+            Turn::InOrder | Turn::Gathering => number,
+            Turn::Passing => number | PASSING,
+            Turn::Background => number | IN_BACKGROUND,
+        });
+        if turn == Turn::Gathering {
+            self.gathered
+                .insert(partition.clone(), Gathered { behind: token, appends: LogIo::default(), bytes: 0 });
+        }
+        self.taking_over.begins(token, partition, completion);
+        self.disk.insert(token, DiskWait::Log(partition.clone(), completion));
+        effects.push(Effect::Disk { token, op });
+    }
+
+    /// Whatever is gathered waits for something that will end.
+    pub(super) fn writing_invariants(&self) {
+        for (partition, Gathered { behind, .. }) in &self.gathered {
+            let waits = matches!(self.disk.get(behind), Some(DiskWait::Log(of, _)) if of == partition);
+            assert!(waits, "{partition}: appends are gathered behind nothing");
+        }
+    }
+}

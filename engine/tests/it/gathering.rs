@@ -1,0 +1,69 @@
+//! A served leader writes small batches together if they come while an append is under way.
+
+use tribunal_engine::message::{CreateTopicsRequest, NewTopic};
+use tribunal_engine::record::batches;
+use tribunal_engine::time::Duration;
+use tribunal_engine::variant::ProtocolVariant;
+
+use crate::mini_cluster::{CONTROLLER, MiniCluster};
+
+/// One broker whose log has a batch, and at which a request for each of these values arrives before any write ends.
+fn with_requests(variant: ProtocolVariant, settings: &[(&str, &str)], values: &[&str]) -> MiniCluster {
+    let mut cluster = MiniCluster::new(1, 1, settings, variant);
+    cluster.start(CONTROLLER);
+    cluster.start(1);
+    cluster.advance(Duration::from_secs(1));
+    let topics = vec![NewTopic::new("orders", 1, 1)];
+    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
+    cluster.ask(1, 7, create.into()).expect("an answer");
+    cluster.produce(1, 1, &["first"]);
+    cluster.settle();
+    cluster.transcript.clear();
+    values.iter().for_each(|value| cluster.produce(1, -1, &[value]));
+    cluster
+}
+
+/// What was done to the segment.
+fn operations(cluster: &MiniCluster) -> Vec<&str> {
+    let lines = cluster.transcript.lines().filter(|line| line.contains("0.log"));
+    lines.filter_map(|line| line.split("disk ").nth(1)?.split(' ').next()).collect()
+}
+
+#[test]
+fn small_batches_share_a_write_and_keep_their_order_around_a_large_one() {
+    let large = "x".repeat(300_000);
+    let values = ["a", "b", "c", "d", &large, "e", "f"];
+    for (variant, writes) in [(ProtocolVariant::SERVED, 4), (ProtocolVariant::SAFE, 7)] {
+        let mut cluster = with_requests(variant, &[], &values);
+        cluster.settle();
+        assert_eq!(operations(&cluster), vec!["append"; writes]);
+        assert!(cluster.acknowledged == values);
+    }
+}
+
+#[test]
+fn a_sync_comes_after_what_was_gathered_before_it() {
+    let settings = [("log.flush.interval.messages", "4")];
+    let mut cluster = with_requests(ProtocolVariant::SERVED, &settings, &["a", "b", "c"]);
+    cluster.settle();
+    assert_eq!(operations(&cluster), ["append", "append", "sync"]);
+    assert_eq!(cluster.acknowledged, ["a", "b", "c"]);
+}
+
+#[test]
+fn what_was_gathered_behind_a_failed_write_is_neither_written_nor_acknowledged() {
+    let mut cluster = with_requests(ProtocolVariant::SERVED, &[], &["a", "b", "c"]);
+    cluster.fill(1, true);
+    cluster.settle();
+    assert_eq!(operations(&cluster), ["append"]);
+    assert!(cluster.acknowledged.is_empty() && cluster.answer_to(cluster.asked()).is_some());
+}
+
+#[test]
+fn a_broker_that_stops_writes_what_it_has_gathered() {
+    let mut cluster = with_requests(ProtocolVariant::SERVED, &[], &["a", "b", "c"]);
+    cluster.stop(1);
+    cluster.advance(Duration::from_secs(40));
+    assert!(cluster.transcript.contains("1> stopped"), "{}", cluster.transcript);
+    assert_eq!(batches(cluster.log_bytes(1)).flatten().count(), 4);
+}
