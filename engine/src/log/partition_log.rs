@@ -15,7 +15,7 @@ use super::tail::{BatchPlace, Tail};
 use super::{EPOCH_CHECKPOINT, LogSettings};
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
-use crate::id::{TopicId, TopicName, TopicPartition};
+use crate::id::{TopicId, TopicPartition};
 use crate::message::Reach;
 use crate::offset::Offset;
 use crate::record::RecordBatch;
@@ -302,20 +302,36 @@ impl PartitionLog {
     /// `epoch` must not be below one this log was given since boot. If damaged files brought a higher one, its
     /// entry is dropped.
     pub fn append_as_leader(&mut self, batch: RecordBatch, epoch: LeaderEpoch, io: &mut LogIo) -> BatchId {
+        self.append_sharing(batch, epoch, self.sharing, io)
+    }
+
+    /// The same, but `sharing` says whether this batch may share its write and its flush with others.
+    pub(crate) fn append_sharing(
+        &mut self,
+        batch: RecordBatch,
+        epoch: LeaderEpoch,
+        sharing: Flushes,
+        io: &mut LogIo,
+    ) -> BatchId {
+        let emit = if sharing == Flushes::Shared { LogIo::gather } else { LogIo::push };
+        let id = self.append_own(batch, epoch, emit, io);
+        self.flush(sharing, io);
+        id
+    }
+
+    /// The same, in one write with the batches that `io` has already. The caller syncs after the last.
+    pub(crate) fn append_joined(&mut self, batch: RecordBatch, epoch: LeaderEpoch, io: &mut LogIo) {
+        self.append_own(batch, epoch, LogIo::join, io);
+    }
+
+    fn append_own(&mut self, batch: RecordBatch, epoch: LeaderEpoch, emit: Emit, io: &mut LogIo) -> BatchId {
         assert!(
             epoch >= self.newest_epoch && epoch >= LeaderEpoch::ZERO,
             "{}: a leader of epoch {epoch} cannot append after epoch {}",
             self.partition,
             self.newest_epoch
         );
-        // Kafka's group coordinator makes one batch of all that has come meanwhile, except within transactions.
-        let is_of_group =
-            self.partition.topic.as_str() == TopicName::CONSUMER_OFFSETS && !batch.is_transactional();
-        let sharing = if is_of_group { Flushes::Shared } else { self.sharing };
-        let emit = if sharing == Flushes::Shared { LogIo::gather } else { LogIo::push };
-        let id = self.append(&batch.with_position(self.end_offset(), epoch), emit, io);
-        self.flush(sharing, io);
-        id
+        self.append(&batch.with_position(self.end_offset(), epoch), emit, io)
     }
 
     /// Appends what the leader sent, as it is.

@@ -134,6 +134,7 @@ impl Quorum {
         Ok(Quorum {
             settings,
             log,
+            gathered: LogIo::default(),
             base,
             snapshots,
             voters,

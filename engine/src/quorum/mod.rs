@@ -40,6 +40,7 @@ mod role;
 mod serve;
 mod snapshots;
 mod voters;
+mod writing;
 
 #[cfg(test)]
 mod tests;
@@ -143,6 +144,8 @@ enum Call {
 pub struct Quorum {
     settings: QuorumSettings,
     log: PartitionLog,
+    /// Appends that wait until the log's earlier operations have ended.
+    gathered: LogIo,
     /// The snapshot that the log follows on, if it does not start at offset 0.
     base: SnapshotId,
     snapshots: Snapshots,
@@ -232,11 +235,7 @@ impl Quorum {
         if records.iter().any(|record| matches!(record, MetadataRecord::Voters { .. })) {
             self.read_voters(&batch, effects);
         }
-        let epoch = self.election.epoch;
-        self.with_log(effects, |log, io| {
-            log.append_as_leader(batch, epoch, io);
-            log.sync(io);
-        });
+        self.write(batch, effects);
     }
 
     /// The next committed batch that was not handed out yet, or a snapshot to begin with.
@@ -335,13 +334,7 @@ impl Quorum {
     /// A disk operation of this voter ended. If it failed, [`Quorum::failure`] says so.
     pub fn on_disk(&mut self, now: Now, token: DiskToken, outcome: DiskOutcome, effects: &mut Effects) {
         match (self.disk.remove(&token), outcome) {
-            (Some(DiskWait::Log(completion)), Ok(done)) => {
-                let before = (self.log.progress(), self.log.is_cutting());
-                self.with_log(effects, |log, io| log.complete(completion, &done, io));
-                if (self.log.progress(), self.log.is_cutting()) != before {
-                    self.log_moved(now, effects);
-                }
-            }
+            (Some(DiskWait::Log(completion)), Ok(done)) => self.written(now, completion, &done, effects),
             (Some(DiskWait::ElectionState(number)), Ok(_)) => {
                 self.states_durable = self.states_durable.max(number);
                 while self.held.front().is_some_and(|(needs, _)| *needs <= self.states_durable) {
@@ -401,6 +394,7 @@ impl Quorum {
     /// Panics on a bug of ours.
     pub fn invariants(&self) {
         self.log.invariants();
+        self.writing_invariants();
         let end = self.log.end_offset();
         assert!(self.high_watermark <= end, "high watermark beyond the end of the metadata log");
         if !self.settings.variant.quorum_memory.may_cut_committed() {
@@ -475,6 +469,7 @@ impl Quorum {
     /// that comes of it is said.
     fn become_role(&mut self, election: ElectionState, role: Role, effects: &mut Effects) {
         assert!(election.epoch >= self.election.epoch, "the epoch of a voter never decreases");
+        self.write_gathered(effects);
         self.epochs_without_leader = match election.leader {
             Some(_) => 0,
             None => self.epochs_without_leader + u32::from(election.epoch > self.election.epoch),
@@ -542,25 +537,6 @@ impl Quorum {
         let token = DiskToken(self.next_token);
         self.disk.insert(token, wait);
         token
-    }
-
-    /// Does something with the log and hands its operations over.
-    fn with_log<R>(
-        &mut self,
-        effects: &mut Effects,
-        act: impl FnOnce(&mut PartitionLog, &mut LogIo) -> R,
-    ) -> R {
-        let mut io = LogIo::default();
-        let result = act(&mut self.log, &mut io);
-        self.submit(io, effects);
-        result
-    }
-
-    fn submit(&mut self, mut io: LogIo, effects: &mut Effects) {
-        for (op, completion) in io.drain() {
-            let token = self.disk_token(DiskWait::Log(completion));
-            effects.push(Effect::Disk { token, op });
-        }
     }
 }
 

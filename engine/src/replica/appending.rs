@@ -5,13 +5,13 @@ use super::Replica;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::Event;
-use crate::id::ProducerId;
+use crate::id::{ProducerId, TopicName};
 use crate::log::{Checked, LogIo};
 use crate::machine::Effects;
 use crate::offset::Offset;
 use crate::record::{EndMarker, RecordBatch};
 use crate::time::Now;
-use crate::variant::Guard;
+use crate::variant::{Flushes, Guard};
 
 impl Replica {
     /// Appends a producer's batch in this leader's epoch; returns the offsets it got. A batch that is in the log
@@ -96,7 +96,11 @@ impl Replica {
         io: &mut LogIo,
         effects: &mut Effects,
     ) -> (Offset, Offset) {
-        let id = self.log.append_as_leader(batch, epoch, io);
+        // Kafka's group coordinator makes one batch of all that has come meanwhile, except within transactions.
+        let is_of_group =
+            self.partition().topic.as_str() == TopicName::CONSUMER_OFFSETS && !batch.is_transactional();
+        let sharing = if is_of_group { Flushes::Shared } else { self.settings.variant.flushes };
+        let id = self.log.append_sharing(batch, epoch, sharing, io);
         effects.note(Event::Appended { partition: self.partition().clone(), batch: id, as_leader: true });
         // The high watermark moves when the write has ended: only there the broker tells those who wait for it.
         (id.base, id.last)

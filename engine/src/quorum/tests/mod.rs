@@ -14,6 +14,7 @@ mod property;
 mod restart;
 mod snapshots;
 mod voters;
+mod writing;
 
 use std::collections::{BTreeMap, VecDeque};
 
