@@ -1,15 +1,13 @@
-//! How the tasks of a client wake each other: a flag with one waiter, and a timer that is rarely set anew.
+//! How the tasks of a client wake each other: a flag with one waiter.
 //!
-//! Both exist to keep polls few. A [`Signal`] raised ten times before its waiter runs wakes it once; an
-//! [`Alarm`] that is asked for a later time keeps the earlier one and lets the waiter look again.
+//! It keeps polls few: a [`Signal`] raised ten times before its waiter runs wakes it once.
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
-use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use crate::driver::Clock;
-use crate::time::{Duration, Instant};
+use crate::driver::{Alarm, Clock};
+use crate::time::Duration;
 
 /// A flag that wakes its one waiter.
 #[derive(Default)]
@@ -40,50 +38,12 @@ impl Signal {
         }
         Poll::Pending
     }
-}
 
-type Timer = Pin<Box<dyn Future<Output = ()>>>;
-
-/// One timer that is set again and again.
-pub(super) struct Alarm<C: Clock> {
-    clock: C,
-    armed: Option<(Instant, Timer)>,
-}
-
-impl<C: Clock> Alarm<C> {
-    /// A timer that is not set.
-    pub(super) fn new(clock: C) -> Self {
-        Alarm { clock, armed: None }
-    }
-
-    /// The time now.
-    pub(super) fn now(&self) -> Instant {
-        self.clock.now().mono
-    }
-
-    /// Asks to be woken at `deadline` or, if it was set so, before.
-    pub(super) fn set(&mut self, deadline: Option<Instant>) {
-        let Some(deadline) = deadline else { return };
-        if self.armed.as_ref().is_none_or(|(armed, _)| deadline < *armed) {
-            self.armed = Some((deadline, Box::pin(self.clock.sleep_until(deadline))));
-        }
-    }
-
-    /// Ends when the time has come; the timer is not set then.
-    pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        let Some((_, sleep)) = &mut self.armed else { return Poll::Pending };
-        if sleep.as_mut().poll(context).is_pending() {
-            return Poll::Pending;
-        }
-        self.armed = None;
-        Poll::Ready(())
-    }
-
-    /// Ends when the signal is raised or the time has come.
-    pub(super) async fn wait(&mut self, signal: &Signal) {
+    /// Ends when it is raised or the alarm rings.
+    pub(super) async fn or(&self, alarm: &mut Alarm<impl Clock>) {
         poll_fn(|context| {
-            let signalled = signal.poll(context).is_ready();
-            let elapsed = self.poll(context).is_ready();
+            let signalled = self.poll(context).is_ready();
+            let elapsed = alarm.poll(context).is_ready();
             if signalled || elapsed { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;

@@ -6,13 +6,13 @@
 
 use std::io;
 use std::net::IpAddr;
-use std::pin::Pin;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use futures_util::{FutureExt, select_biased};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network};
@@ -43,35 +43,6 @@ pub(super) struct Closed {
     pub(super) reason: String,
 }
 
-/// How long a connection may say nothing. The alarm is kept: most connections speak long before it rings.
-pub(super) struct Patience<C: Clock> {
-    clock: C,
-    idle_max: Duration,
-    alarm: Option<Pin<Box<dyn Future<Output = ()>>>>,
-}
-
-impl<C: Clock> Patience<C> {
-    pub(super) fn new(clock: C, idle_max: Duration) -> Patience<C> {
-        Patience { clock, idle_max, alarm: None }
-    }
-
-    /// Reads more bytes. False if the connection is over: closed by the other side, or silent for too long.
-    async fn read<S: AsyncRead + Unpin>(&mut self, stream: &mut S, received: &mut BytesMut) -> bool {
-        let end = self.clock.now().mono.after(self.idle_max);
-        loop {
-            let alarm = self.alarm.get_or_insert_with(|| Box::pin(self.clock.sleep_until(end)));
-            select_biased! {
-                read = stream.read_buf(received).fuse() => return read.is_ok_and(|bytes| bytes > 0),
-                () = alarm.fuse() => {}
-            }
-            self.alarm = None;
-            if self.clock.now().mono >= end {
-                return false;
-            }
-        }
-    }
-}
-
 pub(super) struct Connection<N: Network, C: Clock> {
     pub(super) id: ConnectionId,
     pub(super) stream: N::Stream,
@@ -80,7 +51,10 @@ pub(super) struct Connection<N: Network, C: Clock> {
     pub(super) answers: Mailbox<Answer>,
     pub(super) listener: Listener,
     pub(super) frame_bytes_max: usize,
-    pub(super) patience: Patience<C>,
+    /// How long it may say nothing.
+    pub(super) idle_max: Duration,
+    pub(super) alarm: Alarm<C>,
+    pub(super) clock: C,
 }
 
 impl<N: Network, C: Clock> Connection<N, C> {
@@ -104,7 +78,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 Ok(Some(frame)) => frame,
                 Ok(None) => {
                     wire::make_room(&mut received);
-                    if self.patience.read(&mut self.stream, &mut received).await {
+                    if self.read(&mut received).await {
                         continue;
                     }
                     return None;
@@ -146,6 +120,12 @@ impl<N: Network, C: Clock> Connection<N, C> {
         }
     }
 
+    /// Reads more bytes. False if the connection is over: closed by the other side, or silent for too long.
+    async fn read(&mut self, received: &mut BytesMut) -> bool {
+        let end = self.clock.now().mono.after(self.idle_max);
+        matches!(self.alarm.before(end, pin!(self.stream.read_buf(received))).await, Some(Ok(1..)))
+    }
+
     async fn answer(
         &mut self,
         header: Heading,
@@ -159,7 +139,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 answer => {
                     self.send(header, reply, answer, (wait, entries)).await?;
                     if !wait.is_zero() {
-                        self.patience.clock.sleep(wait).await;
+                        self.clock.sleep(wait).await;
                     }
                     return Ok(());
                 }

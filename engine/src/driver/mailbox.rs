@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::rc::Rc;
-use std::task::{Poll, Waker};
+use std::task::{Context, Poll, Waker};
 
 /// The sending side; cheap to clone. A mailbox never fills up: what bounds it is what the senders may have in
 /// flight (one request a connection, one call a lane, the operations of one step a directory).
@@ -43,20 +43,20 @@ impl<T> Mailbox<T> {
 
     /// The next item. One receiver at a time. An item leaves the queue only when it is returned, so that giving up
     /// the wait loses nothing.
-    pub(super) async fn receive(&self) -> T {
-        poll_fn(|context| {
-            let mut state = self.0.borrow_mut();
-            match state.queue.pop_front() {
-                Some(item) => Poll::Ready(item),
-                None => {
-                    if state.receiver.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
-                        state.receiver = Some(context.waker().clone());
-                    }
-                    state.waits = true;
-                    Poll::Pending
-                }
-            }
-        })
-        .await
+    pub(super) fn receive(&self) -> impl Future<Output = T> {
+        poll_fn(|context| self.poll(context))
+    }
+
+    /// The next item; without one, the task is woken when one comes.
+    pub(super) fn poll(&self, context: &Context<'_>) -> Poll<T> {
+        let mut state = self.0.borrow_mut();
+        if let Some(item) = state.queue.pop_front() {
+            return Poll::Ready(item);
+        }
+        if state.receiver.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
+            state.receiver = Some(context.waker().clone());
+        }
+        state.waits = true;
+        Poll::Pending
     }
 }

@@ -7,6 +7,7 @@
 //! per outgoing conversation (`peer`), one per directory of the disk (`files`). They talk to the loop through its
 //! [`mailbox`]. [`boot`] recovers what is on disk and starts a broker or a controller.
 
+mod alarm;
 pub mod boot;
 mod connection;
 mod files;
@@ -19,6 +20,7 @@ pub mod platform;
 pub mod real;
 mod shutdown;
 
+pub(crate) use alarm::Alarm;
 pub use boot::{BootError, start_broker, start_controller};
 pub use limits::ConnectionLimits;
 pub use node::{Node, Observer};

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
-use super::connection::{Answer, Closed, Connection, Patience};
+use super::alarm::Alarm;
+use super::connection::{Answer, Closed, Connection};
 use super::files::Directory;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
@@ -160,8 +160,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let mut is_open = true;
         let mut rest = Rest::default();
         while !self.machine.may_stop() {
-            alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
-            match alarm.or(&self.inbox).await {
+            match poll_fn(|context| self.next_mail(&mut alarm, context)).await {
                 Some(Mail::Input { input: input @ Input::Disk { token, .. }, .. })
                     if self.machine.is_in_background(token) =>
                 {
@@ -194,6 +193,16 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             self.platform.spawner().take_turns().await;
         }
         Ok(self.machine)
+    }
+
+    /// `None` when the machine is to be woken without any. A machine does what is due in every step, so it is asked for its time
+    /// only when there is no mail.
+    fn next_mail(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<Option<Mail>> {
+        if let Poll::Ready(mail) = self.inbox.poll(context) {
+            return Poll::Ready(Some(mail));
+        }
+        alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
+        alarm.poll(context).map(|()| None)
     }
 
     fn step_in_background(&mut self, input: Input, rest: &mut Rest) {
@@ -320,56 +329,14 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     answers,
                     listener: kind,
                     frame_bytes_max,
-                    patience: Patience::new(clock, limits.idle_max),
+                    idle_max: limits.idle_max,
+                    alarm: Alarm::new(clock.clone()),
+                    clock,
                 };
                 platform.spawner().spawn("connection", connection.serve());
             }
         };
         self.platform.spawner().spawn("accept", accept);
-    }
-}
-
-/// A sleep under way.
-type Sleep = Pin<Box<dyn Future<Output = ()>>>;
-
-/// Wakes the loop when the machine wants it. Kept armed while its time is not later than wanted: a tick too early
-/// costs a step, arming anew costs more.
-struct Alarm<C: Clock> {
-    clock: C,
-    armed: Option<(Instant, Sleep)>,
-}
-
-impl<C: Clock> Alarm<C> {
-    fn new(clock: C) -> Alarm<C> {
-        Alarm { clock, armed: None }
-    }
-
-    fn set(&mut self, at: Option<Instant>) {
-        let Some(at) = at else { return };
-        if self.armed.as_ref().is_none_or(|(armed, _)| *armed > at) {
-            self.armed = Some((at, Box::pin(self.clock.sleep_until(at))));
-        }
-    }
-
-    /// The next mail, or `None` when the alarm rings.
-    async fn or(&mut self, inbox: &Mailbox<Mail>) -> Option<Mail> {
-        let mut receive = std::pin::pin!(inbox.receive());
-        poll_fn(|context| {
-            if let Poll::Ready(mail) = receive.as_mut().poll(context) {
-                return Poll::Ready(Some(mail));
-            }
-            match &mut self.armed {
-                Some((_, sleep)) => match sleep.as_mut().poll(context) {
-                    Poll::Ready(()) => {
-                        self.armed = None;
-                        Poll::Ready(None)
-                    }
-                    Poll::Pending => Poll::Pending,
-                },
-                None => Poll::Pending,
-            }
-        })
-        .await
     }
 }
 

@@ -12,6 +12,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{FutureExt, select_biased};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network, Platform};
@@ -95,18 +96,19 @@ struct Open<S> {
 pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbox<Mail>, client_id: String) {
     let mut open: Option<Open<<P::Network as Network>::Stream>> = None;
     let mut sent = BytesMut::new();
+    let mut alarm = Alarm::new(platform.clock().clone());
     loop {
-        let call = peer.calls.receive().await;
+        let mut call = peer.calls.receive().await;
         if peer.disconnect.take() {
             open = None;
         }
-        let token = call.token;
+        let (token, deadline) = (call.token, call.deadline);
         let outcome = {
-            let attempt = pin!(attempt(&platform, &mut open, call, &client_id, &mut sent).fuse());
-            let gone = pin!(peer.disconnect.requested().fuse());
-            let (mut attempt, mut gone) = (attempt, gone);
+            let exchange = pin!(exchange(&platform, &mut open, &mut call, &client_id, &mut sent));
+            let mut attempt = pin!(alarm.before(deadline, exchange).fuse());
+            let mut gone = pin!(peer.disconnect.requested().fuse());
             select_biased! {
-                outcome = attempt => outcome,
+                outcome = attempt => outcome.unwrap_or(Err(CallError::TimedOut)),
                 () = gone => Err(CallError::Disconnected),
             }
         };
@@ -118,22 +120,6 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
             Err(error) => (Err(error), 0),
         };
         inbox.send(Mail::Input { input: Input::Reply { token, outcome }, bytes });
-    }
-}
-
-async fn attempt<P: Platform>(
-    platform: &P,
-    open: &mut Option<Open<<P::Network as Network>::Stream>>,
-    mut call: Outgoing,
-    client_id: &str,
-    sent: &mut BytesMut,
-) -> Result<(Response, usize), CallError> {
-    let timeout = pin!(platform.clock().sleep_until(call.deadline).fuse());
-    let exchange = pin!(exchange(platform, open, &mut call, client_id, sent).fuse());
-    let (mut timeout, mut exchange) = (timeout, exchange);
-    select_biased! {
-        outcome = exchange => outcome,
-        () = timeout => Err(CallError::TimedOut),
     }
 }
 

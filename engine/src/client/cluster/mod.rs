@@ -23,9 +23,9 @@ pub(in crate::client) use metadata::Metadata;
 use super::backoff::Backoff;
 use super::connection::Connection;
 use super::outcome::ClientError;
-use super::signal::{Alarm, Signal};
+use super::signal::Signal;
 use crate::config::{ConsumerConfig, ProducerConfig};
-use crate::driver::{Clock as _, Platform, Spawner as _};
+use crate::driver::{Alarm, Clock as _, Platform, Spawner as _};
 use crate::epoch::LeaderEpoch;
 use crate::id::{Endpoint, NodeId, TopicId, TopicName, TopicPartition};
 use crate::message::{LeaderIdAndEpoch, MetadataBroker, MetadataRequest, MetadataResponse, TopicRef};
@@ -368,7 +368,7 @@ impl<P: Platform> Cluster<P> {
             };
             if self.now() < due {
                 alarm.set(Some(due));
-                alarm.wait(&shared.refresh).await;
+                shared.refresh.or(&mut alarm).await;
                 continue;
             }
             {

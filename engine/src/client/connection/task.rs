@@ -11,8 +11,8 @@ use futures_util::FutureExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use super::{CallError, ConnectionError, Shared, Timeouts};
-use crate::client::signal::{Alarm, within};
-use crate::driver::{Clock, Network, Platform};
+use crate::client::signal::within;
+use crate::driver::{Alarm, Clock, Network, Platform};
 use crate::error::ErrorCode;
 use crate::id::{CorrelationId, Endpoint};
 use crate::message::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, Request};
@@ -167,8 +167,9 @@ struct Transfer<'a, S, C: Clock> {
 impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
     /// Moves what can be moved. Ends with the reason why the connection is over.
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<ConnectionError> {
+        // Only a signal that is not raised remembers whom to wake.
+        while self.shared.work.poll(context).is_ready() {}
         loop {
-            let worked = self.shared.work.poll(context).is_ready();
             if self.shared.is_closed() {
                 return Poll::Ready(ConnectionError::Closed);
             }
@@ -178,14 +179,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
             }
             let next = self.shared.state.borrow().next_deadline();
             self.alarm.set(next.map(|(deadline, _)| deadline));
-            if self.alarm.poll(context).is_ready() {
-                if let Some(why) = self.overdue() {
-                    return Poll::Ready(why);
-                }
-                continue;
-            }
-            if !worked {
-                return Poll::Pending;
+            std::task::ready!(self.alarm.poll(context));
+            if let Some(why) = self.overdue() {
+                return Poll::Ready(why);
             }
         }
     }

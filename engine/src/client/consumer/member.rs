@@ -9,8 +9,8 @@ use super::group::{Attention, Group, GroupMetadata, Offsets, RebalanceListener, 
 use super::{ConsumedRecord, Consumer, Position};
 use crate::client::offsets::API_TIMEOUT;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::{Alarm, within};
-use crate::driver::Platform;
+use crate::client::signal::within;
+use crate::driver::{Alarm, Platform};
 use crate::error::ErrorCode;
 use crate::id::{TopicName, TopicPartition};
 use crate::time::{Duration, earliest};

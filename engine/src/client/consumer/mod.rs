@@ -40,9 +40,9 @@ use self::sessions::Sessions;
 use super::cluster::{Cluster, ClusterConfig};
 use super::offsets::{Listed, list_offsets};
 use super::outcome::Outcome;
-use super::signal::{Alarm, Signal};
+use super::signal::Signal;
 use crate::config::ConsumerConfig;
-use crate::driver::Platform;
+use crate::driver::{Alarm, Platform};
 use crate::epoch::LeaderEpoch;
 use crate::id::{Endpoint, TopicPartition};
 use crate::message::{ListedOffset, OffsetSpec};
@@ -267,7 +267,7 @@ impl<P: Platform> Shared<P> {
                 return records;
             }
             alarm.set(earliest(next, Some(deadline)));
-            alarm.wait(&self.signal).await;
+            self.signal.or(&mut alarm).await;
         }
     }
 

@@ -14,8 +14,7 @@ use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
 use crate::client::connection::{Call, CallError, Connection, ConnectionError, Reply};
 use crate::client::outcome::{ClientError, Effect, Outcome, effect, is_stale_metadata};
-use crate::client::signal::Alarm;
-use crate::driver::{Platform, Spawner as _};
+use crate::driver::{Alarm, Platform, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{ApiKey, ProducePartition, ProduceRequest, Request, Response};
@@ -41,7 +40,7 @@ pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
     let mut alarm = Alarm::new(shared.platform.clock().clone());
     let mut sender = Sender { shared: &shared, in_flight: SortedMap::new(), turns: 0, asked_identity: false };
     while !sender.turn(&mut alarm) {
-        alarm.wait(&shared.signal).await;
+        shared.signal.or(&mut alarm).await;
     }
     shared.cluster.close();
 }
