@@ -28,7 +28,7 @@ impl Quorum {
         effects: &mut Effects,
     ) {
         let before = (self.log.progress(), self.log.is_cutting());
-        // Only the cut of a follower goes on with further operations, and a follower has gathered nothing.
+        // This log has no `flush.messages`. So only a cut goes on with further operations, and a follower has gathered nothing.
         let mut io = LogIo::default();
         self.log.complete(completion, done, &mut io);
         self.submit(io, effects);

@@ -99,8 +99,11 @@ impl Replica {
         // Kafka's group coordinator makes one batch of all that has come meanwhile, except within transactions.
         let is_of_group =
             self.partition().topic.as_str() == TopicName::CONSUMER_OFFSETS && !batch.is_transactional();
-        let sharing = if is_of_group { Flushes::Shared } else { self.settings.variant.flushes };
-        let id = self.log.append_sharing(batch, epoch, sharing, io);
+        let id = if is_of_group {
+            self.log.append_sharing(batch, epoch, Flushes::Shared, io)
+        } else {
+            self.log.append_as_leader(batch, epoch, io)
+        };
         effects.note(Event::Appended { partition: self.partition().clone(), batch: id, as_leader: true });
         // The high watermark moves when the write has ended: only there the broker tells those who wait for it.
         (id.base, id.last)

@@ -162,7 +162,7 @@ fn the_compaction_scenario_compacts_every_replica_and_loses_nothing() {
 fn records_below_the_first_position_of_a_group_are_missed_and_the_loss_of_the_log_allows_it() {
     for file in ["written-below-the-first-position", "waiting-records-land-below-the-first-position"] {
         let plan = variant(&format!("regressions/2026-12-28-{file}.toml"), "");
-        let verdict = verdict(&plan, &run(&plan, 2, RunOptions::default()), Guarantee::AtLeastOnceProcessing);
+        let verdict = verdict(&plan, &run(&plan, 4, RunOptions::default()), Guarantee::AtLeastOnceProcessing);
         let names_the_loss =
             matches!(&verdict, Verdict::Allowed { setting, .. } if setting.contains("replication.factor=1"));
         assert!(names_the_loss, "{file}: {verdict:?}");
