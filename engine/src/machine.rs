@@ -104,7 +104,7 @@ pub enum Input {
         /// How long it may wait for others to let it go.
         patience: Duration,
     },
-    /// A wake-up the machine asked for is due, or the machine has just booted.
+    /// A wake-up the machine asked for is due, even one that it no longer wants; or the machine has just booted.
     Tick,
 }
 
@@ -148,14 +148,14 @@ pub enum Effect {
         op: DiskOp,
     },
     /// The next answer of a connection says that its client should wait, and its next request is not read before that time
-    /// is over (KIP-219).
+    /// is over (KIP-219). Of requests that [overlap](Machine::may_overlap), all open answers say so.
     Throttle {
         /// Which one.
         connection: ConnectionId,
         /// For how long.
         wait: Duration,
     },
-    /// Close a connection.
+    /// Close a connection. No further request of it comes.
     Close {
         /// Which one.
         connection: ConnectionId,
@@ -254,7 +254,7 @@ pub trait Machine {
     /// Takes one input; pushes what is to be done.
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects);
 
-    /// When the machine wants a [`Input::Tick`], and why. Asked after every step.
+    /// When the machine wants a [`Input::Tick`], and why. Asked whenever no other input waits.
     fn next_wakeup(&self) -> Option<(Instant, Wakeup)>;
 
     /// True when a shutdown is complete and the shell may end the process. Asked after every step.
@@ -276,6 +276,12 @@ pub trait Machine {
     /// of a file needs this; other kinds never pass.
     fn may_pass(&self, _token: DiskToken) -> bool {
         false
+    }
+
+    /// Which requests of one connection it takes before earlier ones of the same kind are answered. It gets them in their order,
+    /// and the shell sends the answers in that order. Any other request is served alone, and so is a large one. Asked before the first step.
+    fn may_overlap(&self) -> fn(&Request) -> bool {
+        |_| false
     }
 
     /// Checks every invariant; panics on a bug of ours.

@@ -153,7 +153,8 @@ pub enum Flushes {
     #[default]
     Each,
     /// Those that come while one waits for its sync share the next (group commit). None counts until it is on disk.
-    /// Small batches share their writes in the same way.
+    /// Small batches share their writes in the same way. So that there is something to share, several requests of an idempotent
+    /// producer are served at once.
     Shared,
 }
 
@@ -357,7 +358,7 @@ impl ProtocolVariant {
         (
             "longest-log-leads",
             Self::SERVED,
-            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller; small batches share their writes, and with `flush.messages` batches share their syncs",
+            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller; small batches share their writes, an idempotent producer has several requests served at once, and with `flush.messages` batches share their syncs",
         ),
         (
             "transactions-without-epochs",

@@ -73,7 +73,7 @@ use crate::sorted::SortedMap;
 use crate::storage::{DiskOp, DiskOutcome, DiskToken, FileName};
 use crate::time::{Duration, Instant, Now, earliest};
 use crate::transaction;
-use crate::variant::{LastResort, ProtocolVariant};
+use crate::variant::{Flushes, LastResort, ProtocolVariant};
 use crate::wire::{Listener, Reached, api_versions};
 
 /// Why a broker closes a connection before it has the metadata and is unfenced.
@@ -766,6 +766,13 @@ impl Machine for Broker {
 
     fn may_pass(&self, token: DiskToken) -> bool {
         token.0 & PASSING != 0
+    }
+
+    fn may_overlap(&self) -> fn(&Request) -> bool {
+        match self.settings.variant.flushes {
+            Flushes::Each => |_| false,
+            Flushes::Shared => produce::may_overlap,
+        }
     }
 
     fn invariants(&self) {

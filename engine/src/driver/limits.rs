@@ -65,6 +65,10 @@ impl Connections {
         self.open.borrow().len()
     }
 
+    pub(super) fn contains(&self, id: ConnectionId) -> bool {
+        self.open.borrow().contains_key(&id)
+    }
+
     fn of_address(&self, address: IpAddr) -> usize {
         self.counts.borrow().get(&address).copied().unwrap_or(0)
     }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 /// The sending side; cheap to clone. A mailbox never fills up: what bounds it is what the senders may have in
-/// flight (one request a connection, one call a lane, the operations of one step a directory).
+/// flight (a few requests a connection, one call a lane, the operations of one step a directory).
 #[derive(Debug)]
 pub(super) struct Mailbox<T>(Rc<RefCell<State<T>>>);
 
@@ -45,6 +45,11 @@ impl<T> Mailbox<T> {
     /// the wait loses nothing.
     pub(super) fn receive(&self) -> impl Future<Output = T> {
         poll_fn(|context| self.poll(context))
+    }
+
+    /// The next item, if one is there.
+    pub(super) fn take(&self) -> Option<T> {
+        self.0.borrow_mut().queue.pop_front()
     }
 
     /// The next item; without one, the task is woken when one comes.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::alarm::Alarm;
-use super::connection::{Answer, Closed, Connection};
+use super::connection::{Answer, Closed, Connection, Overlap};
 use super::files::Directory;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
@@ -94,6 +94,8 @@ pub struct Node<P: Platform, M: Machine> {
     observer: Rc<dyn Observer<M>>,
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
+    /// Those that the machine has closed, until their task has ended. Further requests of theirs may be in the inbox.
+    closing: BTreeSet<ConnectionId>,
     /// By process, lane, and whether the calls carry ends of transactions.
     peers: SortedMap<(NodeId, Lane, bool), Peer>,
     directories: SortedMap<Arc<str>, Directory<P::Disk, P::Spawner>>,
@@ -121,6 +123,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             observer,
             inbox: Mailbox::new(),
             connections: Rc::default(),
+            closing: BTreeSet::new(),
             peers: SortedMap::new(),
             directories: SortedMap::new(),
             effects: Effects::default(),
@@ -166,6 +169,8 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 {
                     self.step_in_background(input, &mut rest);
                 }
+                Some(Mail::Input { input: Input::Request { ref context, .. }, .. })
+                    if self.closing.contains(&context.connection) => {}
                 Some(Mail::Input { input, bytes }) => {
                     if bytes > 0 {
                         rest.has_traffic = true;
@@ -195,8 +200,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         Ok(self.machine)
     }
 
-    /// `None` when the machine is to be woken without any. A machine does what is due in every step, so it is asked for its time
-    /// only when there is no mail.
+    /// `None` when the machine is to be woken without any. Mail goes first, so its time matters only when there is none.
     fn next_mail(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<Option<Mail>> {
         if let Poll::Ready(mail) = self.inbox.poll(context) {
             return Poll::Ready(Some(mail));
@@ -231,11 +235,15 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     fn perform(&mut self, now: Now, effect: Effect) {
         match effect {
             Effect::Respond { context, response } => {
-                let answer = response.map_or(Answer::Nothing, Answer::Response);
-                self.answer(context.connection, answer);
+                self.answer(context.connection, Answer::Done(context.correlation, response));
             }
             Effect::Throttle { connection, wait } => self.answer(connection, Answer::Wait(wait)),
-            Effect::Close { connection, reason } => self.answer(connection, Answer::Close(reason)),
+            Effect::Close { connection, reason } => {
+                if self.connections.contains(connection) {
+                    self.closing.insert(connection);
+                }
+                self.answer(connection, Answer::Close(reason));
+            }
             Effect::Call { to, endpoint, lane, token, request, timeout } => {
                 let deadline = now.mono.after(timeout);
                 // Ends wait for followers. Behind them, no transaction of any other partition could begin. They would have a
@@ -265,6 +273,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
 
     fn forget(&mut self, connection: ConnectionId, closed: Option<Closed>) {
         self.connections.remove(connection);
+        self.closing.remove(&connection);
         if let Some(Closed { client_id, reason }) = closed {
             let event = Event::ConnectionClosed { client_id, reason };
             self.observer.note(self.platform.clock().now(), &event);
@@ -294,6 +303,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let (connections, frame_bytes_max, kind) =
             (self.connections.clone(), self.frame_bytes_max, self.listener);
         let (limits, observer) = (self.limits.clone(), self.observer.clone());
+        let may_overlap = self.machine.may_overlap();
         let accept = async move {
             let mut next = number << ConnectionId::COUNT_BITS;
             // Whoever is turned away comes again at once: said once for each address.
@@ -332,6 +342,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     idle_max: limits.idle_max,
                     alarm: Alarm::new(clock.clone()),
                     clock,
+                    overlap: Overlap::new(may_overlap),
                 };
                 platform.spawner().spawn("connection", connection.serve());
             }

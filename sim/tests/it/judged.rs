@@ -524,6 +524,17 @@ fn shared_flushes_carry_more_and_lose_nothing_with_the_power() {
     assert_eq!((each, shared), (false, true), "only with shared flushes the disk keeps up");
 }
 
+#[test]
+fn a_served_leader_takes_several_requests_of_an_idempotent_producer_at_once() {
+    let served = ("[cluster]", "[cluster]\nprotocol = \"longest-log-leads\"");
+    let keeps_up = [&[][..], &[served], &[served, ("= true", "= false")]].map(|changes| {
+        let artifact = judged("one-producer-on-a-slow-network.toml", changes, &[1]);
+        assert_eq!(verdict(&artifact.variants[0], "order-per-partition").outcome, Outcome::Held);
+        artifact.expectations[0].status == ExpectationStatus::Met
+    });
+    assert_eq!(keeps_up, [false, true, false]);
+}
+
 /// A small group under these faults.
 fn small_group(faults: &str, changes: &[(&str, &str)]) -> RunArtifact {
     let faults = format!("[fault]\n{faults}");

@@ -1,6 +1,7 @@
 //! Tests of the simulation, one binary.
 
 mod commits;
+mod connections;
 mod diagnostics;
 mod hostile_bytes;
 mod judged;

@@ -30,7 +30,7 @@ use crate::id::TopicPartition;
 use crate::log::{Checked, LogIo};
 use crate::machine::{Effect, Effects, RequestContext};
 use crate::message::{
-    Acks, LeaderIdAndEpoch, ProducePartition, ProduceRequest, ProduceResponse, ProducedPartition,
+    Acks, LeaderIdAndEpoch, ProducePartition, ProduceRequest, ProduceResponse, ProducedPartition, Request,
 };
 use crate::offset::Offset;
 use crate::record::{BatchWriter, RecordBatch};
@@ -260,6 +260,18 @@ impl Broker {
     }
 }
 
+/// Whether the next request of the connection may be appended while this one waits for the disk and the followers.
+///
+/// Only for idempotent producers: when a leader changes, all that waits is sent again, and others would get more duplicates than from
+/// Kafka. Not within transactions: a request may be held for its coordinator, and the next would pass it.
+pub(super) fn may_overlap(request: &Request) -> bool {
+    let Request::Produce(request) = request else { return false };
+    let mut batches = request.partitions.iter().map(|part| part.records.as_deref().unwrap_or_default());
+    request.transactional_id.is_none()
+        && Acks::from_code(request.acks) == Some(Acks::All)
+        && batches.all(|batch| BatchWriter::of(batch).is_some_and(|writer| writer.producer.0 >= 0))
+}
+
 /// Of a partition that is there twice Kafka takes the last records only.
 fn last_of_each(parts: Vec<ProducePartition>) -> Vec<ProducePartition> {
     // Nearly every request names its partitions in order.
@@ -330,5 +342,36 @@ fn refused(partition: TopicPartition, refusal: impl Into<Refusal>) -> ProducedPa
         error_message: message,
         record_errors: records,
         ..ProducedPartition::new(partition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::ProducerId;
+    use crate::record::{BatchBuilder, Compression};
+    use crate::time::Duration;
+
+    /// A request with a batch for each producer id.
+    fn request(producers: &[i64]) -> ProduceRequest {
+        let part = |(index, producer): (i32, &i64)| {
+            let mut batch = BatchBuilder::new(Compression::None);
+            batch.set_producer(ProducerId(*producer), 0, 0);
+            batch.push(Timestamp(0), None, Some(b"value"), &[]);
+            ProducePartition { partition: TopicPartition::new("orders", index), records: Some(batch.build()) }
+        };
+        ProduceRequest::new(-1, Duration::from_secs(30), (0..).zip(producers).map(part).collect())
+    }
+
+    #[test]
+    fn only_idempotent_requests_outside_of_transactions_overlap() {
+        let idempotent = || request(&[7, 7]);
+        assert!(may_overlap(&idempotent().into()));
+        let alone = [
+            request(&[7, -1]),
+            ProduceRequest { transactional_id: Some("till".into()), ..idempotent() },
+            ProduceRequest { acks: 0, ..idempotent() },
+        ];
+        assert_eq!(alone.map(|request| may_overlap(&request.into())), [false; 3]);
     }
 }

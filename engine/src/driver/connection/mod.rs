@@ -1,0 +1,251 @@
+//! Accepted connections: frames in, answers out.
+//!
+//! Like Kafka's `SocketServer`, a connection is not read while a request of it is being served, unless the machine lets that
+//! request overlap with later ones (`overlap`). Answers go out in the order of the requests, and a slow request holds back only
+//! its own connection. A frame that is too long, malformed or of an unknown API closes the connection and touches nothing else.
+
+mod overlap;
+
+use std::convert::Infallible;
+use std::io;
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::BytesMut;
+use futures_util::{FutureExt, select_biased};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+pub(super) use self::overlap::Overlap;
+use super::alarm::Alarm;
+use super::mailbox::Mailbox;
+use super::node::Mail;
+use super::platform::{Clock, Network};
+use crate::id::{ConnectionId, CorrelationId};
+use crate::machine::{Input, RequestContext};
+use crate::message::Response;
+use crate::time::Duration;
+use crate::wire::{self, DecodeError, Entries, Heading, Listener};
+
+/// What the loop tells a connection about a request that it is serving.
+#[derive(Debug)]
+pub(super) enum Answer {
+    /// The request is done. With acks=0 there is nothing to send.
+    Done(CorrelationId, Option<Response>),
+    /// With what comes next, tell the client to wait so long, and do not read on before.
+    Wait(Duration),
+    /// Close.
+    Close(&'static str),
+}
+
+/// Why we ended a connection, for the log.
+#[derive(Debug)]
+pub(super) struct Closed {
+    /// What the client calls itself, as far as it has said so.
+    pub(super) client_id: Option<String>,
+    pub(super) reason: String,
+}
+
+/// Why a connection is over, if it was us who ended it.
+type End = Option<String>;
+
+pub(super) struct Connection<N: Network, C: Clock> {
+    pub(super) id: ConnectionId,
+    pub(super) stream: N::Stream,
+    pub(super) address: Option<IpAddr>,
+    pub(super) inbox: Mailbox<Mail>,
+    pub(super) answers: Mailbox<Answer>,
+    pub(super) listener: Listener,
+    pub(super) frame_bytes_max: usize,
+    /// How long it may say nothing.
+    pub(super) idle_max: Duration,
+    pub(super) alarm: Alarm<C>,
+    pub(super) clock: C,
+    pub(super) overlap: Overlap,
+}
+
+impl<N: Network, C: Clock> Connection<N, C> {
+    /// Serves the connection to its end and tells the loop that it is over.
+    pub(super) async fn serve(mut self) {
+        let mut client_id = None;
+        let Err(end) = self.serve_requests(&mut client_id).await;
+        let closed = end.map(|reason| Closed { client_id: client_id.as_deref().map(str::to_owned), reason });
+        self.inbox.send(Mail::ConnectionClosed { connection: self.id, closed });
+    }
+
+    async fn serve_requests(&mut self, client_id: &mut Option<Arc<str>>) -> Result<Infallible, End> {
+        let mut received = BytesMut::new();
+        let reply = &mut BytesMut::new();
+        loop {
+            let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
+                Ok(Some(frame)) => frame,
+                Ok(None) => {
+                    wire::make_room(&mut received);
+                    if self.overlap.is_empty() {
+                        self.read(&mut received).await?;
+                    } else {
+                        self.read_or_answer(&mut received, reply).await?;
+                    }
+                    continue;
+                }
+                Err(error) => {
+                    self.answer_until(Overlap::is_empty, reply).await?;
+                    return Err(Some(error.to_string()));
+                }
+            };
+            let bytes = frame.len();
+            match wire::decode_request_to_answer(frame.clone(), client_id) {
+                Ok((header, request, entries)) => {
+                    let context = RequestContext {
+                        connection: self.id,
+                        correlation: header.correlation,
+                        api_version: header.version,
+                        client_id: client_id.clone(),
+                        client_address: self.address,
+                        topic_ids: None,
+                    };
+                    // Views of its records alone keep the frame from here on.
+                    drop(frame);
+                    let overlaps = self.overlap.takes(header, &request, bytes);
+                    if !overlaps && !self.overlap.is_empty() {
+                        self.answer_until(Overlap::is_empty, reply).await?;
+                    }
+                    self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes });
+                    if overlaps {
+                        self.overlap.add(header, entries);
+                        self.answer_until(Overlap::has_room, reply).await?;
+                    } else {
+                        self.answer(header, entries, reply).await?;
+                    }
+                }
+                Err(error) => {
+                    self.answer_until(Overlap::is_empty, reply).await?;
+                    // An unknown version of ApiVersions is answered in version 0 (q1); anything else closes.
+                    let Some(correlation) = error.asks_for_api_versions() else {
+                        *client_id = wire::client_id(&frame).map(Arc::from);
+                        return Err(Some(why(&error, wire::api_and_version(&frame))));
+                    };
+                    let answer = wire::unsupported_api_versions_reply(correlation, self.listener);
+                    self.stream.write_all(&answer).await.map_err(|_| None)?;
+                }
+            }
+        }
+    }
+
+    /// Reads more bytes, unless the other side has closed the connection or is silent for too long.
+    async fn read(&mut self, received: &mut BytesMut) -> Result<(), End> {
+        let end = self.clock.now().mono.after(self.idle_max);
+        match self.alarm.before(end, pin!(self.stream.read_buf(received))).await {
+            Some(Ok(1..)) => Ok(()),
+            _ => Err(None),
+        }
+    }
+
+    /// While requests overlap: does whichever can be done first.
+    async fn read_or_answer(&mut self, received: &mut BytesMut, reply: &mut BytesMut) -> Result<(), End> {
+        select_biased! {
+            answer = self.answers.receive().fuse() => {
+                self.answer_overlapping(answer, reply).await?;
+                self.answer_until(Overlap::has_room, reply).await
+            }
+            read = self.stream.read_buf(received).fuse() => match read {
+                Ok(1..) => Ok(()),
+                // A client that has closed only its own direction still reads.
+                _ => self.answer_until(Overlap::is_empty, reply).await.and(Err(None)),
+            }
+        }
+    }
+
+    async fn answer_until(
+        &mut self,
+        is_enough: fn(&Overlap) -> bool,
+        reply: &mut BytesMut,
+    ) -> Result<(), End> {
+        while !is_enough(&self.overlap) {
+            let answer = self.answers.receive().await;
+            self.answer_overlapping(answer, reply).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends in one write what this answer, and those that came with it, have made ready.
+    async fn answer_overlapping(&mut self, first: Answer, reply: &mut BytesMut) -> Result<(), End> {
+        reply.clear();
+        let (mut next, mut outcome) = (Some(first), Ok(()));
+        while let Some(answer) = next {
+            match answer {
+                Answer::Done(correlation, response) => self.overlap.answer(correlation, response, reply),
+                Answer::Wait(wait) => self.overlap.throttle(wait),
+                Answer::Close(reason) => outcome = Err(Some(reason.to_owned())),
+            }
+            next = if self.overlap.is_empty() { None } else { self.answers.take() };
+        }
+        self.stream.write_all(reply).await.map_err(|_| None)?;
+        outcome?;
+        let wait = self.overlap.take_wait();
+        if !wait.is_zero() {
+            self.clock.sleep(wait).await;
+        }
+        Ok(())
+    }
+
+    /// Answers a request that is served alone.
+    async fn answer(
+        &mut self,
+        header: Heading,
+        entries: Option<Entries>,
+        reply: &mut BytesMut,
+    ) -> Result<(), End> {
+        let mut wait = Duration::ZERO;
+        loop {
+            match self.answers.receive().await {
+                Answer::Wait(more) => wait = wait.max(more),
+                Answer::Close(reason) => return Err(Some(reason.to_owned())),
+                Answer::Done(_, None) => break,
+                Answer::Done(_, Some(response)) => {
+                    self.send(header, reply, response, (wait, entries)).await?;
+                    break;
+                }
+            }
+        }
+        if !wait.is_zero() {
+            self.clock.sleep(wait).await;
+        }
+        Ok(())
+    }
+
+    async fn send(
+        &mut self,
+        Heading { key, version, correlation }: Heading,
+        reply: &mut BytesMut,
+        mut response: Response,
+        form: (Duration, Option<Entries>),
+    ) -> Result<(), End> {
+        reply.clear();
+        let sent = if N::GATHERS {
+            let parts =
+                wire::encode_own_response_in_parts((key, version), correlation, form, &mut response, reply);
+            // What waits for a slow reader is the parts alone.
+            drop(response);
+            N::send_parts(&mut self.stream, parts).await
+        } else {
+            wire::encode_own_response((key, version), correlation, form, &mut response, reply);
+            self.stream.write_all(reply).await
+        };
+        sent.map_err(|error| {
+            // The reader did nothing wrong: the file is shorter than it was.
+            let ours = error.kind() == io::ErrorKind::UnexpectedEof;
+            ours.then(|| format!("the answer is cut short: {error}"))
+        })
+    }
+}
+
+/// Why a request closes its connection, for a person who looks for the client that sent it.
+fn why(error: &DecodeError, asked: Option<(i16, i16)>) -> String {
+    match (error, asked) {
+        (DecodeError::Malformed { .. }, Some((key, version))) => {
+            format!("{error} (API {key} version {version})")
+        }
+        _ => error.to_string(),
+    }
+}
