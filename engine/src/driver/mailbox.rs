@@ -47,6 +47,14 @@ impl<T> Mailbox<T> {
         poll_fn(|context| self.poll(context))
     }
 
+    /// Waits until there is an item, and leaves it there.
+    pub(super) fn filled(&self) -> impl Future<Output = ()> {
+        poll_fn(|context| {
+            let mut state = self.0.borrow_mut();
+            if state.queue.is_empty() { state.wait(context) } else { Poll::Ready(()) }
+        })
+    }
+
     /// The next item, if one is there.
     pub(super) fn take(&self) -> Option<T> {
         self.0.borrow_mut().queue.pop_front()
@@ -58,10 +66,16 @@ impl<T> Mailbox<T> {
         if let Some(item) = state.queue.pop_front() {
             return Poll::Ready(item);
         }
-        if state.receiver.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
-            state.receiver = Some(context.waker().clone());
+        state.wait(context)
+    }
+}
+
+impl<T> State<T> {
+    fn wait<R>(&mut self, context: &Context<'_>) -> Poll<R> {
+        if self.receiver.as_ref().is_none_or(|known| !known.will_wake(context.waker())) {
+            self.receiver = Some(context.waker().clone());
         }
-        state.waits = true;
+        self.waits = true;
         Poll::Pending
     }
 }

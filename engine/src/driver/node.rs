@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::alarm::Alarm;
-use super::connection::{Answer, Closed, Connection, Overlap};
+use super::connection::{Answer, Closed, Connection, OpenRequests};
 use super::files::Directory;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
@@ -330,7 +330,6 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 let answers = Mailbox::new();
                 connections.add(id, answers.clone(), address);
                 let inbox = inbox.clone();
-                let clock = platform.clock().clone();
                 let connection: Connection<P::Network, P::Clock> = Connection {
                     id,
                     stream,
@@ -340,9 +339,8 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     listener: kind,
                     frame_bytes_max,
                     idle_max: limits.idle_max,
-                    alarm: Alarm::new(clock.clone()),
-                    clock,
-                    overlap: Overlap::new(may_overlap),
+                    alarm: Alarm::new(platform.clock().clone()),
+                    open: OpenRequests::new(may_overlap),
                 };
                 platform.spawner().spawn("connection", connection.serve());
             }

@@ -22,7 +22,7 @@ pub trait Network: Clone + 'static {
     /// A connected socket.
     type Stream: AsyncRead + AsyncWrite + Unpin + 'static;
 
-    /// Whether answers are sent in parts ([`Network::send_parts`]), so that records need not be copied together. Not
+    /// Whether answers to fetches are sent in parts ([`Network::send_parts`]), so that records need not be copied together. Not
     /// so in a simulation: there each slice would travel on its own. Where it is not so, the disk hands out no
     /// ranges of files.
     const GATHERS: bool = false;

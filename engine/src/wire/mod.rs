@@ -197,6 +197,7 @@ pub fn encode_response_in_parts(
     response: &Response,
     room: &mut BytesMut,
 ) -> Parts {
+    assert!(room.is_empty(), "a frame begins with its length");
     encode_own_response_in_parts(
         (key, version),
         correlation,
@@ -206,7 +207,7 @@ pub fn encode_response_in_parts(
     )
 }
 
-/// [`encode_response_in_parts`] for a caller that owns the response, which spares a copy.
+/// [`encode_response_in_parts`] for a caller that owns the response, which spares a copy. Frames that are in `room` come first.
 pub(crate) fn encode_own_response_in_parts(
     (key, version): (ApiKey, i16),
     correlation: CorrelationId,
@@ -214,7 +215,6 @@ pub(crate) fn encode_own_response_in_parts(
     response: &mut Response,
     room: &mut BytesMut,
 ) -> Parts {
-    assert!(room.is_empty(), "a frame begins with its length");
     if key != ApiKey::Fetch {
         encode_own_response((key, version), correlation, (wait, entries), response, room);
         return Parts::new(room, Vec::new());

@@ -48,6 +48,10 @@ impl Machine for Slow {
         for (_, context, kind) in self.waiting.extract_if(.., |(due, ..)| *due <= now.mono) {
             match kind {
                 CLOSES => effects.push(Effect::Close { connection: context.connection, reason: "asked for" }),
+                ALONE => {
+                    let without_id = RequestContext { correlation: CorrelationId(-1), ..context };
+                    effects.respond(&without_id, ProduceResponse::new(Vec::new()).into());
+                }
                 _ => effects.respond(&context, ProduceResponse::new(Vec::new()).into()),
             }
         }
@@ -158,6 +162,13 @@ fn a_client_over_its_quota_waits_and_is_then_served_one_by_one() {
     let (taken, answered) = exchange(&requests, &[]);
     assert_eq!(taken[4..], [(0, 5), (110, 6), (120, 7)]);
     assert_eq!(answered[4..], [(10, 5), (120, 6), (130, 7)]);
+}
+
+#[test]
+fn a_client_is_also_served_one_by_one_if_the_request_over_its_quota_was_served_alone() {
+    let (taken, _) =
+        exchange(&[(1, OVERLAPS, 10), (1, THROTTLED, 10), (2, OVERLAPS, 10), (3, OVERLAPS, 10)], &[]);
+    assert_eq!(taken, [(0, 1), (10, 1), (120, 2), (130, 3)]);
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! Accepted connections: frames in, answers out.
 //!
 //! Like Kafka's `SocketServer`, a connection is not read while a request of it is being served, unless the machine lets that
-//! request overlap with later ones (`overlap`). Answers go out in the order of the requests, and a slow request holds back only
+//! request overlap with later ones (`open`). Answers go out in the order of the requests, and a slow request holds back only
 //! its own connection. A frame that is too long, malformed or of an unknown API closes the connection and touches nothing else.
 
-mod overlap;
+mod open;
 
 use std::convert::Infallible;
 use std::io;
@@ -16,16 +16,17 @@ use bytes::BytesMut;
 use futures_util::{FutureExt, select_biased};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-pub(super) use self::overlap::Overlap;
+use self::open::Open;
+pub(super) use self::open::OpenRequests;
 use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network};
 use crate::id::{ConnectionId, CorrelationId};
 use crate::machine::{Input, RequestContext};
-use crate::message::Response;
+use crate::message::{ApiKey, Response};
 use crate::time::Duration;
-use crate::wire::{self, DecodeError, Entries, Heading, Listener};
+use crate::wire::{self, DecodeError, Heading, Listener, Parts};
 
 /// What the loop tells a connection about a request that it is serving.
 #[derive(Debug)]
@@ -60,8 +61,7 @@ pub(super) struct Connection<N: Network, C: Clock> {
     /// How long it may say nothing.
     pub(super) idle_max: Duration,
     pub(super) alarm: Alarm<C>,
-    pub(super) clock: C,
-    pub(super) overlap: Overlap,
+    pub(super) open: OpenRequests,
 }
 
 impl<N: Network, C: Clock> Connection<N, C> {
@@ -81,7 +81,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 Ok(Some(frame)) => frame,
                 Ok(None) => {
                     wire::make_room(&mut received);
-                    if self.overlap.is_empty() {
+                    if self.open.is_empty() {
                         self.read(&mut received).await?;
                     } else {
                         self.read_or_answer(&mut received, reply).await?;
@@ -89,7 +89,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     continue;
                 }
                 Err(error) => {
-                    self.answer_until(Overlap::is_empty, reply).await?;
+                    self.answer_until(OpenRequests::is_empty, reply).await?;
                     return Err(Some(error.to_string()));
                 }
             };
@@ -106,20 +106,17 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     };
                     // Views of its records alone keep the frame from here on.
                     drop(frame);
-                    let overlaps = self.overlap.takes(header, &request, bytes);
-                    if !overlaps && !self.overlap.is_empty() {
-                        self.answer_until(Overlap::is_empty, reply).await?;
+                    let overlaps = self.open.may_overlap(header, &request, bytes);
+                    if !overlaps && !self.open.is_empty() {
+                        self.answer_until(OpenRequests::is_empty, reply).await?;
                     }
                     self.inbox.send(Mail::Input { input: Input::Request { context, request }, bytes });
-                    if overlaps {
-                        self.overlap.add(header, entries);
-                        self.answer_until(Overlap::has_room, reply).await?;
-                    } else {
-                        self.answer(header, entries, reply).await?;
-                    }
+                    self.open.add(header, entries);
+                    let may_read = if overlaps { OpenRequests::has_room } else { OpenRequests::is_empty };
+                    self.answer_until(may_read, reply).await?;
                 }
                 Err(error) => {
-                    self.answer_until(Overlap::is_empty, reply).await?;
+                    self.answer_until(OpenRequests::is_empty, reply).await?;
                     // An unknown version of ApiVersions is answered in version 0 (q1); anything else closes.
                     let Some(correlation) = error.asks_for_api_versions() else {
                         *client_id = wire::client_id(&frame).map(Arc::from);
@@ -134,7 +131,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
 
     /// Reads more bytes, unless the other side has closed the connection or is silent for too long.
     async fn read(&mut self, received: &mut BytesMut) -> Result<(), End> {
-        let end = self.clock.now().mono.after(self.idle_max);
+        let end = self.alarm.now().after(self.idle_max);
         match self.alarm.before(end, pin!(self.stream.read_buf(received))).await {
             Some(Ok(1..)) => Ok(()),
             _ => Err(None),
@@ -144,99 +141,76 @@ impl<N: Network, C: Clock> Connection<N, C> {
     /// While requests overlap: does whichever can be done first.
     async fn read_or_answer(&mut self, received: &mut BytesMut, reply: &mut BytesMut) -> Result<(), End> {
         select_biased! {
-            answer = self.answers.receive().fuse() => {
-                self.answer_overlapping(answer, reply).await?;
-                self.answer_until(Overlap::has_room, reply).await
+            () = self.answers.filled().fuse() => {
+                self.answer(reply).await?;
+                self.answer_until(OpenRequests::has_room, reply).await
             }
             read = self.stream.read_buf(received).fuse() => match read {
                 Ok(1..) => Ok(()),
                 // A client that has closed only its own direction still reads.
-                _ => self.answer_until(Overlap::is_empty, reply).await.and(Err(None)),
+                _ => self.answer_until(OpenRequests::is_empty, reply).await.and(Err(None)),
             }
         }
     }
 
     async fn answer_until(
         &mut self,
-        is_enough: fn(&Overlap) -> bool,
+        is_enough: fn(&OpenRequests) -> bool,
         reply: &mut BytesMut,
     ) -> Result<(), End> {
-        while !is_enough(&self.overlap) {
-            let answer = self.answers.receive().await;
-            self.answer_overlapping(answer, reply).await?;
+        while !is_enough(&self.open) {
+            self.answers.filled().await;
+            self.answer(reply).await?;
         }
         Ok(())
     }
 
-    /// Sends in one write what this answer, and those that came with it, have made ready.
-    async fn answer_overlapping(&mut self, first: Answer, reply: &mut BytesMut) -> Result<(), End> {
+    /// Takes the answers that have come and sends those that are due, in one write if it can.
+    async fn answer(&mut self, reply: &mut BytesMut) -> Result<(), End> {
+        let outcome = self.take_answers();
         reply.clear();
-        let (mut next, mut outcome) = (Some(first), Ok(()));
-        while let Some(answer) = next {
-            match answer {
-                Answer::Done(correlation, response) => self.overlap.answer(correlation, response, reply),
-                Answer::Wait(wait) => self.overlap.throttle(wait),
-                Answer::Close(reason) => outcome = Err(Some(reason.to_owned())),
-            }
-            next = if self.overlap.is_empty() { None } else { self.answers.take() };
+        while let Some(parts) = self.encode_due(reply) {
+            N::send_parts(&mut self.stream, parts).await.map_err(|error| {
+                // The reader did nothing wrong: the file is shorter than it was.
+                let ours = error.kind() == io::ErrorKind::UnexpectedEof;
+                ours.then(|| format!("the answer is cut short: {error}"))
+            })?;
         }
         self.stream.write_all(reply).await.map_err(|_| None)?;
         outcome?;
-        let wait = self.overlap.take_wait();
+        let wait = self.open.take_wait();
         if !wait.is_zero() {
-            self.clock.sleep(wait).await;
+            self.alarm.clock().sleep(wait).await;
         }
         Ok(())
     }
 
-    /// Answers a request that is served alone.
-    async fn answer(
-        &mut self,
-        header: Heading,
-        entries: Option<Entries>,
-        reply: &mut BytesMut,
-    ) -> Result<(), End> {
-        let mut wait = Duration::ZERO;
-        loop {
-            match self.answers.receive().await {
-                Answer::Wait(more) => wait = wait.max(more),
+    /// What comes after the last answer is left for the next request.
+    fn take_answers(&mut self) -> Result<(), End> {
+        while !self.open.are_done()
+            && let Some(answer) = self.answers.take()
+        {
+            match answer {
+                Answer::Done(correlation, response) => self.open.answer(correlation, response),
+                Answer::Wait(wait) => self.open.throttle(wait),
                 Answer::Close(reason) => return Err(Some(reason.to_owned())),
-                Answer::Done(_, None) => break,
-                Answer::Done(_, Some(response)) => {
-                    self.send(header, reply, response, (wait, entries)).await?;
-                    break;
-                }
             }
         }
-        if !wait.is_zero() {
-            self.clock.sleep(wait).await;
-        }
         Ok(())
     }
 
-    async fn send(
-        &mut self,
-        Heading { key, version, correlation }: Heading,
-        reply: &mut BytesMut,
-        mut response: Response,
-        form: (Duration, Option<Entries>),
-    ) -> Result<(), End> {
-        reply.clear();
-        let sent = if N::GATHERS {
-            let parts =
-                wire::encode_own_response_in_parts((key, version), correlation, form, &mut response, reply);
-            // What waits for a slow reader is the parts alone.
-            drop(response);
-            N::send_parts(&mut self.stream, parts).await
-        } else {
-            wire::encode_own_response((key, version), correlation, form, &mut response, reply);
-            self.stream.write_all(reply).await
-        };
-        sent.map_err(|error| {
-            // The reader did nothing wrong: the file is shorter than it was.
-            let ours = error.kind() == io::ErrorKind::UnexpectedEof;
-            ours.then(|| format!("the answer is cut short: {error}"))
-        })
+    /// Adds the answers that are due to `reply`. Stops after one whose records are not copied, and gives all so far in parts.
+    fn encode_due(&mut self, reply: &mut BytesMut) -> Option<Parts> {
+        while let Some(Open { header, entries, mut response, .. }) = self.open.take_done() {
+            let Some(response) = &mut response else { continue };
+            let Heading { key, version, correlation } = header;
+            let (api, form) = ((key, version), (self.open.wait(), entries));
+            if N::GATHERS && key == ApiKey::Fetch {
+                return Some(wire::encode_own_response_in_parts(api, correlation, form, response, reply));
+            }
+            wire::encode_own_response(api, correlation, form, response, reply);
+        }
+        None
     }
 }
 

@@ -9,7 +9,10 @@ use super::{CASES, every_version, made_up_response};
 use crate::file_range::{FileRange, Lease};
 use crate::id::{CorrelationId, PartitionIndex, TopicId, TopicName};
 use crate::message::{ApiKey, FetchResponse, FetchedPartition, FetchedTopic, Response};
-use crate::wire::{Part, Parts, encode_response, encode_response_in_parts, supported_versions};
+use crate::time::Duration;
+use crate::wire::{
+    Part, Parts, encode_own_response_in_parts, encode_response, encode_response_in_parts, supported_versions,
+};
 
 const CORRELATION: CorrelationId = CorrelationId(7);
 
@@ -98,6 +101,16 @@ fn records_in_a_file_lie_where_records_in_memory_would() {
         let (in_file, in_memory) = (answer(Bytes::new(), Some(range)), answer(vec![0; length].into(), None));
         for version in supported_versions(ApiKey::Fetch) {
             assert_eq!(sent(in_parts(version, &in_file)), in_one_piece(version, &in_memory), "{version}");
+            // A connection may have earlier answers ready.
+            let (mut room, form) = (in_one_piece(version, &in_memory), (Duration::ZERO, None));
+            let both = encode_own_response_in_parts(
+                (ApiKey::Fetch, version),
+                CORRELATION,
+                form,
+                &mut in_file.clone(),
+                &mut room,
+            );
+            assert_eq!(sent(both), in_one_piece(version, &in_memory).repeat(2), "{version}");
         }
     }
 }
