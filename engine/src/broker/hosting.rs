@@ -39,6 +39,8 @@ pub(super) trait Shard: Sized + Debug {
     const TOPIC: &'static str;
     /// Why the broker wakes for it.
     const WAKEUP: Wakeup;
+    /// Whether Kafka's coordinator of this kind makes one batch of all that has come meanwhile, except within transactions.
+    const SHARES_WRITES: bool;
 
     /// A shard that knows nothing yet.
     fn new(broker: &Broker) -> Self;
@@ -367,13 +369,15 @@ impl Broker {
         if batch.size() > replica.config().max_message_bytes {
             return Err(ErrorCode::MessageTooLarge);
         }
-        let appended = if batch.is_transactional() {
-            self.append_with(partition, effects, |replica, io, effects| {
+        let appended = self.append_with(partition, effects, |replica, io, effects| {
+            if batch.is_transactional() {
                 replica.append_for_producer(now, batch, io, effects)
-            })?
-        } else {
-            self.append_to_leader(now, partition, batch, effects)?
-        };
+            } else if S::SHARES_WRITES {
+                replica.append_shared(batch, io, effects)
+            } else {
+                replica.append(now, batch, io, effects)
+            }
+        })?;
         Ok(appended.end())
     }
 

@@ -4,8 +4,8 @@
 use super::Replica;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
-use crate::event::Event;
-use crate::id::{ProducerId, TopicName};
+use crate::event::{BatchId, Event};
+use crate::id::ProducerId;
 use crate::log::{Checked, LogIo};
 use crate::machine::Effects;
 use crate::offset::Offset;
@@ -36,6 +36,18 @@ impl Replica {
             return Ok((base, last));
         }
         Ok(self.append_checked(batch, epoch, io, effects))
+    }
+
+    /// Appends a coordinator's own batch so that it shares its write and its flush with others, in every variant.
+    pub(crate) fn append_shared(
+        &mut self,
+        batch: RecordBatch,
+        io: &mut LogIo,
+        effects: &mut Effects,
+    ) -> Result<(Offset, Offset), ErrorCode> {
+        let epoch = self.leader_that_appends()?;
+        let id = self.log.append_sharing(batch, epoch, Flushes::Shared, io);
+        Ok(self.appended(id, effects))
     }
 
     /// Appends what a coordinator writes in the name of a producer: it has no sequence numbers to go by.
@@ -96,14 +108,11 @@ impl Replica {
         io: &mut LogIo,
         effects: &mut Effects,
     ) -> (Offset, Offset) {
-        // Kafka's group coordinator makes one batch of all that has come meanwhile, except within transactions.
-        let is_of_group =
-            self.partition().topic.as_str() == TopicName::CONSUMER_OFFSETS && !batch.is_transactional();
-        let id = if is_of_group {
-            self.log.append_sharing(batch, epoch, Flushes::Shared, io)
-        } else {
-            self.log.append_as_leader(batch, epoch, io)
-        };
+        let id = self.log.append_as_leader(batch, epoch, io);
+        self.appended(id, effects)
+    }
+
+    fn appended(&self, id: BatchId, effects: &mut Effects) -> (Offset, Offset) {
         effects.note(Event::Appended { partition: self.partition().clone(), batch: id, as_leader: true });
         // The high watermark moves when the write has ended: only there the broker tells those who wait for it.
         (id.base, id.last)

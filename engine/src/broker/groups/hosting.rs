@@ -21,6 +21,7 @@ impl hosting::Shard for Shard {
 
     const TOPIC: &'static str = TopicName::CONSUMER_OFFSETS;
     const WAKEUP: Wakeup = Wakeup::Group;
+    const SHARES_WRITES: bool = true;
 
     fn new(broker: &Broker) -> Shard {
         let mut shard = Shard::new(broker.settings.config.group, broker.settings.variant);

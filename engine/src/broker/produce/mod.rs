@@ -139,16 +139,6 @@ impl Broker {
             let guards = guards.ok_or(ErrorCode::TransactionalIdAuthorizationFailed)?;
             self.pass_guard(&partition, &BatchWriter::from(&batch), guards)?;
         }
-        Ok(self.append_to_leader(now, partition, batch, effects)?)
-    }
-
-    pub(super) fn append_to_leader(
-        &mut self,
-        now: Now,
-        partition: TopicPartition,
-        batch: RecordBatch,
-        effects: &mut Effects,
-    ) -> Result<Appended, ErrorCode> {
         let log_append_time =
             if batch.is_log_append_time() { self.append_time(&partition, &batch) } else { Timestamp::NONE };
         let appended = self.append_with(partition, effects, |replica, io, effects| {

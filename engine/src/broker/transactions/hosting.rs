@@ -22,6 +22,7 @@ impl hosting::Shard for Shard {
 
     const TOPIC: &'static str = TopicName::TRANSACTION_STATE;
     const WAKEUP: Wakeup = Wakeup::Transaction;
+    const SHARES_WRITES: bool = false;
 
     fn new(broker: &Broker) -> Shard {
         Shard::new(broker.settings.config.transaction, broker.transaction_version())
