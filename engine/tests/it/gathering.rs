@@ -1,6 +1,7 @@
 //! A served leader writes small batches together if they come while an append is under way.
 
-use tribunal_engine::message::{CreateTopicsRequest, NewTopic};
+use tribunal_engine::id::{TopicId, TopicName};
+use tribunal_engine::message::{CreateTopicsRequest, DeleteTopicsRequest, NewTopic, TopicRef};
 use tribunal_engine::record::batches;
 use tribunal_engine::time::Duration;
 use tribunal_engine::variant::ProtocolVariant;
@@ -13,14 +14,18 @@ fn with_requests(variant: ProtocolVariant, settings: &[(&str, &str)], values: &[
     cluster.start(CONTROLLER);
     cluster.start(1);
     cluster.advance(Duration::from_secs(1));
-    let topics = vec![NewTopic::new("orders", 1, 1)];
-    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
-    cluster.ask(1, 7, create.into()).expect("an answer");
+    create_topic(&mut cluster);
     cluster.produce(1, 1, &["first"]);
     cluster.settle();
     cluster.transcript.clear();
     values.iter().for_each(|value| cluster.produce(1, -1, &[value]));
     cluster
+}
+
+fn create_topic(cluster: &mut MiniCluster) {
+    let topics = vec![NewTopic::new("orders", 1, 1)];
+    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
+    cluster.ask(1, 7, create.into()).expect("an answer");
 }
 
 /// What was done to the segment.
@@ -57,6 +62,25 @@ fn what_was_gathered_behind_a_failed_write_is_neither_written_nor_acknowledged()
     cluster.settle();
     assert_eq!(operations(&cluster), ["append"]);
     assert!(cluster.acknowledged.is_empty() && cluster.answer_to(cluster.asked()).is_some());
+}
+
+#[test]
+fn what_was_gathered_for_a_deleted_topic_is_refused_and_stays_out_of_the_next_of_that_name() {
+    let mut cluster = with_requests(ProtocolVariant::SERVED, &[], &["a", "b", "c"]);
+    let last = cluster.asked();
+    cluster.hold_disk();
+    cluster.settle();
+    assert_eq!(operations(&cluster), ["append"]);
+    let topics = vec![TopicRef { name: Some(TopicName::new("orders")), id: TopicId::ZERO }];
+    let delete = DeleteTopicsRequest { topics, timeout: Duration::from_secs(30) };
+    cluster.ask(1, 6, delete.into()).expect("an answer");
+    create_topic(&mut cluster);
+    cluster.release();
+    assert!(cluster.answer_to(last).is_some());
+    cluster.produce(1, -1, &["new"]);
+    cluster.settle();
+    assert_eq!(cluster.acknowledged, ["new"]);
+    assert_eq!(batches(cluster.log_bytes(1)).flatten().count(), 1);
 }
 
 #[test]

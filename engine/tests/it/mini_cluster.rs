@@ -74,7 +74,8 @@ pub(crate) struct MiniCluster {
     /// Whose disks take nothing more.
     full: BTreeSet<i32>,
     holding: Option<ApiKey>,
-    holds_syncs: bool,
+    /// Which operations on the files of `orders` do not end.
+    holds_on_disk: fn(&DiskOp) -> bool,
     held: Vec<(i32, Input)>,
     /// The last fetch of each controller: the same one again is not told.
     metadata_fetches: BTreeMap<i32, (i32, Offset, LeaderEpoch)>,
@@ -111,7 +112,7 @@ impl MiniCluster {
             cut: BTreeSet::new(),
             full: BTreeSet::new(),
             holding: None,
-            holds_syncs: false,
+            holds_on_disk: |_| false,
             held: Vec::new(),
             metadata_fetches: BTreeMap::new(),
             next_connection: 0,
@@ -259,12 +260,18 @@ impl MiniCluster {
 
     /// Syncs and removals of `orders` do not end until they are released.
     pub(crate) fn hold_syncs(&mut self) {
-        self.holds_syncs = true;
+        self.holds_on_disk = |op| matches!(op, DiskOp::Sync { .. } | DiskOp::RemoveDirectory { .. });
+    }
+
+    /// The same for all that is done to its files.
+    pub(crate) fn hold_disk(&mut self) {
+        self.holds_on_disk = |_| true;
     }
 
     /// Delivers what was held, in order, and holds nothing more.
     pub(crate) fn release(&mut self) {
-        (self.holding, self.holds_syncs) = (None, false);
+        self.holding = None;
+        self.holds_on_disk = |_| false;
         for (to, input) in std::mem::take(&mut self.held) {
             let boot = self.hosts[&to].boot;
             self.queue.push_back((to, boot, input));
@@ -536,9 +543,7 @@ impl MiniCluster {
                     self.line(id, &format!("disk {op}"));
                 }
                 let writes = matches!(op, DiskOp::Append { .. } | DiskOp::Replace { .. });
-                let is_held = self.holds_syncs
-                    && matches!(op, DiskOp::Sync { .. } | DiskOp::RemoveDirectory { .. })
-                    && op.directory().starts_with("orders");
+                let is_held = (self.holds_on_disk)(&op) && op.directory().starts_with("orders");
                 let outcome = match self.full.contains(&id) && writes {
                     true => Err(DiskError::Full),
                     false => self.hosts[&id].disk.perform(op),
