@@ -12,11 +12,14 @@
 
 #include "prepared.h"
 
+#define FLOOD 0
 #define PREPARED -2
 #define CROWD -3
 #define CROWD_SIZE 1000
 // Bytes of values in a prepared request: with their headers they stay below message.max.bytes.
 #define PREPARED_BYTES 800000
+// Records that librdkafka is given with one call in a flood.
+#define HANDFUL 1000
 #define PATIENCE_MS 120000
 
 static void need(int is_so, const char *otherwise) {
@@ -75,6 +78,49 @@ static void write_to_each(rd_kafka_t *client, rd_kafka_topic_t *topic, int parti
     need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
 }
 
+static void wait_for_room(rd_kafka_t *client, rd_kafka_resp_err_t refusal) {
+    need(refusal == RD_KAFKA_RESP_ERR__QUEUE_FULL, rd_kafka_err2str(refusal));
+    rd_kafka_poll(client, 10);
+}
+
+// Seconds to write so many records at a rate, or one by one. Leaves the time that each took in `times`.
+static double write_timed(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions, char *value, int bytes, long records, int rate,
+    double *times) {
+    double began = now();
+    for (long next = 0; next < records; next++) {
+        // Late records are sent at once, so a stall of the broker counts for all that were due in it.
+        while (rate > 0 && now() < began + (double)next / rate) rd_kafka_poll(client, 1);
+        times[next] = now();
+        while (rd_kafka_produce(topic, next % partitions, 0, value, bytes, NULL, 0, &times[next])) wait_for_room(client, rd_kafka_last_error());
+        while (rate < 0 && rd_kafka_outq_len(client)) rd_kafka_poll(client, 100);
+        if (next % 1000 == 0) rd_kafka_poll(client, 0);
+    }
+    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
+    return now() - began;
+}
+
+// Seconds to write so many records as fast as possible. They are not timed: with small ones the client is the limit as it is.
+static double write_flood(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions, char *value, int bytes, long records) {
+    rd_kafka_message_t handful[HANDFUL];
+    for (int next = 0; next < HANDFUL; next++) handful[next] = (rd_kafka_message_t){.payload = value, .len = bytes};
+    double began = now();
+    for (long sent = 0; sent < records;) {
+        int count = HANDFUL - sent % HANDFUL;
+        if (count > records - sent) count = records - sent;
+        int taken = rd_kafka_produce_batch(topic, sent / HANDFUL % partitions, 0, handful, count);
+        sent += taken;
+        if (taken < count) wait_for_room(client, handful[taken].err);
+        rd_kafka_poll(client, 0);
+    }
+    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
+    return now() - began;
+}
+
+static void count_record(rd_kafka_message_t *record, void *count) {
+    need(!record->err, rd_kafka_err2str(record->err));
+    ++*(long *)count;
+}
+
 // Seconds to read so many records from the start.
 static double read_back(const char *servers, const char *name, int partitions, long records) {
     // With a full queue the client would pause for a second. noida-db answers with all that it has.
@@ -89,11 +135,8 @@ static double read_back(const char *servers, const char *name, int partitions, l
         need(!rd_kafka_query_watermark_offsets(client, name, partition, &low, &high, PATIENCE_MS), "the leader cannot be reached");
     double began = now();
     for (int partition = 0; partition < partitions; partition++) rd_kafka_consume_start_queue(topic, partition, 0, queue);
-    for (long read = 0; read < records; read++) {
-        rd_kafka_message_t *record = rd_kafka_consume_queue(queue, PATIENCE_MS);
-        need(record && !record->err, "not every record can be read");
-        rd_kafka_message_destroy(record);
-    }
+    for (long read = 0; read < records;)
+        need(rd_kafka_consume_callback_queue(queue, PATIENCE_MS, count_record, &read) > 0, "not every record can be read");
     return now() - began;
 }
 
@@ -158,26 +201,15 @@ int main(int count, char **given) {
     write_to_each(client, topic, partitions, value, bytes);
     if (other) delete(other, second, deleted);
 
-    double began = now();
-    for (long next = 0; rate > PREPARED && next < records; next++) {
-        // Late records are sent at once, so a stall of the broker counts for all that were due in it.
-        while (rate > 0 && now() < began + (double)next / rate) rd_kafka_poll(client, 1);
-        times[next] = now();
-        while (rd_kafka_produce(topic, next % partitions, 0, value, bytes, NULL, 0, &times[next])) {
-            need(rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL, rd_kafka_err2str(rd_kafka_last_error()));
-            rd_kafka_poll(client, 10);
-        }
-        while (rate < 0 && rd_kafka_outq_len(client)) rd_kafka_poll(client, 100);
-        if (next % 1000 == 0) rd_kafka_poll(client, 0);
-    }
-    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
-    double writing = now() - began, reading;
+    double writing, reading;
     if (rate <= PREPARED) {
         int lines[CROWD_SIZE], writers = rate == CROWD ? CROWD_SIZE : 1;
         for (int next = 0; next < writers; next++) lines[next] = line_to_leader(client, topic);
         writing = write_prepared(lines, writers, given[2], bytes, records);
         reading = read_prepared(lines[0], given[2], bytes, records + partitions);
     } else {
+        writing = rate == FLOOD ? write_flood(client, topic, partitions, value, bytes, records)
+                                : write_timed(client, topic, partitions, value, bytes, records, rate, times);
         reading = read_back(given[1], given[2], partitions, records + partitions);
     }
 

@@ -46,7 +46,8 @@ class Case(NamedTuple):
         return min(1_000_000, 200_000_000 // self.size) if self.rate in [FLOOD, PREPARED] else 6_000
 
     def figures(self):
-        if self.rate in [CROWD, TRANSACTIONS]:
+        # Without acks=all the reader may have to wait for the end of the writing.
+        if self.rate in [CROWD, TRANSACTIONS] or self.acks != "all":
             return ["written/s", "CPU µs/record"]
         return ["written/s", "read/s", "CPU µs/record"] if self.rate in [FLOOD, PREPARED] else ["p50 ms", "p99 ms", "p99.9 ms"]
 
@@ -71,6 +72,8 @@ class Case(NamedTuple):
 LATENCIES = [Case(100, rate=2000), Case(100, replicas=1, rate=ONE_BY_ONE)]
 USUAL = [Case(1000), Case(100), Case(1000, replicas=1), Case(1000, rate=PREPARED), Case(100, rate=PREPARED)]
 ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for size in [1000, 100]] + LATENCIES[1:]
+# The first usual case with one setting changed.
+VARIED = [Case(1000, partitions=12), Case(1000, acks="1"), Case(1000, acks="0"), Case(1000, fsync=True)]
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
@@ -201,7 +204,8 @@ def main():
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
     # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
-    series = [(librdkafka, some) for some in [cases, LONG, MANY, DISTURBED]] + [(java_client, some) for some in [in_java, TRANSACTIONAL]]
+    in_c = [cases] + ([] if given.all else [VARIED]) + [LONG, MANY, DISTURBED]
+    series = [(librdkafka, some) for some in in_c] + [(java_client, some) for some in [in_java, TRANSACTIONAL]]
     name, peer, nodes = "Apache Kafka", kafka, 3
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
