@@ -10,12 +10,11 @@ use std::task::{Poll, Waker};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{FutureExt, select_biased};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
-use super::platform::{Clock, Network, Platform};
+use super::platform::{Clock, Network, Platform, receive, send_all};
 use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
 use crate::message::{Request, Response};
@@ -131,12 +130,8 @@ async fn exchange<P: Platform>(
     sent: &mut BytesMut,
 ) -> Result<(Response, usize), CallError> {
     if open.as_ref().is_none_or(|open| open.endpoint != call.endpoint) {
-        let mut connecting = pin!(platform.network().connect(&call.endpoint).fuse());
-        let mut timeout = pin!(platform.clock().sleep(CONNECT_WITHIN).fuse());
-        let stream = select_biased! {
-            stream = connecting => stream.map_err(|_| CallError::Unreachable)?,
-            () = timeout => return Err(CallError::Unreachable),
-        };
+        // On the heap: the rare connect would make the state of every call large.
+        let stream = Box::pin(connect(platform, &call.endpoint)).await?;
         let (endpoint, received) = (call.endpoint.clone(), BytesMut::new());
         *open = Some(Open { endpoint, stream, received, next_correlation: 0 });
     }
@@ -147,8 +142,8 @@ async fn exchange<P: Platform>(
     connection.next_correlation = connection.next_correlation.wrapping_add(1);
     sent.clear();
     wire::encode_own_request(Heading { key, version, correlation }, Some(client_id), &mut call.request, sent);
-    connection.stream.write_all(sent).await.map_err(|_| CallError::Disconnected)?;
-    let frame = read_frame(connection).await?;
+    send_all::<P::Network>(&mut connection.stream, sent).await.map_err(|_| CallError::Disconnected)?;
+    let frame = read_frame::<P::Network>(connection).await?;
     let bytes = frame.len();
     match wire::decode_response(key, version, frame) {
         Ok((answered, response)) if answered == correlation => Ok((response, bytes)),
@@ -156,17 +151,22 @@ async fn exchange<P: Platform>(
     }
 }
 
-async fn read_frame<S: tokio::io::AsyncRead + Unpin>(connection: &mut Open<S>) -> Result<Bytes, CallError> {
+async fn connect<P: Platform>(
+    platform: &P,
+    endpoint: &Endpoint,
+) -> Result<<P::Network as Network>::Stream, CallError> {
+    let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
+    connected.flatten().map_err(|_| CallError::Unreachable)
+}
+
+async fn read_frame<N: Network>(connection: &mut Open<N::Stream>) -> Result<Bytes, CallError> {
     loop {
         match wire::split_frame(&mut connection.received, wire::FRAME_BYTES_MAX) {
             Ok(Some(frame)) => return Ok(frame),
-            Ok(None) => {
-                wire::make_room(&mut connection.received);
-                match connection.stream.read_buf(&mut connection.received).await {
-                    Ok(0) | Err(_) => return Err(CallError::Disconnected),
-                    Ok(_) => {}
-                }
-            }
+            Ok(None) => match receive::<N>(&mut connection.stream, &mut connection.received).await {
+                Ok(0) | Err(_) => return Err(CallError::Disconnected),
+                Ok(_) => {}
+            },
             Err(_) => return Err(CallError::Malformed),
         }
     }

@@ -2,18 +2,20 @@
 //!
 //! Everything is single-threaded and `!Send`. A platform hands out cheap clones of itself.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
 use std::net::IpAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
 
+use bytes::{Buf, BytesMut};
 use futures_util::FutureExt as _;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::id::Endpoint;
 use crate::storage::Disk;
 use crate::time::{Duration, Instant, Now};
-use crate::wire::{Part, Parts};
+use crate::wire::{Part, Parts, make_room};
 
 /// Sockets.
 pub trait Network: Clone + 'static {
@@ -50,6 +52,29 @@ pub trait Network: Clone + 'static {
         None
     }
 
+    /// Adds what has arrived to `buffer`, and says how many bytes; none if the other side has closed. A network whose bytes lie in
+    /// buffers already may put one of those in its place, and copy nothing.
+    fn poll_receive(
+        stream: &mut Self::Stream,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        make_room(buffer);
+        pin!(stream.read_buf(buffer)).poll(context)
+    }
+
+    /// Sends from the front of `buffer`, takes that out, and says how many bytes. Likewise, a network may take the buffer itself
+    /// and leave an empty one.
+    fn poll_send(
+        stream: &mut Self::Stream,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        let sent = ready!(Pin::new(stream).poll_write(context, buffer))?;
+        buffer.advance(sent);
+        Poll::Ready(Ok(sent))
+    }
+
     /// Sends an answer, part by part.
     ///
     /// # Errors
@@ -66,6 +91,29 @@ pub trait Network: Clone + 'static {
             Ok(())
         }
     }
+}
+
+/// Waits for [`Network::poll_receive`].
+pub(crate) fn receive<N: Network>(
+    stream: &mut N::Stream,
+    buffer: &mut BytesMut,
+) -> impl Future<Output = io::Result<usize>> {
+    poll_fn(|context| N::poll_receive(stream, context, buffer))
+}
+
+/// Sends all of `buffer`, and leaves it empty.
+pub(crate) fn send_all<N: Network>(
+    stream: &mut N::Stream,
+    buffer: &mut BytesMut,
+) -> impl Future<Output = io::Result<()>> {
+    poll_fn(|context| {
+        while !buffer.is_empty() {
+            if ready!(N::poll_send(stream, context, buffer))? == 0 {
+                return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
+            }
+        }
+        Poll::Ready(Ok(()))
+    })
 }
 
 /// Time, and the processor that work takes its time on.

@@ -198,27 +198,24 @@ pub fn encode_response_in_parts(
     room: &mut BytesMut,
 ) -> Parts {
     assert!(room.is_empty(), "a frame begins with its length");
-    encode_own_response_in_parts(
-        (key, version),
-        correlation,
-        (Duration::ZERO, None),
-        &mut response.clone(),
-        room,
-    )
+    let (api, response) = ((key, version), &mut response.clone());
+    if key == ApiKey::Fetch {
+        return encode_own_fetch_in_parts(version, correlation, Duration::ZERO, response, room);
+    }
+    encode_own_response(api, correlation, (Duration::ZERO, None), response, room);
+    Parts::new(room, Vec::new())
 }
 
-/// [`encode_response_in_parts`] for a caller that owns the response, which spares a copy. Frames that are in `room` come first.
-pub(crate) fn encode_own_response_in_parts(
-    (key, version): (ApiKey, i16),
+/// [`encode_response_in_parts`] for a caller that owns the answer to a fetch, which spares a copy. Frames that are in `room` come
+/// first.
+pub(crate) fn encode_own_fetch_in_parts(
+    version: i16,
     correlation: CorrelationId,
-    (wait, entries): (Duration, Option<Entries>),
+    wait: Duration,
     response: &mut Response,
     room: &mut BytesMut,
 ) -> Parts {
-    if key != ApiKey::Fetch {
-        encode_own_response((key, version), correlation, (wait, entries), response, room);
-        return Parts::new(room, Vec::new());
-    }
+    let key = ApiKey::Fetch;
     assert_eq!(key, response.key(), "a response must answer its request");
     assert!(supported_versions(key).contains(&version), "the version must be one we speak");
     let mut splices = Vec::new();

@@ -22,23 +22,29 @@ pub(super) struct Socket {
     pub(super) port: u16,
 }
 
-/// The buffers of messages that were read. The next message is written into the last of them, on whatever connection: that one
-/// is still in the processor's cache.
+/// One read takes so many bytes out of a socket, or as many as the reader has already. What it leaves is unread, and makes a
+/// close a reset.
+const READ_BYTES: usize = 16 * 1024;
+
+/// Buffers that readers are done with. A message travels in the buffer that it was written into, and its sender gets one of these.
 #[derive(Default)]
 pub(super) struct Spares(RefCell<Vec<BytesMut>>);
 
 impl Spares {
     const COUNT_MAX: usize = 16;
+    const BYTES_MIN: usize = 2 * 1024;
     const BYTES_MAX: usize = 16 * 1024;
 
     fn take(&self) -> BytesMut {
-        self.0.borrow_mut().pop().unwrap_or_default()
+        self.0.borrow_mut().pop().unwrap_or_else(|| BytesMut::with_capacity(Self::BYTES_MIN))
     }
 
+    /// Keeps an empty buffer, unless frames that were split off it still live.
     fn keep(&self, mut buffer: BytesMut) {
         let mut spares = self.0.borrow_mut();
-        if buffer.capacity() <= Self::BYTES_MAX && spares.len() < Self::COUNT_MAX {
-            buffer.clear();
+        // To ask for more than it has left makes it take back what was split off.
+        let is_whole = buffer.try_reclaim(buffer.capacity() + 1);
+        if is_whole && buffer.capacity() <= Self::BYTES_MAX && spares.len() < Self::COUNT_MAX {
             spares.push(buffer);
         }
     }
@@ -66,6 +72,14 @@ struct Incoming {
 }
 
 impl Incoming {
+    fn wait<T>(&mut self, context: &Context<'_>) -> Poll<T> {
+        if self.reader.as_ref().is_none_or(|reader| !reader.will_wake(context.waker())) {
+            self.reader = Some(context.waker().clone());
+        }
+        self.waits = true;
+        Poll::Pending
+    }
+
     fn wake_reader(&mut self) {
         if std::mem::take(&mut self.waits)
             && let Some(reader) = &self.reader
@@ -123,14 +137,14 @@ impl Flow {
         }
     }
 
-    /// Takes what the sender writes, as far as its socket has room, and says whether the network must be told.
+    /// Takes what the sender writes, as far as its socket has room.
     pub(super) fn write(
         &self,
         context: &Context<'_>,
         bytes: &[u8],
         room: usize,
         spares: &Spares,
-    ) -> Poll<(usize, bool)> {
+    ) -> Poll<usize> {
         let outgoing = &mut *self.outgoing.borrow_mut();
         let taken = bytes.len().min(room.saturating_sub(outgoing.bytes.len()));
         if taken == 0 && !bytes.is_empty() {
@@ -141,9 +155,25 @@ impl Flow {
             outgoing.bytes = spares.take();
         }
         outgoing.bytes.extend_from_slice(&bytes[..taken]);
-        let news = !outgoing.waits && !outgoing.listed && taken > 0;
+        Poll::Ready(taken)
+    }
+
+    /// Takes the sender's buffer and leaves another, unless something waits to be sent.
+    pub(super) fn take_whole(&self, buffer: &mut BytesMut, spares: &Spares) -> bool {
+        let outgoing = &mut *self.outgoing.borrow_mut();
+        let is_empty = outgoing.bytes.is_empty();
+        if is_empty {
+            outgoing.bytes = std::mem::replace(buffer, spares.take());
+        }
+        is_empty
+    }
+
+    /// Whether the network must be told of what was written. From then on it counts as told.
+    pub(super) fn has_news(&self) -> bool {
+        let outgoing = &mut *self.outgoing.borrow_mut();
+        let news = !outgoing.waits && !outgoing.listed && !outgoing.bytes.is_empty();
         outgoing.listed |= news;
-        Poll::Ready((taken, news))
+        news
     }
 
     /// Waits until the network has taken all that was written.
@@ -199,8 +229,8 @@ impl Flow {
         while let Some(mut message) = incoming.messages.pop_front() {
             let part = message.len().min(buffer.remaining());
             buffer.put_slice(&message[..part]);
-            if part < message.len() {
-                message.advance(part);
+            message.advance(part);
+            if !message.is_empty() {
                 incoming.messages.push_front(message);
                 break;
             }
@@ -208,13 +238,35 @@ impl Flow {
         }
         let read = buffer.filled().len() - before;
         if read == 0 && incoming.messages.is_empty() {
-            if incoming.reader.as_ref().is_none_or(|reader| !reader.will_wake(context.waker())) {
-                incoming.reader = Some(context.waker().clone());
-            }
-            incoming.waits = true;
-            return Poll::Pending;
+            return incoming.wait(context);
         }
         Poll::Ready(read)
+    }
+
+    /// Adds what has arrived to `buffer`; waits if there is nothing. A message takes the place of an empty buffer, and the pieces
+    /// of a large write are joined where they lie.
+    pub(super) fn receive(
+        &self,
+        context: &Context<'_>,
+        buffer: &mut BytesMut,
+        spares: &Spares,
+    ) -> Poll<usize> {
+        let incoming = &mut *self.incoming.borrow_mut();
+        let (mut read, most) = (0, READ_BYTES.max(buffer.len()));
+        while read < most
+            && let Some(mut message) = incoming.messages.pop_front()
+        {
+            if message.len() > most - read {
+                incoming.messages.push_front(message.split_off(most - read));
+            }
+            read += message.len();
+            if buffer.is_empty() {
+                spares.keep(std::mem::replace(buffer, message));
+            } else {
+                buffer.unsplit(message);
+            }
+        }
+        if read == 0 { incoming.wait(context) } else { Poll::Ready(read) }
     }
 
     /// Whether something has arrived that is unread.

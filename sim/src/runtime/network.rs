@@ -17,6 +17,7 @@
 use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::hint::cold_path;
 use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
@@ -200,11 +201,24 @@ impl Network {
 
     /// Takes what a process writes to its socket.
     pub(super) fn write(&self, flow: &Rc<Flow>, context: &Context<'_>, bytes: &[u8]) -> Poll<usize> {
-        let (taken, news) = ready!(flow.write(context, bytes, SEND_BUFFER_BYTES, &self.spares));
-        if news {
+        let taken = ready!(flow.write(context, bytes, SEND_BUFFER_BYTES, &self.spares));
+        self.note_written(flow);
+        Poll::Ready(taken)
+    }
+
+    /// The same without a copy, if the socket is empty and has room for all of `buffer`.
+    pub(super) fn take_whole(&self, flow: &Rc<Flow>, buffer: &mut BytesMut) -> bool {
+        let is_taken = buffer.len() <= SEND_BUFFER_BYTES && flow.take_whole(buffer, &self.spares);
+        if is_taken {
+            self.note_written(flow);
+        }
+        is_taken
+    }
+
+    fn note_written(&self, flow: &Rc<Flow>) {
+        if flow.has_news() {
             self.written.borrow_mut().push(Rc::clone(flow));
         }
-        Poll::Ready(taken)
     }
 
     /// Whether something waits to be sent.
@@ -221,6 +235,13 @@ impl Network {
             self.send_written(runtime, &flow, window);
         }
         self.written.replace(written);
+        if self.dirty.get() {
+            self.flush_stacks(runtime);
+        }
+    }
+
+    #[cold]
+    fn flush_stacks(&self, runtime: &Runtime) {
         while self.dirty.replace(false) {
             let mut outbox = self.outbox.take();
             if let Some(guard) = self.guard.borrow().as_ref() {
@@ -294,10 +315,26 @@ impl Network {
     /// Gives a process what has arrived at its socket. That may open the sender's window.
     pub(super) fn read(&self, flow: &Rc<Flow>, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<()> {
         let bytes = ready!(flow.read(context, buffer, &self.spares));
+        self.note_read(flow, bytes);
+        Poll::Ready(())
+    }
+
+    /// The same without a copy where that can be done. Says how many bytes.
+    pub(super) fn receive(
+        &self,
+        flow: &Rc<Flow>,
+        context: &Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<usize> {
+        let bytes = ready!(flow.receive(context, buffer, &self.spares));
+        self.note_read(flow, bytes);
+        Poll::Ready(bytes)
+    }
+
+    fn note_read(&self, flow: &Rc<Flow>, bytes: usize) {
         if flow.consumed(bytes as u64, self.links.borrow().window_bytes()) {
             self.written.borrow_mut().push(Rc::clone(flow));
         }
-        Poll::Ready(())
     }
 
     /// Ends a connection whose owner closes it with bytes unread, as Linux does: what the window keeps back is given up.
@@ -341,6 +378,7 @@ impl Network {
             let Some(in_flight) = transit.pop() else { return false };
             let (from, to) = (in_flight.flow.from.host, in_flight.flow.to.host);
             if in_flight.flow.barrier.get() > now {
+                cold_path();
                 let barrier = in_flight.flow.barrier.get();
                 transit.schedule(barrier, in_flight);
                 return true;
@@ -348,14 +386,17 @@ impl Network {
             if let Some(fault) = in_flight.flow.stalled.get()
                 && let Some((_, held)) = transit.stalls.get_mut(&fault)
             {
+                cold_path();
                 held.push(in_flight);
                 return true;
             }
             if self.links.borrow().is_blocked(from, to) {
+                cold_path();
                 transit.held.entry((from, to)).or_default().push(in_flight);
                 return true;
             }
             if runtime.status(to) == HostStatus::Dark {
+                cold_path();
                 transit.unanswered.entry(to).or_default().insert(in_flight.flow.key(), in_flight);
                 return true;
             }
@@ -381,6 +422,7 @@ impl Network {
     }
 
     /// Answers bytes that nobody will read with a reset, so that their sender does not go on for ever.
+    #[cold]
     fn refuse(&self, runtime: &Runtime, flow: &Rc<Flow>, unwanted: Bytes) {
         let closing = flow.is_closed() && !flow.is_gone() && self.transit.borrow().flows.is_current(flow);
         if closing {
@@ -393,6 +435,7 @@ impl Network {
         self.dirty.set(true);
     }
 
+    #[cold]
     fn arrive_at_stack(&self, runtime: &Runtime, packet: Packet, flow: &Rc<Flow>) {
         let Transport::Tcp(segment) = &packet.payload else { return };
         let flags = segment.flags;

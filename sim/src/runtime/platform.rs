@@ -4,7 +4,9 @@ use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::task::{Context, Poll};
 
+use bytes::BytesMut;
 use tribunal_engine::driver::{Network, Platform, Spawner};
 use tribunal_engine::id::Endpoint;
 
@@ -118,6 +120,22 @@ impl Network for SimNetwork {
         };
         let target = SocketAddr::new(address(target), endpoint.port);
         Connecting::new(Rc::clone(&self.runtime), self.host, target).await
+    }
+
+    fn poll_receive(
+        stream: &mut SimStream,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        stream.poll_receive(context, buffer)
+    }
+
+    fn poll_send(
+        stream: &mut SimStream,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        stream.poll_send(context, buffer)
     }
 }
 

@@ -8,15 +8,18 @@
 //! Between two hosts the stack opens and closes connections; bytes go through the connection's flows. The stack is
 //! asked when a flow has ended: it knows whether that was a FIN or a reset.
 
+use std::cell::Cell;
 use std::future::{Future, poll_fn};
+use std::hint::cold_path;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
-use std::cell::Cell;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use bytes::{Buf, BytesMut};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tribunal_engine::wire::make_room;
 use turmoil_net::shim::tokio::net::{TcpListener, TcpStream};
 
 use super::core::Runtime;
@@ -57,6 +60,48 @@ impl SimStream {
         Ok(Pin::new(self.inner.as_mut().expect("a stream has its socket until it is dropped")))
     }
 
+    /// The flow to read from, unless it is the stack that knows what a read is to answer.
+    fn incoming(&self) -> Option<&Rc<Flow>> {
+        let (_, incoming) = self.flows.as_ref()?;
+        (!incoming.ended.get() || incoming.is_unread()).then_some(incoming)
+    }
+
+    /// The same for writes.
+    fn outgoing(&self) -> Option<&Rc<Flow>> {
+        let (outgoing, incoming) = self.flows.as_ref()?;
+        (!self.shut && !incoming.is_gone()).then_some(outgoing)
+    }
+
+    /// A read that gets the sender's own buffer if it can.
+    pub(super) fn poll_receive(
+        &mut self,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        if let Some(incoming) = self.incoming() {
+            return self.runtime.network.receive(incoming, context, buffer).map(Ok);
+        }
+        cold_path();
+        make_room(buffer);
+        pin!(self.read_buf(buffer)).poll(context)
+    }
+
+    /// A write that gives the buffer away if it can.
+    pub(super) fn poll_send(
+        &mut self,
+        context: &mut Context<'_>,
+        buffer: &mut BytesMut,
+    ) -> Poll<io::Result<usize>> {
+        let length = buffer.len();
+        if self.outgoing().is_some_and(|outgoing| self.runtime.network.take_whole(outgoing, buffer)) {
+            return Poll::Ready(Ok(length));
+        }
+        cold_path();
+        let sent = ready!(Pin::new(self).poll_write(context, buffer))?;
+        buffer.advance(sent);
+        Poll::Ready(Ok(sent))
+    }
+
     fn read_from_stack(
         &mut self,
         context: &mut Context<'_>,
@@ -93,9 +138,7 @@ impl AsyncRead for SimStream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if let Some((_, incoming)) = &self.flows
-            && (!incoming.ended.get() || incoming.is_unread())
-        {
+        if let Some(incoming) = self.incoming() {
             return self.runtime.network.read(incoming, context, buffer).map(Ok);
         }
         self.read_from_stack(context, buffer)
@@ -108,15 +151,11 @@ impl AsyncWrite for SimStream {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        match &self.flows {
-            Some((outgoing, incoming)) if !self.shut && !incoming.is_gone() => {
-                self.runtime.network.write(outgoing, context, bytes).map(Ok)
-            }
-            _ => {
-                self.runtime.network.dirty.set(true);
-                self.socket()?.poll_write(context, bytes)
-            }
+        if let Some(outgoing) = self.outgoing() {
+            return self.runtime.network.write(outgoing, context, bytes).map(Ok);
         }
+        self.runtime.network.dirty.set(true);
+        self.socket()?.poll_write(context, bytes)
     }
 
     fn poll_write_vectored(

@@ -44,7 +44,7 @@ pub(super) async fn run<P: Platform>(
             Ok((stream, versions)) => {
                 shared.opened(versions);
                 let alarm = Alarm::new(platform.clock().clone());
-                let mut transfer = Transfer {
+                let mut transfer: Transfer<'_, P::Network, _> = Transfer {
                     stream,
                     shared: &shared,
                     alarm,
@@ -156,15 +156,15 @@ fn malformed(problem: impl ToString) -> ConnectionError {
 }
 
 /// An open connection.
-struct Transfer<'a, S, C: Clock> {
-    stream: S,
+struct Transfer<'a, N: Network, C: Clock> {
+    stream: N::Stream,
     shared: &'a Shared,
     alarm: Alarm<C>,
     writing: BytesMut,
     reading: BytesMut,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
+impl<N: Network, C: Clock> Transfer<'_, N, C> {
     /// Moves what can be moved. Ends with the reason why the connection is over.
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<ConnectionError> {
         // Only a signal that is not raised remembers whom to wake.
@@ -202,7 +202,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
                 // The emptied buffer goes back, so that two buffers serve for ever.
                 std::mem::swap(&mut self.writing, &mut state.outgoing);
             }
-            match pin!(self.stream.write_buf(&mut self.writing)).poll_now(context)? {
+            match if_ready(N::poll_send(&mut self.stream, context, &mut self.writing))? {
                 Some(0) => return Err(ConnectionError::Disconnected),
                 Some(count) => {
                     flush = true;
@@ -213,7 +213,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
         }
         if flush {
             // A flush that is pending is tried again with the next write; sockets flush at once.
-            pin!(self.stream.flush()).poll_now(context)?;
+            if_ready(Pin::new(&mut self.stream).poll_flush(context))?;
             self.complete_unanswered();
         }
         Ok(())
@@ -239,8 +239,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
 
     fn read(&mut self, context: &mut Context<'_>) -> Result<(), ConnectionError> {
         loop {
-            make_room(&mut self.reading);
-            match pin!(self.stream.read_buf(&mut self.reading)).poll_now(context)? {
+            match if_ready(N::poll_receive(&mut self.stream, context, &mut self.reading))? {
                 Some(0) => return Err(ConnectionError::Disconnected),
                 Some(_) => {}
                 None => return Ok(()),
@@ -278,17 +277,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin, C: Clock> Transfer<'_, S, C> {
     }
 }
 
-/// Polls a future of the socket once; it holds no state between polls.
-trait PollNow<T> {
-    fn poll_now(self, context: &mut Context<'_>) -> Result<Option<T>, ConnectionError>;
-}
-
-impl<T, F: Future<Output = io::Result<T>>> PollNow<T> for Pin<&mut F> {
-    fn poll_now(self, context: &mut Context<'_>) -> Result<Option<T>, ConnectionError> {
-        match self.poll(context) {
-            Poll::Ready(Ok(value)) => Ok(Some(value)),
-            Poll::Ready(Err(error)) => Err(io_error(error)),
-            Poll::Pending => Ok(None),
-        }
+/// What the socket gave, if it did not have to wait.
+fn if_ready<T>(polled: Poll<io::Result<T>>) -> Result<Option<T>, ConnectionError> {
+    match polled {
+        Poll::Ready(Ok(value)) => Ok(Some(value)),
+        Poll::Ready(Err(error)) => Err(io_error(error)),
+        Poll::Pending => Ok(None),
     }
 }

@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use futures_util::{FutureExt, select_biased};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 
 use self::open::Open;
 pub(super) use self::open::OpenRequests;
 use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
-use super::platform::{Clock, Network};
+use super::platform::{Clock, Network, receive, send_all};
 use crate::id::{ConnectionId, CorrelationId};
 use crate::machine::{Input, RequestContext};
 use crate::message::{ApiKey, Response};
@@ -80,7 +80,6 @@ impl<N: Network, C: Clock> Connection<N, C> {
             let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => {
-                    wire::make_room(&mut received);
                     if self.open.is_empty() {
                         self.read(&mut received).await?;
                     } else {
@@ -132,7 +131,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
     /// Reads more bytes, unless the other side has closed the connection or is silent for too long.
     async fn read(&mut self, received: &mut BytesMut) -> Result<(), End> {
         let end = self.alarm.now().after(self.idle_max);
-        match self.alarm.before(end, pin!(self.stream.read_buf(received))).await {
+        match self.alarm.before(end, pin!(receive::<N>(&mut self.stream, received))).await {
             Some(Ok(1..)) => Ok(()),
             _ => Err(None),
         }
@@ -145,7 +144,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 self.answer(reply).await?;
                 self.answer_until(OpenRequests::has_room, reply).await
             }
-            read = self.stream.read_buf(received).fuse() => match read {
+            read = receive::<N>(&mut self.stream, received).fuse() => match read {
                 Ok(1..) => Ok(()),
                 // A client that has closed only its own direction still reads.
                 _ => self.answer_until(OpenRequests::is_empty, reply).await.and(Err(None)),
@@ -168,7 +167,6 @@ impl<N: Network, C: Clock> Connection<N, C> {
     /// Takes the answers that have come and sends those that are due, in one write if it can.
     async fn answer(&mut self, reply: &mut BytesMut) -> Result<(), End> {
         let outcome = self.take_answers();
-        reply.clear();
         while let Some(parts) = self.encode_due(reply) {
             N::send_parts(&mut self.stream, parts).await.map_err(|error| {
                 // The reader did nothing wrong: the file is shorter than it was.
@@ -176,7 +174,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 ours.then(|| format!("the answer is cut short: {error}"))
             })?;
         }
-        self.stream.write_all(reply).await.map_err(|_| None)?;
+        send_all::<N>(&mut self.stream, reply).await.map_err(|_| None)?;
         outcome?;
         let wait = self.open.take_wait();
         if !wait.is_zero() {
@@ -204,11 +202,11 @@ impl<N: Network, C: Clock> Connection<N, C> {
         while let Some(Open { header, entries, mut response, .. }) = self.open.take_done() {
             let Some(response) = &mut response else { continue };
             let Heading { key, version, correlation } = header;
-            let (api, form) = ((key, version), (self.open.wait(), entries));
+            let wait = self.open.wait();
             if N::GATHERS && key == ApiKey::Fetch {
-                return Some(wire::encode_own_response_in_parts(api, correlation, form, response, reply));
+                return Some(wire::encode_own_fetch_in_parts(version, correlation, wait, response, reply));
             }
-            wire::encode_own_response(api, correlation, form, response, reply);
+            wire::encode_own_response((key, version), correlation, (wait, entries), response, reply);
         }
         None
     }

@@ -11,7 +11,7 @@ use crate::id::{CorrelationId, PartitionIndex, TopicId, TopicName};
 use crate::message::{ApiKey, FetchResponse, FetchedPartition, FetchedTopic, Response};
 use crate::time::Duration;
 use crate::wire::{
-    Part, Parts, encode_own_response_in_parts, encode_response, encode_response_in_parts, supported_versions,
+    Part, Parts, encode_own_fetch_in_parts, encode_response, encode_response_in_parts, supported_versions,
 };
 
 const CORRELATION: CorrelationId = CorrelationId(7);
@@ -102,11 +102,11 @@ fn records_in_a_file_lie_where_records_in_memory_would() {
         for version in supported_versions(ApiKey::Fetch) {
             assert_eq!(sent(in_parts(version, &in_file)), in_one_piece(version, &in_memory), "{version}");
             // A connection may have earlier answers ready.
-            let (mut room, form) = (in_one_piece(version, &in_memory), (Duration::ZERO, None));
-            let both = encode_own_response_in_parts(
-                (ApiKey::Fetch, version),
+            let mut room = in_one_piece(version, &in_memory);
+            let both = encode_own_fetch_in_parts(
+                version,
                 CORRELATION,
-                form,
+                Duration::ZERO,
                 &mut in_file.clone(),
                 &mut room,
             );

@@ -2,24 +2,6 @@
 
 use super::*;
 
-/// A server of one connection, which `serve` looks after.
-fn one_connection<F: Future<Output = ()> + 'static>(
-    settings: RuntimeSettings,
-    serve: impl FnOnce(SimPlatform, SimStream) -> F + 'static,
-) -> (Simulation, SimPlatform) {
-    let mut simulation = Simulation::new(1, settings);
-    let server = simulation.add_host("server", HostSettings::default());
-    let client = simulation.add_host("client", HostSettings::default());
-    let platform = simulation.platform(server);
-    simulation.spawn(server, "serve", async move {
-        let listener = platform.network().bind(&Endpoint::new("server", PORT)).await.expect("a free port");
-        let stream = platform.network().accept(&listener).await.expect("a client");
-        serve(platform.clone(), stream).await;
-    });
-    let platform = simulation.platform(client);
-    (simulation, platform)
-}
-
 #[test]
 fn a_server_learns_by_its_answer_that_the_client_has_closed() {
     let seen = Seen::default();

@@ -1,5 +1,6 @@
 //! What the runtime promises as a whole, on small clusters of echo servers.
 
+mod buffers;
 mod closing;
 mod determinism;
 mod faults;
@@ -46,6 +47,24 @@ fn echo_pair(seed: u64, settings: RuntimeSettings) -> (Simulation, HostId, HostI
     let client = simulation.add_host("client", HostSettings::default());
     serve(&simulation, server);
     (simulation, server, client)
+}
+
+/// A server of one connection, which `serve` looks after.
+fn one_connection<F: Future<Output = ()> + 'static>(
+    settings: RuntimeSettings,
+    serve: impl FnOnce(SimPlatform, SimStream) -> F + 'static,
+) -> (Simulation, SimPlatform) {
+    let mut simulation = Simulation::new(1, settings);
+    let server = simulation.add_host("server", HostSettings::default());
+    let client = simulation.add_host("client", HostSettings::default());
+    let platform = simulation.platform(server);
+    simulation.spawn(server, "serve", async move {
+        let listener = platform.network().bind(&Endpoint::new("server", PORT)).await.expect("a free port");
+        let stream = platform.network().accept(&listener).await.expect("a client");
+        serve(platform.clone(), stream).await;
+    });
+    let platform = simulation.platform(client);
+    (simulation, platform)
 }
 
 fn serve(simulation: &Simulation, server: HostId) {
