@@ -10,6 +10,7 @@ mod set;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Ordering;
 use std::{fmt, mem, slice, vec};
 
 pub(crate) use set::SortedSet;
@@ -20,18 +21,23 @@ const RUN_MAX: usize = 64;
 /// Entries in order.
 type Run<K, V> = Vec<(K, V)>;
 
-/// A map in the order of its keys.
+/// A map in the order of its keys. Each operation has a short way for a map of one run; the rest is out of its way.
 #[derive(Clone)]
 pub(crate) struct SortedMap<K, V> {
     /// Empty only if the map is.
     first: Run<K, V>,
-    /// None of them is empty.
-    others: Vec<Run<K, V>>,
-    length: usize,
+    /// In a box, so that a small map is small and quickly dropped.
+    others: Option<Box<Others<K, V>>>,
 }
 
-/// Where a key is or belongs: the run, counted from `first`, and the place in it.
-type Spot = (usize, usize);
+/// The runs behind the first.
+#[derive(Clone)]
+struct Others<K, V> {
+    /// One at least, and none of them is empty.
+    runs: Vec<Run<K, V>>,
+    /// The entries of all runs, with the first.
+    length: usize,
+}
 
 impl<K, V> Default for SortedMap<K, V> {
     fn default() -> Self {
@@ -41,21 +47,20 @@ impl<K, V> Default for SortedMap<K, V> {
 
 impl<K, V> SortedMap<K, V> {
     pub(crate) const fn new() -> Self {
-        SortedMap { first: Vec::new(), others: Vec::new(), length: 0 }
+        SortedMap { first: Vec::new(), others: None }
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.length
+        self.others.as_ref().map_or(self.first.len(), |others| others.length)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.length == 0
+        self.first.is_empty()
     }
 
     pub(crate) fn clear(&mut self) {
         self.first.clear();
-        self.others.clear();
-        self.length = 0;
+        self.others = None;
     }
 
     pub(crate) fn first(&self) -> Option<(&K, &V)> {
@@ -63,7 +68,10 @@ impl<K, V> SortedMap<K, V> {
     }
 
     pub(crate) fn pop_first(&mut self) -> Option<(K, V)> {
-        (!self.is_empty()).then(|| self.remove_at((0, 0)))
+        if self.is_empty() {
+            return None;
+        }
+        Some(if self.others.is_none() { take_out(&mut self.first, 0) } else { self.remove_at(0, 0) })
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
@@ -79,79 +87,75 @@ impl<K, V> SortedMap<K, V> {
     }
 
     pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
-        Walk { run: self.first.iter_mut(), others: self.others.iter_mut() }.map(|(_, value)| value)
+        let others = self.others.as_mut().map_or(&mut [][..], |others| &mut others.runs);
+        Walk { run: self.first.iter_mut(), others: others.iter_mut() }.map(|(_, value)| value)
     }
 
     /// Asks in the order of the keys.
     pub(crate) fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
-        self.length = 0;
-        for number in 0..=self.others.len() {
+        if self.is_empty() {
+            return;
+        }
+        let mut length = 0;
+        for number in 0..=self.others().len() {
             let run = self.run_mut(number);
             run.retain_mut(|(key, value)| keep(key, value));
-            self.length += run.len();
+            length += run.len();
         }
-        for number in (0..=self.others.len()).rev() {
-            if !self.others.is_empty() {
-                self.tidy(number);
-            }
+        if let Some(others) = &mut self.others {
+            others.length = length;
+            (0..=others.runs.len()).rev().for_each(|number| self.tidy(number));
         }
+    }
+
+    fn others(&self) -> &[Run<K, V>] {
+        self.others.as_ref().map_or(&[], |others| &others.runs)
     }
 
     fn entries(&self) -> Walk<slice::Iter<'_, Run<K, V>>> {
-        Walk { run: self.first.iter(), others: self.others.iter() }
+        Walk { run: self.first.iter(), others: self.others().iter() }
     }
 
-    fn run(&self, number: usize) -> &Run<K, V> {
-        number.checked_sub(1).map_or(&self.first, |other| &self.others[other])
-    }
-
+    /// Runs are counted from `first`.
     fn run_mut(&mut self, number: usize) -> &mut Run<K, V> {
-        match number.checked_sub(1) {
-            None => &mut self.first,
-            Some(other) => &mut self.others[other],
+        match (number.checked_sub(1), &mut self.others) {
+            (Some(other), Some(others)) => &mut others.runs[other],
+            _ => &mut self.first,
         }
     }
 
-    fn value_at(&mut self, (run, place): Spot) -> &mut V {
-        &mut self.run_mut(run)[place].1
-    }
-
-    /// Returns where the entry is then.
-    fn insert_at(&mut self, (number, place): Spot, key: K, value: V) -> Spot {
-        self.length += 1;
-        let run = self.run_mut(number);
-        if run.capacity() == 0 {
-            // Often the only one, and a `Vec` by itself makes room for four.
-            *run = vec![(key, value)];
-            return (number, place);
-        }
-        run.insert(place, (key, value));
-        if run.len() > RUN_MAX { self.cut((number, place)) } else { (number, place) }
-    }
-
-    /// Cuts the run of an entry in two. Returns where the entry is then.
+    /// Puts an entry into one of several runs, or into the only one that is full.
     #[cold]
-    fn cut(&mut self, (number, place): Spot) -> Spot {
+    fn insert_at(&mut self, number: usize, place: usize, entry: (K, V)) -> &mut V {
         const HALF: usize = RUN_MAX / 2;
+        let length = self.len() + 1;
         let run = self.run_mut(number);
-        let second = run.split_off(HALF);
-        run.shrink_to(RUN_MAX);
-        self.others.insert(number, second);
-        if place < HALF { (number, place) } else { (number + 1, place - HALF) }
+        run.insert(place, entry);
+        let second = (run.len() > RUN_MAX).then(|| {
+            let second = run.split_off(HALF);
+            run.shrink_to(RUN_MAX);
+            second
+        });
+        let is_in_second = second.is_some() && place >= HALF;
+        let others = self.others.get_or_insert_with(|| Box::new(Others { runs: Vec::new(), length }));
+        others.length = length;
+        if let Some(second) = second {
+            others.runs.insert(number, second);
+        }
+        let (number, place) = if is_in_second { (number + 1, place - HALF) } else { (number, place) };
+        &mut self.run_mut(number)[place].1
     }
 
-    fn remove_at(&mut self, (number, place): Spot) -> (K, V) {
-        self.length -= 1;
-        let run = self.run_mut(number);
-        // Most often it is the last one, and `remove` would make a call to move nothing.
-        let entry = if place + 1 == run.len() { run.swap_remove(place) } else { run.remove(place) };
-        if !self.others.is_empty() {
-            self.tidy(number);
-        }
+    /// Takes an entry out of one of several runs.
+    #[cold]
+    fn remove_at(&mut self, number: usize, place: usize) -> (K, V) {
+        let entry = take_out(self.run_mut(number), place);
+        self.others.iter_mut().for_each(|others| others.length -= 1);
+        self.tidy(number);
         entry
     }
 
-    /// One of several runs has lost entries. Each of thousands might keep its last one for ever, and room for all the others.
+    /// A run has lost entries. Each of thousands might keep its last one for ever, and room for all the others.
     #[cold]
     fn tidy(&mut self, number: usize) {
         let run = self.run_mut(number);
@@ -161,60 +165,115 @@ impl<K, V> SortedMap<K, V> {
             }
             return;
         }
+        let Some(others) = &mut self.others else { return };
         match number.checked_sub(1) {
-            None => self.first = self.others.remove(0),
-            Some(other) => drop(self.others.remove(other)),
+            None => self.first = others.runs.remove(0),
+            Some(other) => drop(others.runs.remove(other)),
         }
+        self.others.take_if(|others| others.runs.is_empty());
     }
 }
 
-impl<K: Ord, V> SortedMap<K, V> {
-    fn find(&self, key: &K) -> Result<Spot, Spot> {
-        let number = if self.others.is_empty() { 0 } else { self.run_of(key) };
-        let run = self.run(number);
-        // Unlike the search of slices this one stops at a key that is equal: names are dear to compare.
-        let (mut low, mut high) = (0, run.len());
-        while low < high {
-            let middle = low.midpoint(high);
-            match run[middle].0.cmp(key) {
-                std::cmp::Ordering::Less => low = middle + 1,
-                std::cmp::Ordering::Equal => return Ok((number, middle)),
-                std::cmp::Ordering::Greater => high = middle,
-            }
+/// Adds to a list that often has a single item. By itself a `Vec` makes room for four, and in a slower way.
+#[inline]
+pub(crate) fn push_sparingly<T>(items: &mut Vec<T>, item: T) -> &mut T {
+    if items.capacity() == 0 {
+        *items = Vec::with_capacity(1);
+    }
+    items.push_mut(item)
+}
+
+fn take_out<T>(run: &mut Vec<T>, place: usize) -> T {
+    // Most often it is the last one, and `remove` would make a call to move nothing.
+    if place + 1 == run.len() { run.swap_remove(place) } else { run.remove(place) }
+}
+
+/// Where a key is in a run, or belongs. Unlike the search of slices this one stops at a key that is equal: names are dear to compare.
+#[inline]
+fn search<K: Ord, V>(run: &[(K, V)], key: &K) -> Result<usize, usize> {
+    let (mut before, mut rest) = (0_usize, run);
+    while let Some((lower, [(middle, _), higher @ ..])) = rest.split_at_checked(rest.len() / 2) {
+        let place = before.wrapping_add(lower.len());
+        match middle.cmp(key) {
+            Ordering::Less => (before, rest) = (place.wrapping_add(1), higher),
+            Ordering::Equal => return Ok(place),
+            Ordering::Greater => rest = lower,
         }
-        Err((number, low))
+    }
+    Err(before)
+}
+
+impl<K: Ord, V> SortedMap<K, V> {
+    /// The number of the run where a key is or belongs.
+    #[cold]
+    #[inline(never)]
+    fn number_of(&self, key: &K) -> usize {
+        self.others().partition_point(|run| run[0].0 <= *key)
     }
 
+    #[cold]
     #[inline(never)]
-    fn run_of(&self, key: &K) -> usize {
-        self.others.partition_point(|run| run[0].0 <= *key)
+    fn one_of_several(&self, key: &K) -> &Run<K, V> {
+        self.number_of(key).checked_sub(1).map_or(&self.first, |other| &self.others()[other])
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn one_of_several_mut(&mut self, key: &K) -> &mut Run<K, V> {
+        self.run_mut(self.number_of(key))
+    }
+
+    #[inline]
+    fn run_of(&mut self, key: &K) -> &mut Run<K, V> {
+        if self.others.is_none() { &mut self.first } else { self.one_of_several_mut(key) }
+    }
+
+    /// Puts an entry at a place in the run of its key.
+    #[inline]
+    fn put(&mut self, place: usize, entry: (K, V)) -> &mut V {
+        if self.others.is_some() || self.first.len() >= RUN_MAX {
+            return self.insert_at(self.number_of(&entry.0), place, entry);
+        }
+        if place == self.first.len() {
+            return &mut push_sparingly(&mut self.first, entry).1;
+        }
+        &mut self.first.insert_mut(place, entry).1
     }
 
     pub(crate) fn contains_key(&self, key: &K) -> bool {
-        self.find(key).is_ok()
+        self.get(key).is_some()
     }
 
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
-        self.find(key).ok().map(|(run, place)| &self.run(run)[place].1)
+        let run = if self.others.is_none() { &self.first } else { self.one_of_several(key) };
+        Some(&run.get(search(run, key).ok()?)?.1)
     }
 
     pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.find(key).ok().map(|spot| self.value_at(spot))
+        let run = self.run_of(key);
+        let place = search(run, key).ok()?;
+        Some(&mut run.get_mut(place)?.1)
     }
 
     /// Returns the value that the key had.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        match self.find(&key) {
-            Ok(spot) => Some(mem::replace(self.value_at(spot), value)),
-            Err(spot) => {
-                self.insert_at(spot, key, value);
+        let run = self.run_of(&key);
+        match search(run, &key) {
+            Ok(place) => Some(mem::replace(&mut run[place].1, value)),
+            Err(place) => {
+                self.put(place, (key, value));
                 None
             }
         }
     }
 
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        self.find(key).ok().map(|spot| self.remove_at(spot).1)
+        let place = search(self.run_of(key), key).ok()?;
+        let (_, value) = match self.others {
+            None => take_out(&mut self.first, place),
+            Some(_) => self.remove_at(self.number_of(key), place),
+        };
+        Some(value)
     }
 
     /// The value of a key, which `make` makes if there is none.
@@ -222,8 +281,10 @@ impl<K: Ord, V> SortedMap<K, V> {
     where
         K: Clone,
     {
-        let spot = self.find(key).unwrap_or_else(|spot| self.insert_at(spot, key.clone(), make()));
-        self.value_at(spot)
+        match search(self.run_of(key), key) {
+            Ok(place) => &mut self.run_of(key)[place].1,
+            Err(place) => self.put(place, (key.clone(), make())),
+        }
     }
 
     pub(crate) fn get_or_default(&mut self, key: &K) -> &mut V
@@ -263,7 +324,8 @@ impl<K, V> IntoIterator for SortedMap<K, V> {
     type IntoIter = Walk<vec::IntoIter<Run<K, V>>>;
 
     fn into_iter(self) -> Self::IntoIter {
-        Walk { run: self.first.into_iter(), others: self.others.into_iter() }
+        let others = self.others.map(|others| others.runs).unwrap_or_default();
+        Walk { run: self.first.into_iter(), others: others.into_iter() }
     }
 }
 

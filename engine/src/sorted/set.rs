@@ -27,6 +27,10 @@ impl<T> SortedSet<T> {
         self.0.is_empty()
     }
 
+    pub(crate) fn clear(&mut self) {
+        self.0.clear();
+    }
+
     pub(crate) fn first(&self) -> Option<&T> {
         self.0.first().map(|(element, ())| element)
     }

@@ -80,7 +80,7 @@ fn an_entry_that_fills_a_run_is_found_wherever_the_run_is_cut() {
 fn no_change_moves_more_than_one_run() {
     let map: SortedMap<u32, ()> = (0..10_000).map(|key| (key * 7_919 % 10_000, ())).collect();
     assert_eq!(map.len(), 10_000);
-    assert!(map.others.iter().chain([&map.first]).all(|run| (RUN_MAX / 2..=RUN_MAX).contains(&run.len())));
+    assert!(map.others().iter().chain([&map.first]).all(|run| (RUN_MAX / 2..=RUN_MAX).contains(&run.len())));
 }
 
 #[test]
@@ -92,6 +92,6 @@ fn runs_that_lose_most_of_their_entries_give_back_their_memory() {
     }
     at_once.retain(|key, ()| key % 32 == 0);
     for map in [one_by_one, at_once] {
-        assert!(map.others.iter().map(Vec::capacity).sum::<usize>() <= 4 * map.len());
+        assert!(map.others().iter().map(Vec::capacity).sum::<usize>() <= 4 * map.len());
     }
 }
