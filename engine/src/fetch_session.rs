@@ -6,10 +6,12 @@
 //! before it was said is never said. As soon as `told` is in doubt (an error, a reply that never came) the session is
 //! given up, and the next request says everything anew. When to fetch, and from where in a log, is decided by its owner.
 
+use std::hint::cold_path;
+
 use crate::error::ErrorCode;
-use crate::id::{PartitionIndex, TopicId, TopicName, TopicPartition};
+use crate::id::{TopicId, TopicPartition};
 use crate::message::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
-use crate::sorted::SortedMap;
+use crate::sorted::{SortedMap, push_sparingly};
 
 /// What is asked of a partition, and of which topic under its name.
 pub(crate) type Asked = (TopicId, FetchPartition);
@@ -88,15 +90,15 @@ impl FetchSession {
 
     /// Adds to a request what changed since the last one.
     pub(crate) fn complete(&mut self, request: FetchRequest) -> FetchRequest {
-        type Topic = (TopicId, Option<TopicName>);
         if self.must_be_whole() {
+            cold_path();
             self.epoch = FetchRequest::INITIAL_EPOCH;
             for (partition, asked) in std::mem::take(&mut self.told) {
                 self.changes.get_or_insert_with(&partition, || Some(asked));
             }
         }
-        let mut topics: SortedMap<Topic, Vec<FetchPartition>> = SortedMap::new();
-        let mut forgotten: SortedMap<Topic, Vec<PartitionIndex>> = SortedMap::new();
+        let (mut topics, mut forgotten_topics) = (Vec::<FetchTopic>::new(), Vec::<ForgottenTopic>::new());
+        // In the order of the partitions, so those of one topic follow each other.
         while let Some((partition, asked)) = self.changes.pop_first() {
             let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
             let before = match &asked {
@@ -105,23 +107,25 @@ impl FetchSession {
             };
             let topic = asked.as_ref().map(|(topic, _)| *topic);
             // A topic of this name that is there no more is taken out, whatever took its place.
-            if let Some((before, _)) = before.filter(|(before, _)| Some(*before) != topic) {
-                forgotten.get_or_default(&(before, name.clone())).push(index);
+            if let Some((id, _)) = before.filter(|(before, _)| Some(*before) != topic) {
+                match forgotten_topics.last_mut() {
+                    Some(last) if last.id == id && last.name == name => last.partitions.push(index),
+                    _ => forgotten_topics.push(ForgottenTopic {
+                        name: name.clone(),
+                        id,
+                        partitions: vec![index],
+                    }),
+                }
             }
-            if let Some((topic, fetch)) = asked {
-                topics.get_or_default(&(topic, name)).push(fetch);
+            let Some((id, fetch)) = asked else { continue };
+            match topics.last_mut() {
+                Some(last) if last.id == id && last.name == name => last.partitions.push(fetch),
+                _ => _ = push_sparingly(&mut topics, FetchTopic { name, id, partitions: vec![fetch] }),
             }
         }
-        let topics = topics.into_iter().map(|((id, name), partitions)| FetchTopic { name, id, partitions });
-        let forgotten_topics =
-            forgotten.into_iter().map(|((id, name), partitions)| ForgottenTopic { name, id, partitions });
-        FetchRequest {
-            session_id: self.id,
-            session_epoch: self.epoch,
-            topics: topics.collect(),
-            forgotten_topics: forgotten_topics.collect(),
-            ..request
-        }
+        topics.sort_by_key(|topic| topic.id);
+        forgotten_topics.sort_by_key(|topic| topic.id);
+        FetchRequest { session_id: self.id, session_epoch: self.epoch, topics, forgotten_topics, ..request }
     }
 
     /// Takes in what an answer says about the session.
@@ -146,6 +150,7 @@ mod tests {
     use super::*;
     use crate::epoch::LeaderEpoch;
     use crate::id::NodeId;
+    use crate::id::PartitionIndex;
     use crate::offset::Offset;
 
     const TOPIC: TopicId = TopicId(uuid::Uuid::from_u128(7));

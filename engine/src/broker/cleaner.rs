@@ -4,6 +4,8 @@
 //! until none does; then the broker looks again after `log.cleaner.backoff.ms`. A broker without a compacted topic never
 //! looks. Every replica is compacted by its own broker, leader or not.
 
+use std::hint::cold_path;
+
 use super::Broker;
 use crate::id::TopicPartition;
 use crate::log::{CompactionBuffers, LogIo};
@@ -55,6 +57,7 @@ impl Broker {
         if self.cleaner.next.is_none_or(|next| now.mono < next) {
             return;
         }
+        cold_path();
         self.cleaner.next = None;
         let needs = self.replicas.values().filter_map(|replica| {
             let need = replica.compaction_need(now.wall)?;

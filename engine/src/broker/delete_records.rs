@@ -8,6 +8,7 @@
 //! Only what lies below the high watermark can be deleted.
 
 use std::collections::BTreeMap;
+use std::hint::cold_path;
 
 use super::parked::{ParkId, Parked};
 use super::{Broker, Marks};
@@ -92,6 +93,7 @@ impl Broker {
     /// Looks at this partition in every request that waits for it. A request may have thousands of others.
     pub(super) fn release_deletions(&mut self, partition: &TopicPartition, effects: &mut Effects) {
         for id in self.deletions.waiting_on(partition) {
+            cold_path();
             let Some(Waiting { answers, open, .. }) = self.deletions.get_mut(id) else { continue };
             let Some(&(place, before)) = open.get(partition) else { continue };
             let low_watermark = match self.replicas.get(partition) {
@@ -120,6 +122,7 @@ impl Broker {
 
     pub(super) fn expire_deletions(&mut self, now: Now, effects: &mut Effects) {
         while let Some(id) = self.deletions.expired(now.mono) {
+            cold_path();
             self.answer_deletion(id, effects);
         }
     }

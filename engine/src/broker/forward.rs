@@ -8,6 +8,7 @@
 //! Requests are sent one after the other, on a connection of their own: however long the controller takes, heartbeats do not wait.
 
 use std::collections::VecDeque;
+use std::hint::cold_path;
 
 use super::query::with_loggers;
 use super::{Broker, Call};
@@ -90,6 +91,7 @@ impl Broker {
             return;
         }
         let Some(forwarded) = self.forwarding.waiting.pop_front() else { return };
+        cold_path();
         self.forwarding.pause_until = None;
         (self.forwarding.is_sent, self.forwarding.asker) = (true, Some(forwarded.context.connection));
         let request = forwarded.request.clone();

@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
+use std::hint::cold_path;
 
 use bytes::Bytes;
 
@@ -407,6 +408,7 @@ impl Broker {
         if S::shards(self).next.is_none_or(|at| at > now.mono) {
             return;
         }
+        cold_path();
         let hosted: Vec<PartitionIndex> = S::shards(self).hosted.keys().copied().collect();
         for index in hosted {
             while let Some(hosted) = S::shards(self).hosted.get_mut(&index)

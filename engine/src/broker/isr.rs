@@ -4,6 +4,7 @@
 //! `AlterPartitionManager`): after a restart every follower of a broker comes back into sync in the same moment.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hint::cold_path;
 
 use super::{Broker, Call};
 use crate::epoch::BrokerEpoch;
@@ -56,6 +57,7 @@ impl IsrChecks {
 impl Broker {
     pub(super) fn check_isr(&mut self, now: Now, effects: &mut Effects) {
         if self.isr.next_check.is_some_and(|at| at <= now.mono) {
+            cold_path();
             self.isr.next_check = Some(now.mono.after(self.settings.config.replica_lag_time_max / 2));
             for partition in self.unsettled() {
                 if let Some(replica) = self.replicas.get_mut(&partition) {
@@ -65,6 +67,7 @@ impl Broker {
             }
         }
         if self.isr.retry_at.is_some_and(|at| at <= now.mono) {
+            cold_path();
             self.isr.retry_at = None;
             self.send_proposals(effects);
         }

@@ -5,6 +5,8 @@
 //! any more makes the broker register anew. A broker whose disk failed asks to be fenced: it has one log directory, and
 //! Kafka's broker halts when its last one is gone.
 
+use std::hint::cold_path;
+
 use super::{Broker, Call};
 use crate::epoch::BrokerEpoch;
 use crate::error::ErrorCode;
@@ -103,6 +105,7 @@ impl Broker {
         if self.lifecycle.in_flight || now.mono < self.lifecycle.next {
             return;
         }
+        cold_path();
         let controller = self.controller().0;
         if let Some((_, since)) = self.lifecycle.unanswered.take_if(|(silent, _)| *silent != controller)
             && self.settings.variant.controller_change == ControllerChange::AfterFailure

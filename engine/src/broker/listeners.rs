@@ -2,6 +2,8 @@
 //!
 //! Handlers know one address of each broker, the one that brokers use. It is replaced here, in the answers that have one.
 
+use std::hint::cold_path;
+
 use super::Broker;
 use crate::error::ErrorCode;
 use crate::id::NodeId;
@@ -12,11 +14,13 @@ use crate::message::{MetadataBroker, Response};
 const KNOWS_LISTENERS: i16 = 6;
 
 impl Broker {
+    #[inline]
     pub(super) fn readdress(&self, effects: &mut Effects) {
         let listeners = &self.settings.config.other_listeners;
         if listeners.is_empty() {
             return;
         }
+        cold_path();
         for (context, response) in effects.responses_mut() {
             if let Some((name, _)) =
                 context.connection.other_listener().and_then(|index| listeners.get(index))

@@ -7,6 +7,7 @@
 //! equals the interval is synced at every second look. Both are as in Kafka.
 
 use std::collections::BTreeMap;
+use std::hint::cold_path;
 
 use super::{Broker, DiskWait, Marks};
 use crate::id::TopicPartition;
@@ -75,6 +76,7 @@ fn is_due(next: &mut Option<Instant>, now: Instant, interval: Duration) -> bool 
     }
     let due = next.is_some_and(|at| at <= now);
     if due || next.is_none() {
+        cold_path();
         *next = Some(now.after(interval));
     }
     due

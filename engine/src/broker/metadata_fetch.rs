@@ -4,6 +4,7 @@
 //! applied as a whole, and each partition it touches once, in its last state (Kafka's merged delta).
 
 use std::collections::BTreeSet;
+use std::hint::cold_path;
 
 use super::metadata_noted::Noted;
 use super::{Broker, Call, Gone};
@@ -77,6 +78,7 @@ impl Broker {
         if in_flight || has_ended || now.mono < pause_until {
             return;
         }
+        cold_path();
         self.metadata_fetch.in_flight = true;
         let request = match &self.metadata_fetch.snapshot {
             Some(snapshot) => {

@@ -7,6 +7,7 @@
 //!
 //! [`QuorumMemory::CommittedNoted`]: crate::variant::QuorumMemory::CommittedNoted
 
+use std::hint::cold_path;
 use std::sync::Arc;
 
 use super::{Broker, DiskWait};
@@ -209,6 +210,7 @@ impl Broker {
     fn write_metadata_note(&mut self, now: Instant, wait: DiskWait, effects: &mut Effects) {
         let noted = &mut self.metadata_fetch.noted;
         let Some(content) = noted.note.write(now, noted.end()) else { return };
+        cold_path();
         let token = self.disk_token();
         self.disk.insert(token, wait);
         let op = DiskOp::Replace { file: file(), content };

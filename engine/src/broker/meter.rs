@@ -31,7 +31,7 @@ pub(super) struct Meter(VecDeque<Sample>);
 
 impl Meter {
     pub(super) fn forget_old(&mut self, now: Instant, windows: Windows) {
-        self.0.retain(|sample| now.since(sample.last) < windows.whole());
+        while self.0.pop_front_if(|oldest| now.since(oldest.last) >= windows.whole()).is_some() {}
     }
 
     pub(super) fn record(&mut self, now: Instant, bytes: u64, windows: Windows) {

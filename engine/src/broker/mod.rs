@@ -50,6 +50,7 @@ mod whole_logs;
 mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hint::cold_path;
 use std::sync::Arc;
 
 pub use self::checkpoints::HighWatermarks;
@@ -190,7 +191,9 @@ pub struct Broker {
     auto_creation: auto_create::AutoCreation,
     calls: SortedMap<CallToken, Call>,
     disk: SortedMap<DiskToken, DiskWait>,
-    gathered: BTreeMap<TopicPartition, writing::Gathered>,
+    gathered: SortedMap<TopicPartition, writing::Gathered>,
+    /// Empty, with room for the operations of the next append.
+    spare_io: LogIo,
     next_token: u64,
 }
 
@@ -234,7 +237,8 @@ impl Broker {
             auto_creation: auto_create::AutoCreation::default(),
             calls: SortedMap::new(),
             disk: SortedMap::new(),
-            gathered: BTreeMap::new(),
+            gathered: SortedMap::new(),
+            spare_io: LogIo::default(),
             next_token: 0,
         }
     }
@@ -300,9 +304,9 @@ impl Broker {
     ) {
         // While no broker is unfenced metadata names none, and a client that believes it has nobody to ask again: librdkafka
         // waits for minutes. Kafka keeps its port closed until the broker is unfenced.
-        self.has_opened |= self.serves();
-        let is_fenced = self.image.brokers().get(&self.settings.node).is_none_or(|known| known.fenced);
-        let leaves = self.shutdown.is_wanted() && is_fenced;
+        self.has_opened = self.has_opened || self.serves();
+        let is_fenced = || self.image.brokers().get(&self.settings.node).is_none_or(|known| known.fenced);
+        let leaves = self.shutdown.is_wanted() && is_fenced();
         if (!self.has_opened || leaves) && !matches!(request, Request::ApiVersions(_)) {
             let reason = if leaves { STOPPING } else { STARTING };
             return effects.push(Effect::Close { connection: context.connection, reason });
@@ -312,6 +316,25 @@ impl Broker {
             let all = self.image.topics().iter().map(|(name, topic)| (name, topic.id));
             context.topic_ids = Some(Arc::new(TopicIds::replace(&mut request, name_of, all)));
         }
+        match request {
+            Request::Produce(request) => {
+                self.note_written(now.mono, &context, &request, effects);
+                self.on_produce(now, context, request, effects);
+            }
+            Request::Fetch(request) => self.on_fetch(now, context, request, effects),
+            request => self.on_other_request(now, context, request, effects),
+        }
+    }
+
+    /// All but those that carry records, whose way stays short without this.
+    #[inline(never)]
+    fn on_other_request(
+        &mut self,
+        now: Now,
+        context: RequestContext,
+        request: Request,
+        effects: &mut Effects,
+    ) {
         match request {
             Request::ApiVersions(request) => {
                 let reached = Reached {
@@ -332,11 +355,6 @@ impl Broker {
                 self.auto_create(&request, effects);
                 effects.respond(&context, self.metadata_response(&request).into());
             }
-            Request::Produce(request) => {
-                self.note_written(now.mono, &context, &request, effects);
-                self.on_produce(now, context, request, effects);
-            }
-            Request::Fetch(request) => self.on_fetch(now, context, request, effects),
             Request::DeleteRecords(request) => self.on_delete_records(now, context, request, effects),
             Request::ListOffsets(request) => self.on_list_offsets(context, &request, effects),
             Request::OffsetForLeaderEpoch(request) => {
@@ -445,6 +463,7 @@ impl Broker {
     }
 
     /// The log of a partition cannot be written, is not there any more, or cannot be read by its coordinator.
+    #[cold]
     fn fail_replica(&mut self, now: Now, partition: &TopicPartition, effects: &mut Effects) {
         let Some(replica) = self.replicas.get_mut(partition) else { return };
         let before = Marks::of(replica);
@@ -701,6 +720,7 @@ impl Machine for Broker {
             Input::Reply { token, outcome } => self.on_reply(now, token, outcome, effects),
             Input::Disk { token, outcome } => self.on_disk(now, token, outcome, effects),
             Input::Closed { connection } => {
+                cold_path();
                 self.produces.forget(connection);
                 self.deletions.forget(connection);
                 self.forwarding.forget(connection);

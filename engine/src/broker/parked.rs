@@ -18,7 +18,7 @@ pub(super) struct ParkId(u64);
 struct Entry<T> {
     content: T,
     connection: ConnectionId,
-    place: PlaceId,
+    place: Option<PlaceId>,
     deadline: Option<Instant>,
 }
 
@@ -69,13 +69,28 @@ impl<T> Parked<T> {
         mut partitions: Vec<TopicPartition>,
         deadline: Instant,
     ) -> ParkId {
-        let id = self.next;
-        self.next = ParkId(id.0 + 1);
         if !partitions.is_sorted_by(|one, next| one < next) {
             partitions.sort_unstable();
             partitions.dedup();
         }
-        let place = self.place(connection, partitions, id);
+        let place = self.place(connection, partitions, self.next);
+        self.add(connection, content, Some(place), deadline)
+    }
+
+    /// The same for an entry that is never found by a partition.
+    pub(super) fn park_apart(&mut self, connection: ConnectionId, content: T, deadline: Instant) -> ParkId {
+        self.add(connection, content, None, deadline)
+    }
+
+    fn add(
+        &mut self,
+        connection: ConnectionId,
+        content: T,
+        place: Option<PlaceId>,
+        deadline: Instant,
+    ) -> ParkId {
+        let id = self.next;
+        self.next = ParkId(id.0 + 1);
         self.deadlines.insert((deadline, id));
         self.entries.insert(id, Entry { content, connection, place, deadline: Some(deadline) });
         id
@@ -117,7 +132,7 @@ impl<T> Parked<T> {
 
     /// The entry waits for one more partition.
     pub(super) fn join(&mut self, id: ParkId, partition: &TopicPartition) {
-        let Some(name) = self.entries.get(&id).map(|entry| entry.place) else { return };
+        let Some(name) = self.entries.get(&id).and_then(|entry| entry.place) else { return };
         let Some(place) = self.places.get_mut(&name) else { return };
         if let Err(at) = place.partitions.binary_search(partition) {
             place.partitions.insert(at, partition.clone());
@@ -161,7 +176,9 @@ impl<T> Parked<T> {
         if let Some(deadline) = deadline {
             self.deadlines.remove(&(deadline, id));
         }
-        if let Some(place) = self.places.get_mut(&left) {
+        if let Some(left) = left
+            && let Some(place) = self.places.get_mut(&left)
+        {
             place.occupant = None;
             let before = self.vacant.insert(connection, left);
             before.into_iter().for_each(|before| self.remove_place(before));
@@ -170,6 +187,7 @@ impl<T> Parked<T> {
     }
 
     /// The entry whose deadline came first, if it is `now` or has passed.
+    #[inline]
     pub(super) fn expired(&self, now: Instant) -> Option<ParkId> {
         self.deadlines.first().filter(|(deadline, _)| *deadline <= now).map(|(_, id)| *id)
     }
@@ -207,7 +225,8 @@ impl<T> Parked<T> {
         let limited = self.entries.values().filter(|entry| entry.deadline.is_some()).count();
         assert_eq!(limited, self.deadlines.len(), "a parked reply has one deadline at most");
         let occupied = self.places.values().filter(|place| place.occupant.is_some()).count();
-        assert_eq!(self.entries.len(), occupied, "every parked reply has a place");
+        let placed = self.entries.values().filter(|entry| entry.place.is_some()).count();
+        assert_eq!(placed, occupied, "every parked reply is at its place");
         assert_eq!(self.places.len(), occupied + self.vacant.len(), "a place is empty and kept for nobody");
         assert!(
             self.places.is_empty() <= self.by_partition.is_empty(),

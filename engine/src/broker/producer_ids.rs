@@ -7,6 +7,7 @@
 //! A producer with a `transactional.id` gets its id from the coordinator of its transactions.
 
 use std::collections::VecDeque;
+use std::hint::cold_path;
 
 use super::{Broker, Call};
 use crate::error::ErrorCode;
@@ -220,6 +221,7 @@ impl Broker {
         if now.mono < due {
             return;
         }
+        cold_path();
         self.producer_ids.next_expiration = Some(now.mono.after(interval));
         for (_, replica) in self.replicas.iter_mut() {
             replica.expire_producers(now.wall, config.producer_id_expiration);

@@ -6,16 +6,17 @@
 //! is given all its partitions in one call. A fetch carries what moved since the last one (`fetch_session`, KIP-227), so that
 //! its cost does not grow with the partitions that stand still.
 
+use std::hint::cold_path;
+
 use super::{Broker, Call, Marks};
 use crate::error::ErrorCode;
 use crate::fetch_session::FetchSession;
 use crate::id::{NodeId, TopicId, TopicPartition};
-use crate::log::LogIo;
 use crate::machine::{CallError, CallToken, Effect, Effects, Lane, Wakeup};
 use crate::message::{FetchRequest, FetchedPartition, Response};
 use crate::replica::{FetchPosition, Follower, Replica};
 use crate::sorted::{SortedMap, SortedSet};
-use crate::time::{Instant, Now};
+use crate::time::{Instant, Now, earliest};
 
 /// The conversations with leaders.
 #[derive(Debug, Default)]
@@ -59,9 +60,14 @@ impl Default for Fetcher {
 
 impl Replication {
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        let idle = self.fetchers.values().filter(|fetcher| fetcher.asked.is_none());
-        let paused = |fetcher: &Fetcher| Some(fetcher.pause_until).filter(|at| *at > Instant::START);
-        idle.filter_map(|fetcher| paused(fetcher).or(fetcher.resume_at)).min().map(|at| (at, Wakeup::Retry))
+        let mut first = None;
+        for fetcher in self.fetchers.values() {
+            if fetcher.asked.is_none() {
+                let paused = Some(fetcher.pause_until).filter(|at| *at > Instant::START);
+                first = earliest(first, paused.or(fetcher.resume_at));
+            }
+        }
+        first.map(|at| (at, Wakeup::Retry))
     }
 
     /// The partition follows `leader` from now on, or nobody. Returns whom it followed before, if that changed.
@@ -135,6 +141,7 @@ impl Broker {
         }
     }
 
+    #[inline(never)]
     fn replicate_from(&mut self, now: Now, leader: NodeId, effects: &mut Effects) {
         let (Some(endpoint), Some(replica_epoch)) = (self.endpoint(leader), self.lifecycle.broker_epoch())
         else {
@@ -202,6 +209,7 @@ impl Broker {
 
     /// Nothing can be asked of this leader now: it is looked at again when the first pause of a partition ends, or
     /// before that if a partition has written or another one follows it.
+    #[cold]
     fn wait_for_pauses(&mut self, now: Now, leader: NodeId) {
         let followed = self.replication.followed.get(&leader).into_iter().flat_map(SortedSet::iter);
         let followers = followed.filter_map(|partition| self.replicas.get(partition)?.follower());
@@ -266,7 +274,7 @@ impl Broker {
         let before = Marks::of(replica);
         let backoff = self.settings.config.replica_fetch_backoff;
         let bytes = fetched.records.len();
-        let mut io = LogIo::default();
+        let mut io = std::mem::take(&mut self.spare_io);
         replica.on_fetched(now, position, fetched, backoff, &mut io, effects);
         self.submit(&partition, io, effects);
         self.note_copied(now.mono, |throttles| &mut throttles.follower, &partition, bytes);
@@ -277,6 +285,7 @@ impl Broker {
     fn end_pauses(&mut self, now: Now) {
         let due = self.replication.next_wakeup().is_some_and(|(at, _)| at <= now.mono);
         if due {
+            cold_path();
             for fetcher in self.replication.fetchers.values_mut() {
                 if fetcher.pause_until <= now.mono {
                     fetcher.pause_until = Instant::START;

@@ -101,6 +101,7 @@ impl Broker {
     }
 
     /// A step of a broker that serves nobody any more: only its writes still end.
+    #[cold]
     pub(super) fn step_closed(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
             Input::Request { context, .. } => {
@@ -153,6 +154,7 @@ impl Broker {
     }
 
     /// Every log is on disk: says so, if it is true.
+    #[cold]
     fn mark(&mut self, failed: bool, effects: &mut Effects) {
         // One that does not follow the metadata has an epoch that means something else to its own.
         let is_known = !failed && !self.metadata_fetch.noted.refuses();
@@ -171,6 +173,7 @@ impl Broker {
     }
 
     /// From here on nobody is served; every log is made durable.
+    #[cold]
     pub(super) fn close(&mut self, by_controller: bool, effects: &mut Effects) {
         effects.note(Event::ShutdownGranted { broker: self.settings.node, by_controller });
         // What the disk did not take is not in the logs, whatever their ends say.

@@ -10,20 +10,19 @@
 //!
 //! With [`LeaderStart::AtOnce`](crate::variant::LeaderStart) nothing is ever on its way.
 
-use std::collections::BTreeMap;
-
 use super::Broker;
 use crate::id::TopicPartition;
 use crate::log::LogCompletion;
+use crate::sorted::SortedMap;
 use crate::storage::DiskToken;
 
 /// The syncs of leader epochs that are under way.
 #[derive(Debug, Default)]
 pub(super) struct TakingOver {
     /// In their order, which is that of the names. Kafka's is that of a hash map.
-    syncs: BTreeMap<DiskToken, TopicPartition>,
+    syncs: SortedMap<DiskToken, TopicPartition>,
     /// The last one of each partition.
-    last: BTreeMap<TopicPartition, DiskToken>,
+    last: SortedMap<TopicPartition, DiskToken>,
 }
 
 impl TakingOver {
@@ -46,7 +45,7 @@ impl TakingOver {
 
     /// True while Kafka would not have come to this partition yet.
     pub(super) fn waits(&self, partition: &TopicPartition) -> bool {
-        let first = self.syncs.first_key_value().map(|(token, _)| token);
+        let first = self.syncs.first().map(|(token, _)| token);
         self.last.get(partition).is_some_and(|token| Some(token) != first)
     }
 

@@ -21,19 +21,23 @@ pub(super) struct Gathered {
 }
 
 impl Broker {
-    pub(super) fn submit(&mut self, partition: &TopicPartition, io: LogIo, effects: &mut Effects) {
-        for (op, completion, turn) in io.into_operations() {
+    pub(super) fn submit(&mut self, partition: &TopicPartition, mut io: LogIo, effects: &mut Effects) {
+        if io.is_empty() {
+            return;
+        }
+        io.take_each(|op, completion, turn| {
             if turn == Turn::Gathering
                 && let Some(gathered) = self.gathered.get_mut(partition)
                 && gathered.bytes + op.bytes() <= GATHERED_BYTES_MAX
             {
                 gathered.bytes += op.bytes();
                 gathered.appends.join(op, completion);
-                continue;
+                return;
             }
             self.write_gathered(partition, Turn::InOrder, effects);
             self.hand_over(partition, (op, completion), turn, effects);
-        }
+        });
+        self.spare_io = io;
     }
 
     /// An operation of a log has ended: what was gathered behind it is next, unless it has failed and left a hole.
@@ -82,7 +86,7 @@ impl Broker {
 
     /// Whatever is gathered waits for something that will end.
     pub(super) fn writing_invariants(&self) {
-        for (partition, Gathered { behind, .. }) in &self.gathered {
+        for (partition, Gathered { behind, .. }) in self.gathered.iter() {
             let waits = matches!(self.disk.get(behind), Some(DiskWait::Log(of, _)) if of == partition);
             assert!(waits, "{partition}: appends are gathered behind nothing");
         }

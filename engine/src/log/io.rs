@@ -121,13 +121,20 @@ impl LogIo {
         self.pending.drain(..)
     }
 
-    /// All operations in order, each with its turn.
-    pub(crate) fn into_operations(self) -> impl Iterator<Item = (DiskOp, LogCompletion, Turn)> {
-        let LogIo { pending, turns } = self;
-        pending.into_iter().enumerate().map(move |(place, (op, completion))| {
-            let special = turns.iter().rfind(|(range, _)| range.contains(&place));
-            (op, completion, special.map_or(Turn::InOrder, |(_, turn)| *turn))
-        })
+    /// Takes all operations in order, each with its turn.
+    pub(crate) fn take_each(&mut self, mut each: impl FnMut(DiskOp, LogCompletion, Turn)) {
+        for (place, (op, completion)) in self.pending.drain(..).enumerate() {
+            let special = self.turns.iter().rfind(|(range, _)| range.contains(&place));
+            each(op, completion, special.map_or(Turn::InOrder, |(_, turn)| *turn));
+        }
+        self.turns.clear();
+    }
+
+    #[cfg(test)]
+    pub(super) fn into_operations(mut self) -> impl Iterator<Item = (DiskOp, LogCompletion, Turn)> {
+        let mut all = Vec::new();
+        self.take_each(|op, completion, turn| all.push((op, completion, turn)));
+        all.into_iter()
     }
 
     /// True if there is nothing to do.

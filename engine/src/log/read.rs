@@ -31,7 +31,12 @@ impl ReadPlan {
     /// The [`DiskOp::ReadToSend`] that yields the same batches. Bytes it yields are to be trimmed, too.
     #[must_use]
     pub fn to_send(&self) -> DiskOp {
-        match self.op.clone() {
+        self.clone().into_send()
+    }
+
+    /// The same for who needs the plan no more.
+    pub(crate) fn into_send(self) -> DiskOp {
+        match self.op {
             DiskOp::Read { file, position, length } => {
                 DiskOp::ReadToSend { file, position, length, search: self.search }
             }

@@ -327,6 +327,10 @@ impl RecordBatch {
     pub fn parts(&self) -> [Bytes; 2] {
         let head = self.head();
         let head = head.get(..self.stale).unwrap_or(&head);
+        // A follower's batch has its position already.
+        if self.bytes.starts_with(head) {
+            return [Bytes::new(), self.bytes.clone()];
+        }
         [Bytes::copy_from_slice(head), self.bytes.slice(self.stale..)]
     }
 

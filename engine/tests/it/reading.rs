@@ -6,10 +6,10 @@ use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 use tribunal_engine::message::{
-    AlterClientQuotasRequest, CreateTopicsRequest, FetchPartition, FetchRequest, FetchResponse, FetchTopic,
-    FetchedPartition, ListOffsetsPartition, ListOffsetsRequest, ListedOffset, NewTopic,
-    OffsetForLeaderEpochRequest, OffsetSpec, PartitionEpochQuery, ProducePartition, ProduceRequest,
-    QuotaChange, QuotaChanges, QuotaSubject, Response,
+    AlterClientQuotasRequest, CreateTopicsRequest, DeleteTopicsRequest, FetchPartition, FetchRequest,
+    FetchResponse, FetchTopic, FetchedPartition, ListOffsetsPartition, ListOffsetsRequest, ListedOffset,
+    NewTopic, OffsetForLeaderEpochRequest, OffsetSpec, PartitionEpochQuery, ProducePartition, ProduceRequest,
+    QuotaChange, QuotaChanges, QuotaSubject, Response, TopicRef,
 };
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression, batches};
@@ -265,26 +265,45 @@ fn q29_a_session_is_told_only_what_is_new() {
 #[test]
 fn a_consumer_that_has_long_had_everything_gets_the_next_record_at_once() {
     let mut cluster = cluster(&[], &[&[1, 2, 3], &[1, 2, 3]]);
-    let first = FetchRequest {
-        session_epoch: FetchRequest::INITIAL_EPOCH,
-        ..fetch(vec![wanted(0, 0), wanted(1, 0)])
-    };
-    let session_id = answer(&mut cluster, 1, 12, first).session_id;
+    wait_in_a_session(&mut cluster, 2);
+    let waits = cluster.asked();
+    produce(&mut cluster, 1, 1, &[1]);
+    let Some(Response::Fetch(response)) = cluster.answer_to(waits) else { panic!("a record is there") };
+    let told = response.topics[0].partitions.iter().map(|it| (it.partition.0, offsets(&it.records)));
+    assert_eq!(told.collect::<Vec<_>>(), [(1, vec![0])]);
+}
+
+/// Opens a session for so many partitions, asks until they have nothing to say, and lets a request wait.
+fn wait_in_a_session(cluster: &mut MiniCluster, partitions: i32) {
+    let all = (0..partitions).map(|partition| wanted(partition, 0)).collect();
+    let first = FetchRequest { session_epoch: FetchRequest::INITIAL_EPOCH, ..fetch(all) };
+    let session_id = answer(cluster, 1, 12, first).session_id;
     let next = |session_epoch| FetchRequest {
         session_id,
         session_epoch,
         ..FetchRequest::new(NodeId::NONE, Vec::new())
     };
     for epoch in 1..=2 {
-        assert_eq!(read(&mut cluster, 1, 12, next(epoch)), []);
+        assert_eq!(read(cluster, 1, 12, next(epoch)), []);
     }
     let patient = FetchRequest { min_bytes: 1, max_wait: Duration::from_secs(10), ..next(3) };
     assert_eq!(cluster.ask(1, 12, patient.into()), None);
-    let waits = cluster.asked();
-    produce(&mut cluster, 1, 1, &[1]);
-    let Some(Response::Fetch(response)) = cluster.answer_to(waits) else { panic!("a record is there") };
-    let told = response.topics[0].partitions.iter().map(|it| (it.partition.0, offsets(&it.records)));
-    assert_eq!(told.collect::<Vec<_>>(), [(1, vec![0])]);
+}
+
+#[test]
+fn a_consumer_that_waits_hears_at_once_that_its_topic_is_deleted() {
+    // One partition does not rest, two do.
+    for partitions in [1, 2] {
+        let mut cluster = cluster(&[], &[&[1], &[1]]);
+        wait_in_a_session(&mut cluster, partitions);
+        let waits = cluster.asked();
+        let topics = vec![TopicRef { name: Some(TopicName::new("orders")), id: TopicId::ZERO }];
+        let delete = DeleteTopicsRequest { topics, timeout: Duration::from_secs(30) };
+        cluster.ask(1, 6, delete.into()).expect("an answer");
+        let Some(Response::Fetch(response)) = cluster.answer_to(waits) else { panic!("it waits on") };
+        let first = &response.topics[0].partitions[0];
+        assert_eq!((first.partition.0, first.error), (0, ErrorCode::UnknownTopicOrPartition));
+    }
 }
 
 #[test]

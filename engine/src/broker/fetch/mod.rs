@@ -9,6 +9,7 @@
 mod plan;
 mod session;
 
+use std::hint::cold_path;
 use std::iter;
 
 use self::plan::{Available, Limits, Plan, Reader, Target, Verdict};
@@ -25,7 +26,7 @@ use crate::machine::{Effect, Effects, RequestContext, Wakeup};
 use crate::message::{
     FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, IsrMember, MetadataBroker,
 };
-use crate::metadata::TopicImage;
+use crate::metadata::{MetadataImage, TopicImage};
 use crate::replica::{FollowerFetch, Leader, Replica};
 use crate::rng::Rng;
 use crate::sorted::{SortedMap, SortedSet};
@@ -65,7 +66,7 @@ struct PendingFetch {
     limits: Limits,
     /// What it looks at, in order.
     targets: SortedMap<Place, Target>,
-    /// Where the targets stand that are partitions: finds the one that changed.
+    /// Where the targets stand that are partitions: finds the one that changed. Left empty for a single target.
     by_partition: SortedMap<TopicPartition, Place>,
     /// The targets that have something to say: found when it was parked, or changed since. The others need not be looked
     /// at again.
@@ -82,6 +83,34 @@ struct ReadingFetch {
     is_consumer: bool,
     answered: Vec<Answered>,
     reads_left: usize,
+}
+
+impl PendingFetch {
+    fn place_of(&self, partition: &TopicPartition) -> Option<Place> {
+        if !self.by_partition.is_empty() {
+            return self.by_partition.get(partition).copied();
+        }
+        let (place, target) = self.targets.first()?;
+        (target.partition.as_ref() == Some(partition)).then_some(*place)
+    }
+
+    fn index(&mut self) {
+        let of = |(place, target): (&Place, &Target)| Some((target.partition.clone()?, *place));
+        self.by_partition = self.targets.iter().filter_map(of).collect();
+    }
+
+    /// The partitions that it waits for.
+    fn partitions(&mut self) -> Vec<TopicPartition> {
+        if self.targets.len() == 1 {
+            self.by_partition.clear();
+            let only = self.targets.first().and_then(|(_, target)| target.partition.clone());
+            return only.map_or_else(Vec::new, |only| vec![only]);
+        }
+        self.index();
+        let mut partitions = Vec::with_capacity(self.by_partition.len());
+        partitions.extend(self.by_partition.keys().cloned());
+        partitions
+    }
 }
 
 impl Fetches {
@@ -123,15 +152,15 @@ impl Broker {
         let follower = IsrMember { broker: request.replica, broker_epoch: request.replica_epoch };
         self.end_rests(follower, &request);
         self.note_woken();
-        let opened = self.fetches.sessions.open(now.mono, context.api_version, &request);
-        let (session, wanted) = match opened {
-            Ok(opened) => opened,
+        let mut targets = SortedMap::new();
+        let session = match self.open_fetch(now, context.api_version, &request, &mut targets) {
+            Ok(session) => session,
             Err(error) => {
+                cold_path();
                 let refused = FetchResponse { error, ..FetchResponse::new(Vec::new()) };
                 return effects.respond(&context, refused.into());
             }
         };
-        let targets = self.targets(wanted);
         let reader = Reader {
             replica: request.replica,
             version: context.api_version,
@@ -165,24 +194,23 @@ impl Broker {
         self.serve_or_wait(now, fetch, plan, effects);
     }
 
-    /// Finds the topic of each partition that is wanted. Neighbours are most often of one topic.
-    fn targets(&self, wanted: Vec<Wanted>) -> SortedMap<Place, Target> {
+    /// Finds the session of a request, and the topic of each partition that it wants.
+    fn open_fetch(
+        &mut self,
+        now: Now,
+        version: i16,
+        request: &FetchRequest,
+        targets: &mut SortedMap<Place, Target>,
+    ) -> Result<Session, ErrorCode> {
+        // Neighbours are most often of one topic.
         let mut found: Option<(TopicKey, Option<&TopicImage>)> = None;
-        let placed = |wanted: Wanted| {
+        self.fetches.sessions.open(now.mono, version, request, |wanted| {
             let image = match &found {
                 Some((topic, image)) if *topic == wanted.topic => *image,
-                _ => found.insert((wanted.topic.clone(), self.topic(&wanted.topic))).1,
+                _ => found.insert((wanted.topic.clone(), topic(&self.image, &wanted.topic))).1,
             };
-            (wanted.place, target(image, wanted))
-        };
-        wanted.into_iter().map(placed).collect()
-    }
-
-    fn topic(&self, topic: &TopicKey) -> Option<&TopicImage> {
-        match topic {
-            TopicKey::Name(name) => self.image.topics().get(name),
-            TopicKey::Id(id) => self.image.topic_by_id(*id),
-        }
+            targets.insert(wanted.place, target(image, wanted));
+        })
     }
 
     /// Tells each leader what its follower has; returns what kept a fetch from counting, by target.
@@ -226,13 +254,12 @@ impl Broker {
         // In a session everything may rest.
         let asks_nothing = fetch.targets.is_empty() && fetch.session.id() == 0;
         if plan.is_ready(fetch.limits) || fetch.deadline <= now.mono || asks_nothing {
-            return self.start_reads(now, *fetch, plan, effects);
+            return self.start_reads(now, &fetch, plan, effects);
         }
-        let of = |(place, target): (&Place, &Target)| Some((target.partition.clone()?, *place));
-        fetch.by_partition = fetch.targets.iter().filter_map(of).collect();
-        fetch.news = plan.answers.iter().map(|(place, _)| *place).chain(plan.held_back).collect();
-        let mut partitions = Vec::with_capacity(fetch.by_partition.len());
-        partitions.extend(fetch.by_partition.keys().cloned());
+        fetch.news.clear();
+        fetch.news.extend(plan.answers.iter().map(|(wanted, _)| wanted.place));
+        fetch.news.extend(plan.held_back);
+        let partitions = fetch.partitions();
         let (connection, session, deadline) = (fetch.context.connection, fetch.session, fetch.deadline);
         let id = self.fetches.waiting.park(connection, fetch, partitions, deadline);
         self.fetches.sessions.waits(session, id);
@@ -251,7 +278,7 @@ impl Broker {
         for topic in &request.forgotten_topics {
             let key = TopicKey::of(topic.name.as_ref(), topic.id);
             // Without a topic there is no replica, and none rests.
-            let Some(image) = self.topic(&key) else { continue };
+            let Some(image) = self::topic(&self.image, &key) else { continue };
             let partitions: Vec<TopicPartition> =
                 topic.partitions.iter().map(|index| partition_of(image, *index)).collect();
             partitions.iter().for_each(|partition| self.replicas.wake(partition));
@@ -276,9 +303,13 @@ impl Broker {
         if !is_consumer {
             self.replicas.fetched(session, follower, now.mono);
         }
+        // To look at a single partition costs less than to let it rest and wake it.
+        if self.fetches.sessions.size(session) == 1 {
+            return;
+        }
         for (place, target) in fetch.targets.iter() {
             let Some(partition) = &target.partition else { continue };
-            let has_news = plan.answers.binary_search_by_key(place, |(place, _)| *place).is_ok();
+            let has_news = plan.answers.binary_search_by_key(place, |(wanted, _)| wanted.place).is_ok();
             let may = |replica: &Replica| match is_consumer {
                 true => {
                     is_all_committed(replica) && target.wanted.fetch.fetch_offset == replica.high_watermark()
@@ -296,16 +327,23 @@ impl Broker {
     }
 
     /// What rested and may have changed is looked at again, also by requests that wait.
+    #[inline]
     fn note_woken(&mut self) {
-        while let Some((partition, Rest { session, place, .. })) = self.replicas.take_woken() {
-            let Some((wanted, waiting)) = self.fetches.sessions.wake(session, place) else { continue };
-            let Some(waiting) = waiting else { continue };
-            let target = target(self.topic(&wanted.topic), wanted);
-            let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { continue };
-            fetch.targets.get_or_insert_with(&place, || target);
-            fetch.by_partition.insert(partition.clone(), place);
-            self.fetches.waiting.join(waiting, &partition);
+        while let Some((partition, rest)) = self.replicas.take_woken() {
+            self.look_again(&partition, rest);
         }
+    }
+
+    fn look_again(&mut self, partition: &TopicPartition, Rest { session, place, .. }: Rest) {
+        let Some((wanted, Some(waiting))) = self.fetches.sessions.wake(session, place) else { return };
+        let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { return };
+        fetch.targets.get_or_insert_with(&place, || target(topic(&self.image, &wanted.topic), wanted));
+        if fetch.by_partition.is_empty() {
+            fetch.index();
+        }
+        // Also if its topic is gone, and the target does not name it.
+        fetch.by_partition.insert(partition.clone(), place);
+        self.fetches.waiting.join(waiting, partition);
     }
 
     /// What these of its targets have to say.
@@ -323,23 +361,18 @@ impl Broker {
         plan
     }
 
-    fn start_reads(&mut self, now: Now, fetch: PendingFetch, plan: Plan, effects: &mut Effects) {
-        let PendingFetch { context, reader, session, targets, .. } = fetch;
+    fn start_reads(&mut self, now: Now, fetch: &PendingFetch, plan: Plan, effects: &mut Effects) {
+        let (PendingFetch { context, reader, session, .. }, answered) = (fetch, plan.answers);
         if !reader.is_consumer() {
             self.note_follower_served(now.mono);
         }
-        // By itself a `Vec` makes room for four, which is too much for the allocator's fast way.
-        let mut answered = Vec::with_capacity(plan.answers.len());
-        for (place, fetched) in plan.answers {
-            answered.extend(targets.get(&place).map(|target| (target.wanted.clone(), fetched)));
-        }
         if plan.reads.is_empty() {
-            return self.answer_fetch(now, &context, session, answered, effects);
+            return self.answer_fetch(now, context, *session, answered, effects);
         }
         self.fetches.next_read += 1;
         let fetch = self.fetches.next_read;
         let reads_left = plan.reads.len();
-        let is_consumer = reader.is_consumer();
+        let (context, session, is_consumer) = (context.clone(), *session, reader.is_consumer());
         self.fetches
             .reading
             .insert(fetch, ReadingFetch { context, session, is_consumer, answered, reads_left });
@@ -347,7 +380,7 @@ impl Broker {
             let bytes_max = if earlier == 0 { usize::MAX } else { read.bytes };
             let token = self.disk_token();
             self.disk.insert(token, DiskWait::Fetch(ReadSlot { fetch, answer, trim: read.trim, bytes_max }));
-            effects.push(Effect::Disk { token, op: read.to_send() });
+            effects.push(Effect::Disk { token, op: read.into_send() });
         }
     }
 
@@ -368,6 +401,7 @@ impl Broker {
     }
 
     /// Counts what followers get, for throttles.
+    #[cold]
     fn note_sent(&mut self, now: Now, answered: &[Answered]) {
         for (wanted, fetched) in answered {
             if let Some(partition) = self.partition_of_wanted(wanted) {
@@ -426,6 +460,7 @@ impl Broker {
     }
 
     /// Tells of damage that a reader has come to, once for each file: readers come again and again.
+    #[cold]
     fn note_damage(&mut self, wanted: &Wanted, effects: &mut Effects) {
         let Some(partition) = self.partition_of_wanted(wanted) else { return };
         let at = wanted.fetch.fetch_offset;
@@ -475,7 +510,7 @@ impl Broker {
     /// the others need not be.
     fn plan_if_ready(&mut self, id: ParkId, changed: &TopicPartition) -> Option<Plan> {
         let fetch = self.fetches.waiting.get_mut(id)?;
-        let place = *fetch.by_partition.get(changed)?;
+        let place = fetch.place_of(changed)?;
         fetch.news.insert(place);
         let fetch = self.fetches.waiting.get(id)?;
         let plan = self.plan_fetch(fetch, iter::once(&place), &SortedMap::new());
@@ -528,13 +563,14 @@ impl Broker {
     fn knows_news(&self, fetch: &PendingFetch) -> bool {
         let all = self.plan_fetch(fetch, fetch.targets.keys(), &SortedMap::new());
         fetch.reader.replica == NodeId::NONE
-            || all.answers.iter().all(|(place, _)| fetch.news.contains(place))
+            || all.answers.iter().all(|(wanted, _)| fetch.news.contains(&wanted.place))
     }
 
     pub(super) fn expire_fetches(&mut self, now: Now, effects: &mut Effects) {
         while let Some(id) = self.fetches.waiting.expired(now.mono)
             && let Some(fetch) = self.fetches.waiting.get(id)
         {
+            cold_path();
             self.serve_parked(now, id, self.plan_news(fetch), effects);
         }
     }
@@ -546,6 +582,13 @@ impl Broker {
         self.release_ends(partition, effects);
         self.release_deletions(partition, effects);
         self.release_fetches(now, partition, effects);
+    }
+}
+
+fn topic<'a>(image: &'a MetadataImage, topic: &TopicKey) -> Option<&'a TopicImage> {
+    match topic {
+        TopicKey::Name(name) => image.topics().get(name),
+        TopicKey::Id(id) => image.topic_by_id(*id),
     }
 }
 

@@ -5,7 +5,7 @@
 //! What a consumer may see is looked up once for a partition: reading the high watermark again while it moves would
 //! disclose what the answer does not account for (KAFKA-9807).
 
-use super::session::{Place, TopicKey, Wanted};
+use super::session::{Answered, Place, TopicKey, Wanted};
 use crate::broker::Broker;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
@@ -13,7 +13,7 @@ use crate::log::ReadPlan;
 use crate::message::{DivergingEpoch, FetchedPartition, LeaderIdAndEpoch};
 use crate::offset::Offset;
 use crate::replica::{ReadBound, Replica};
-use crate::sorted::SortedMap;
+use crate::sorted::{SortedMap, push_sparingly};
 
 /// The first version whose consumers may be served by a follower (KIP-392).
 const FOLLOWER_FETCHING: i16 = 11;
@@ -96,7 +96,7 @@ impl Available {
 #[derive(Default)]
 pub(super) struct Plan {
     /// By place of the target, in order; records are still to be read. What the reader knows is left out.
-    pub(super) answers: Vec<(Place, FetchedPartition)>,
+    pub(super) answers: Vec<Answered>,
     /// What to read, by index of the answer.
     pub(super) reads: Vec<(usize, ReadPlan)>,
     pub(super) bytes: usize,
@@ -129,27 +129,28 @@ impl Plan {
         verdict: Option<&Verdict>,
     ) {
         let reads = self.reads.len();
-        let answer = self.partition(broker, reader, limits, target, verdict).unwrap_or_else(|error| {
+        let mut answer = FetchedPartition::new(target.wanted.fetch.partition);
+        if let Err(error) = self.partition(broker, (reader, limits), target, verdict, &mut answer) {
             self.urgent = true;
-            failed(broker, reader, target, error)
-        });
+            answer = failed(broker, reader, target, error);
+        }
         if self.reads.len() > reads || target.wanted.is_news(&answer) {
-            self.answers.push((target.wanted.place, answer));
+            push_sparingly(&mut self.answers, (target.wanted.clone(), answer));
         }
     }
 
     fn partition(
         &mut self,
         broker: &Broker,
-        reader: &Reader,
-        limits: Limits,
+        (reader, limits): (&Reader, Limits),
         target: &Target,
         verdict: Option<&Verdict>,
-    ) -> Result<FetchedPartition, ErrorCode> {
+        answer: &mut FetchedPartition,
+    ) -> Result<(), ErrorCode> {
         let fetch = &target.wanted.fetch;
         let replica = find(broker, target)?;
         replica.check_reader(fetch.current_leader_epoch, reader.takes_any_replica())?;
-        let mut answer = described(reader, replica, target);
+        describe(reader, replica, answer);
         let diverging = match verdict {
             Some(verdict) => Some((*verdict)?),
             None if reader.is_consumer() => replica.divergence(fetch),
@@ -158,16 +159,16 @@ impl Plan {
         if diverging.is_some() {
             self.urgent = true;
             answer.diverging_epoch = diverging;
-            return Ok(answer);
+            return Ok(());
         }
         if let Some(nearer) = nearer_replica(broker, reader, replica, target) {
             self.urgent = true;
             answer.preferred_read_replica = nearer;
-            return Ok(answer);
+            return Ok(());
         }
         if is_held_back(broker, reader, replica) {
             self.held_back.push(target.wanted.place);
-            return Ok(answer);
+            return Ok(());
         }
         let left = limits.bytes_max.saturating_sub(self.bytes);
         let most = usize::try_from(fetch.max_bytes).unwrap_or(0);
@@ -189,9 +190,9 @@ impl Plan {
                 answer.aborted_transactions = log.aborted_within(fetch.fetch_offset, log.end_of_read(&read));
             }
             self.bytes += read.bytes;
-            self.reads.push((self.answers.len(), read));
+            push_sparingly(&mut self.reads, (self.answers.len(), read));
         }
-        Ok(answer)
+        Ok(())
     }
 }
 
@@ -229,19 +230,17 @@ fn is_held_back(broker: &Broker, reader: &Reader, replica: &Replica) -> bool {
         && broker.throttles.leader.holds_back(&broker.image, replica.partition(), broker.settings.node)
 }
 
-fn described(reader: &Reader, replica: &Replica, target: &Target) -> FetchedPartition {
+fn describe(reader: &Reader, replica: &Replica, answer: &mut FetchedPartition) {
     let end = |bound| match reader.is_consumer() {
         true => replica.told_end(bound),
         false => replica.read_bound(bound),
     };
-    FetchedPartition {
-        high_watermark: end(ReadBound::HighWatermark),
-        last_stable_offset: end(ReadBound::LastStableOffset),
-        log_start_offset: replica.log().start_offset(),
-        ..FetchedPartition::new(target.wanted.fetch.partition)
-    }
+    answer.high_watermark = end(ReadBound::HighWatermark);
+    answer.last_stable_offset = end(ReadBound::LastStableOffset);
+    answer.log_start_offset = replica.log().start_offset();
 }
 
+#[cold]
 fn failed(broker: &Broker, reader: &Reader, target: &Target, error: ErrorCode) -> FetchedPartition {
     let moved = matches!(error, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
     let told = moved && reader.is_consumer() && reader.version >= NEW_LEADERS;

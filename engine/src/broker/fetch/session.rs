@@ -14,6 +14,7 @@
 //! full.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hint::cold_path;
 
 use crate::broker::parked::ParkId;
 use crate::error::ErrorCode;
@@ -168,6 +169,7 @@ impl Cache {
         self.partitions.remove(&place)
     }
 
+    #[cold]
     fn forget(&mut self, key: &(TopicKey, PartitionIndex)) {
         if let Some(place) = self.places.remove(key) {
             self.take(place);
@@ -201,6 +203,16 @@ impl Cache {
     }
 }
 
+/// The partitions that a request names.
+fn for_each_named(request: &FetchRequest, mut each: impl FnMut(Wanted)) {
+    for topic in &request.topics {
+        for fetch in &topic.partitions {
+            let topic = TopicKey::of(topic.name.as_ref(), topic.id);
+            each(Wanted { place: 0, topic, fetch: fetch.clone(), told: Told::NOTHING });
+        }
+    }
+}
+
 impl Sessions {
     /// At most `slots` sessions.
     pub(super) fn new(slots: usize, rng: Rng) -> Sessions {
@@ -214,7 +226,7 @@ impl Sessions {
         }
     }
 
-    /// What a request reads: what it says, or what its session adds up to, without what rests.
+    /// What a request reads: what it says, or what its session adds up to, without what rests. `want` is given each, in order.
     ///
     /// # Errors
     /// FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR: the reader begins a
@@ -224,24 +236,18 @@ impl Sessions {
         now: Instant,
         version: i16,
         request: &FetchRequest,
-    ) -> Result<(Session, Vec<Wanted>), ErrorCode> {
-        let named = request.topics.iter().flat_map(|topic| {
-            let key = TopicKey::of(topic.name.as_ref(), topic.id);
-            topic.partitions.iter().map(move |fetch| Wanted {
-                place: 0,
-                topic: key.clone(),
-                fetch: fetch.clone(),
-                told: Told::NOTHING,
-            })
-        });
+        mut want: impl FnMut(Wanted),
+    ) -> Result<Session, ErrorCode> {
         let by_id = version >= TOPIC_IDS;
         if [FetchRequest::INITIAL_EPOCH, FetchRequest::FINAL_EPOCH].contains(&request.session_epoch) {
+            cold_path();
             self.remove(request.session_id);
             let follower = request.replica != NodeId::NONE;
             let begins = request.session_epoch == FetchRequest::INITIAL_EPOCH;
             let session = if begins { Session::Begin { by_id, follower } } else { Session::None };
-            let in_order = (0..).zip(named).map(|(place, wanted)| Wanted { place, ..wanted });
-            return Ok((session, in_order.collect()));
+            let mut places = 0..;
+            for_each_named(request, |wanted| want(Wanted { place: places.next().unwrap_or(0), ..wanted }));
+            return Ok(session);
         }
         let (id, epoch) = (request.session_id, request.session_epoch);
         let cache = self.caches.get_mut(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
@@ -251,20 +257,25 @@ impl Sessions {
         if cache.epoch != epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        named.for_each(|wanted| cache.wants(wanted));
+        for_each_named(request, |wanted| cache.wants(wanted));
         for topic in &request.forgotten_topics {
             let key = TopicKey::of(topic.name.as_ref(), topic.id);
             topic.partitions.iter().for_each(|partition| cache.forget(&(key.clone(), *partition)));
         }
         if cache.partitions.is_empty() {
             self.remove(id);
-            return Ok((Session::None, Vec::new()));
+            return Ok(Session::None);
         }
-        let wanted = cache.awake.iter().filter_map(|place| cache.partitions.get(place).cloned()).collect();
+        cache.awake.iter().filter_map(|place| cache.partitions.get(place).cloned()).for_each(want);
         cache.epoch = FetchRequest::epoch_after(epoch);
         cache.waiting = None;
         self.touch(id, now);
-        Ok((Session::Next { id, epoch }, wanted))
+        Ok(Session::Next { id, epoch })
+    }
+
+    /// How many partitions a session has.
+    pub(super) fn size(&self, id: i32) -> usize {
+        self.caches.get(&id).map_or(0, |cache| cache.partitions.len())
     }
 
     /// The request of a session waits.
@@ -315,6 +326,7 @@ impl Sessions {
     }
 
     /// A new session with what was answered; 0 if there is no room.
+    #[cold]
     fn begin(&mut self, now: Instant, by_id: bool, follower: bool, answered: &[Answered]) -> i32 {
         if answered.is_empty() || !self.make_room(now, follower, answered.len()) {
             return 0;
@@ -382,6 +394,7 @@ impl Sessions {
         }
     }
 
+    #[cold]
     fn remove(&mut self, id: i32) -> bool {
         let Some(cache) = self.caches.remove(&id) else { return false };
         self.by_use.remove(&(cache.used, id));

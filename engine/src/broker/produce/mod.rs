@@ -58,29 +58,29 @@ impl Broker {
             return effects.respond(&context, ProduceResponse::new(partitions).into());
         };
         if request.transactional_id.is_none() {
-            return self.append_all(now, context, acks, request, Permission::default(), effects);
+            return self.append_all(now, context, acks, request, None, effects);
         }
         if let Some((context, request)) = self.hold_produce(now, context, acks, request, effects) {
-            self.append_all(now, context, acks, request, Permission::default(), effects);
+            self.append_all(now, context, acks, request, Some(&Permission::default()), effects);
         }
     }
 
-    /// Appends what a request brings, but for the partitions that are refused.
+    /// Appends what a request brings, but for the partitions that are refused. Only a transaction needs a permission.
     pub(super) fn append_all(
         &mut self,
         now: Now,
         context: RequestContext,
         acks: Acks,
         request: ProduceRequest,
-        (guards, mut errors): Permission,
+        permission: Option<&Permission>,
         effects: &mut Effects,
     ) {
         let (mut answers, mut open) = (Vec::with_capacity(request.partitions.len()), SortedMap::new());
-        let guards = request.transactional_id.is_some().then_some(&guards);
+        let guards = permission.filter(|_| request.transactional_id.is_some()).map(|(guards, _)| guards);
         for part in last_of_each(request.partitions) {
             let partition = part.partition.clone();
-            let appended = match errors.remove(&partition) {
-                Some(error) => Err(error.into()),
+            let appended = match permission.and_then(|(_, errors)| errors.get(&partition)) {
+                Some(error) => Err((*error).into()),
                 None => self.append(now, (acks, context.api_version, guards), part, effects),
             };
             answers.push(match appended {
@@ -148,6 +148,7 @@ impl Broker {
     }
 
     /// The time that readers find on a stamped batch. One that is sent again keeps the time of its first append.
+    #[cold]
     fn append_time(&self, partition: &TopicPartition, batch: &RecordBatch) -> Timestamp {
         match self.replicas.get(partition).map(|replica| replica.log().check_producer(batch)) {
             Some(Ok(Checked::Duplicate(first))) => first.timestamp,
@@ -163,7 +164,7 @@ impl Broker {
         append: impl FnOnce(&mut Replica, &mut LogIo, &mut Effects) -> Result<(Offset, Offset), ErrorCode>,
     ) -> Result<Appended, ErrorCode> {
         let replica = self.replicas.get_mut(&partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let mut io = LogIo::default();
+        let mut io = std::mem::take(&mut self.spare_io);
         let (base, last) = append(replica, &mut io, effects)?;
         let epoch = replica.leader_epoch();
         self.submit(&partition, io, effects);
@@ -172,6 +173,9 @@ impl Broker {
 
     /// Answers the requests for which a change of this partition was the last thing missing. A request may have thousands of others.
     pub(super) fn release_produces(&mut self, partition: &TopicPartition, effects: &mut Effects) {
+        if self.produces.is_empty() {
+            return;
+        }
         let has_outcome =
             |appended: &Appended, acks| appended.outcome(self.replicas.get(partition), acks).is_some();
         for id in self.produces.due(partition, has_outcome) {
@@ -213,8 +217,8 @@ impl Broker {
 
     /// Says who leads instead, if that is known (KIP-951).
     fn name_leader(&self, produced: &mut ProducedPartition) {
-        let image = self.image.partition(&produced.partition);
-        if let Some(image) = image.filter(|_| produced.error == ErrorCode::NotLeaderOrFollower)
+        if produced.error == ErrorCode::NotLeaderOrFollower
+            && let Some(image) = self.image.partition(&produced.partition)
             && let Some(leader) = image.leader.filter(|leader| *leader != self.settings.node)
         {
             produced.current_leader = Some(LeaderIdAndEpoch { leader, epoch: image.leader_epoch });

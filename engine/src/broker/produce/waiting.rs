@@ -3,13 +3,15 @@
 //! Thousands of producers may wait for one partition, and each of their appends changes it. But records are acknowledged in the order
 //! of their offsets, so a change needs to look only as far as the first request that must keep waiting.
 
+use std::hint::cold_path;
+
 use super::super::parked::{ParkId, Parked};
 use super::appended::Appended;
 use crate::id::{ConnectionId, TopicPartition};
 use crate::machine::{RequestContext, Wakeup};
 use crate::message::{Acks, ProducedPartition};
 use crate::offset::Offset;
-use crate::sorted::{SortedMap, SortedSet};
+use crate::sorted::{SortedMap, SortedSet, push_sparingly};
 use crate::time::Instant;
 
 /// A request some of whose records are not acknowledged yet.
@@ -63,7 +65,7 @@ pub(in crate::broker) struct ParkedProduces {
 
 impl ParkedProduces {
     pub(super) fn park(&mut self, waiting: Waiting, deadline: Instant) {
-        let id = self.requests.park(waiting.context.connection, waiting, Vec::new(), deadline);
+        let id = self.requests.park_apart(waiting.context.connection, waiting, deadline);
         self.line_up(id);
     }
 
@@ -79,6 +81,10 @@ impl ParkedProduces {
         for (partition, (_, appended)) in waiting.open.iter() {
             self.lines.get_or_default(partition).of(waiting).remove(&(appended.last, id));
         }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.requests.is_empty()
     }
 
     pub(super) fn get(&self, id: ParkId) -> Option<&Waiting> {
@@ -99,8 +105,11 @@ impl ParkedProduces {
         };
         let mut due = Vec::new();
         for line in [&lines.written, &lines.committed, &lines.late] {
-            if !line.is_empty() {
-                due.extend(line.iter().map(|(_, id)| *id).take_while(is_due));
+            for (_, id) in line.iter() {
+                if !is_due(id) {
+                    break;
+                }
+                push_sparingly(&mut due, *id);
             }
         }
         debug_assert_eq!(
@@ -129,6 +138,7 @@ impl ParkedProduces {
     #[inline]
     pub(super) fn expire(&mut self, now: Instant) -> Option<ParkId> {
         let id = self.requests.expired(now)?;
+        cold_path();
         self.requests.drop_deadline(id);
         self.leave_lines(id);
         self.requests.get_mut(id)?.is_late = true;

@@ -299,7 +299,7 @@ impl Broker {
                 let said = |error: &ErrorCode| to_producer(*error, epoch_each, version);
                 let errors =
                     errors.iter().map(|(partition, error)| (partition.clone(), said(error))).collect();
-                self.append_all(now, context, acks, request, (guards, errors), effects);
+                self.append_all(now, context, acks, request, Some(&(guards, errors)), effects);
             }
             Content::Offsets(request) => {
                 let lifted = guards.iter().any(|(partition, token)| {

@@ -52,9 +52,20 @@ fn indexes(answered: &[Answered]) -> Vec<i32> {
     answered.iter().map(|(wanted, _)| wanted.fetch.partition.0).collect()
 }
 
+fn open(
+    sessions: &mut Sessions,
+    now: Instant,
+    version: i16,
+    request: &FetchRequest,
+) -> Result<(Session, Vec<Wanted>), ErrorCode> {
+    let mut all = Vec::new();
+    let session = sessions.open(now, version, request, |wanted| all.push(wanted))?;
+    Ok((session, all))
+}
+
 /// Begins a session over these partitions; its id.
 fn begin(sessions: &mut Sessions, now: Instant, partitions: &[(i32, i64)]) -> i32 {
-    let (session, wanted) = sessions.open(now, 12, &request((0, 0), partitions)).expect("a full fetch");
+    let (session, wanted) = open(sessions, now, 12, &request((0, 0), partitions)).expect("a full fetch");
     sessions.answer(now, session, all(&wanted, 5, b"")).expect("a full answer").0
 }
 
@@ -69,7 +80,7 @@ fn a_request_of_a_session_reads_everything_the_session_was_told() {
         partitions: vec![PartitionIndex(2)],
     };
     next.forgotten_topics.push(topic);
-    let (session, wanted) = sessions.open(at(1), 12, &next).expect("the next request");
+    let (session, wanted) = open(&mut sessions, at(1), 12, &next).expect("the next request");
     assert_eq!(session, Session::Next { id, epoch: 1 });
     let offsets: Vec<(i32, i64)> =
         wanted.iter().map(|it| (it.fetch.partition.0, it.fetch.fetch_offset.0)).collect();
@@ -80,7 +91,7 @@ fn a_request_of_a_session_reads_everything_the_session_was_told() {
 fn the_leader_epoch_is_kept_with_the_partition() {
     let mut sessions = sessions(10);
     let id = begin(&mut sessions, at(0), &[(0, 5)]);
-    let (_, wanted) = sessions.open(at(1), 12, &request((id, 1), &[])).expect("the next request");
+    let (_, wanted) = open(&mut sessions, at(1), 12, &request((id, 1), &[])).expect("the next request");
     assert_eq!(wanted[0].fetch.current_leader_epoch, LeaderEpoch(3));
 }
 
@@ -88,7 +99,7 @@ fn the_leader_epoch_is_kept_with_the_partition() {
 fn an_answer_of_a_session_leaves_out_what_has_no_news() {
     let mut sessions = sessions(10);
     let id = begin(&mut sessions, at(0), &[(0, 5), (1, 5), (2, 5), (3, 5)]);
-    let (session, wanted) = sessions.open(at(1), 12, &request((id, 1), &[])).expect("the next request");
+    let (session, wanted) = open(&mut sessions, at(1), 12, &request((id, 1), &[])).expect("the next request");
     let mut answers = all(&wanted, 5, b"");
     answers[1].1.high_watermark = Offset(6);
     answers[2].1.records = Bytes::from_static(b"x");
@@ -103,7 +114,7 @@ fn after_an_error_the_next_good_answer_is_news() {
     let mut told = Vec::new();
     for epoch in 1..4 {
         let (session, wanted) =
-            sessions.open(at(1), 12, &request((id, epoch), &[])).expect("the next request");
+            open(&mut sessions, at(1), 12, &request((id, epoch), &[])).expect("the next request");
         let mut answers = all(&wanted, 5, b"");
         if epoch == 1 {
             answers[0].1.error = ErrorCode::NotLeaderOrFollower;
@@ -117,11 +128,11 @@ fn after_an_error_the_next_good_answer_is_news() {
 fn a_partition_whose_records_were_sent_goes_to_the_end() {
     let mut sessions = sessions(10);
     let id = begin(&mut sessions, at(0), &[(0, 5), (1, 5), (2, 5)]);
-    let (session, wanted) = sessions.open(at(1), 12, &request((id, 1), &[])).expect("the next request");
+    let (session, wanted) = open(&mut sessions, at(1), 12, &request((id, 1), &[])).expect("the next request");
     let mut answers = all(&wanted, 5, b"");
     answers[0].1.records = Bytes::from_static(b"x");
     sessions.answer(at(1), session, answers).expect("an answer");
-    let (_, wanted) = sessions.open(at(2), 12, &request((id, 2), &[])).expect("the next request");
+    let (_, wanted) = open(&mut sessions, at(2), 12, &request((id, 2), &[])).expect("the next request");
     assert_eq!(indexes(&all(&wanted, 5, b"")), [1, 2, 0]);
 }
 
@@ -130,7 +141,7 @@ fn an_unknown_session_and_a_wrong_number_are_refused() {
     let mut sessions = sessions(10);
     let id = begin(&mut sessions, at(0), &[(0, 5)]);
     let refused = |sessions: &mut Sessions, session, version| {
-        sessions.open(at(1), version, &request(session, &[])).expect_err("refused")
+        open(sessions, at(1), version, &request(session, &[])).expect_err("refused")
     };
     assert_eq!(refused(&mut sessions, (id ^ 1, 1), 12), ErrorCode::FetchSessionIdNotFound);
     assert_eq!(refused(&mut sessions, (id, 2), 12), ErrorCode::InvalidFetchSessionEpoch);
@@ -141,8 +152,8 @@ fn an_unknown_session_and_a_wrong_number_are_refused() {
 fn an_answer_to_a_request_that_was_repeated_is_refused() {
     let mut sessions = sessions(10);
     let id = begin(&mut sessions, at(0), &[(0, 5)]);
-    let (first, wanted) = sessions.open(at(1), 12, &request((id, 1), &[])).expect("the first");
-    sessions.open(at(1), 12, &request((id, 2), &[])).expect("the second, before the first is answered");
+    let (first, wanted) = open(&mut sessions, at(1), 12, &request((id, 1), &[])).expect("the first");
+    open(&mut sessions, at(1), 12, &request((id, 2), &[])).expect("the second, before the first is answered");
     let refused = sessions.answer(at(2), first, all(&wanted, 5, b"")).expect_err("refused");
     assert_eq!(refused, ErrorCode::InvalidFetchSessionEpoch);
 }
@@ -152,9 +163,10 @@ fn a_full_fetch_ends_the_session_it_names() {
     for (epoch, next) in [(FetchRequest::FINAL_EPOCH, false), (FetchRequest::INITIAL_EPOCH, true)] {
         let mut sessions = sessions(10);
         let id = begin(&mut sessions, at(0), &[(0, 5)]);
-        let (session, _) = sessions.open(at(1), 12, &request((id, epoch), &[(0, 5)])).expect("a full fetch");
+        let (session, _) =
+            open(&mut sessions, at(1), 12, &request((id, epoch), &[(0, 5)])).expect("a full fetch");
         assert_eq!(matches!(session, Session::Begin { .. }), next);
-        let gone = sessions.open(at(1), 12, &request((id, 1), &[])).expect_err("the session is over");
+        let gone = open(&mut sessions, at(1), 12, &request((id, 1), &[])).expect_err("the session is over");
         assert_eq!(gone, ErrorCode::FetchSessionIdNotFound);
     }
 }
@@ -175,7 +187,7 @@ fn a_follower_takes_the_place_of_a_consumer() {
     let consumer = begin(&mut sessions, at(0), &[(0, 5), (1, 5)]);
     let mut follower = request((0, 0), &[(0, 5)]);
     follower.replica = NodeId(2);
-    let (session, wanted) = sessions.open(at(1), 12, &follower).expect("a full fetch");
+    let (session, wanted) = open(&mut sessions, at(1), 12, &follower).expect("a full fetch");
     let (id, _) = sessions.answer(at(1), session, all(&wanted, 5, b"")).expect("an answer");
     assert!(id != 0 && id != consumer);
     sessions.invariants();
@@ -185,7 +197,7 @@ fn a_follower_takes_the_place_of_a_consumer() {
 fn an_old_session_gives_way_to_a_larger_one_and_not_to_a_smaller_one() {
     let mut sessions = sessions(1);
     let id = begin(&mut sessions, at(0), &[(0, 5), (1, 5)]);
-    let (session, wanted) = sessions.open(at(130), 12, &request((id, 1), &[])).expect("in use");
+    let (session, wanted) = open(&mut sessions, at(130), 12, &request((id, 1), &[])).expect("in use");
     sessions.answer(at(130), session, all(&wanted, 5, b"")).expect("an answer");
     assert_eq!(begin(&mut sessions, at(140), &[(0, 5)]), 0);
     assert_ne!(begin(&mut sessions, at(140), &[(0, 5), (1, 5), (2, 5)]), 0);
@@ -218,7 +230,7 @@ proptest! {
                 next = request((id, epoch), &[(partition, offset)]);
                 wanted_now.insert(partition, offset);
             }
-            let (session, wanted) = sessions.open(at(1), 12, &next).expect("the next request");
+            let (session, wanted) = open(&mut sessions, at(1), 12, &next).expect("the next request");
             let read: BTreeMap<i32, i64> =
                 wanted.iter().map(|it| (it.fetch.partition.0, it.fetch.fetch_offset.0)).collect();
             prop_assert_eq!(&read, &wanted_now);
