@@ -13,17 +13,19 @@ use crate::time::Duration;
 #[derive(Default)]
 pub(super) struct Signal {
     raised: Cell<bool>,
+    /// Kept from one wait to the next: it is nearly always the same.
     waker: RefCell<Option<Waker>>,
+    waits: Cell<bool>,
 }
 
 impl Signal {
     /// Sets the flag and wakes the waiter.
     pub(super) fn raise(&self) {
-        if !self.raised.replace(true) {
-            let waker = self.waker.borrow_mut().take();
-            if let Some(waker) = waker {
-                waker.wake();
-            }
+        self.raised.set(true);
+        if self.waits.take()
+            && let Some(waker) = &*self.waker.borrow()
+        {
+            waker.wake_by_ref();
         }
     }
 
@@ -36,6 +38,7 @@ impl Signal {
         if !waker.as_ref().is_some_and(|known| known.will_wake(context.waker())) {
             *waker = Some(context.waker().clone());
         }
+        self.waits.set(true);
         Poll::Pending
     }
 

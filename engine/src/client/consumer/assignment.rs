@@ -248,7 +248,9 @@ impl Assignment {
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut Assigned> {
-        self.changed.insert(partition.clone());
+        if !self.changed.contains(partition) {
+            self.changed.insert(partition.clone());
+        }
         self.partitions.get_mut(partition)
     }
 
@@ -290,7 +292,11 @@ impl Assignment {
             let assigned = self.partitions.get_mut(partition).expect("ready partitions are assigned");
             let fetched = assigned.fetched.as_mut().expect("ready partitions have fetched records");
             let share = fetched.records.len().min(count - taken.len());
-            taken.extend(fetched.records.drain(..share));
+            if taken.is_empty() && share == fetched.records.len() {
+                taken = std::mem::take(&mut fetched.records).into();
+            } else {
+                taken.extend(fetched.records.drain(..share));
+            }
             if fetched.records.is_empty() {
                 assigned.position = Some(fetched.after);
                 assigned.fetched = None;

@@ -1,6 +1,7 @@
 //! Requests of a consumer and their answers (Kafka's `Fetcher` and `OffsetFetcher`).
 
 use std::collections::BTreeMap;
+use std::hint::cold_path;
 
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -21,7 +22,7 @@ use crate::message::{
 };
 use crate::offset::Offset;
 use crate::record::CommittedOnly;
-use crate::sorted::{SortedMap, SortedSet};
+use crate::sorted::{SortedMap, SortedSet, push_sparingly};
 use crate::time::{Instant, Timestamp};
 
 /// A partition whose position a request asks about.
@@ -80,6 +81,7 @@ fn leave_follower(state: &mut State, partition: &TopicPartition, broker: NodeId)
 }
 
 /// The next request to this broker names all its partitions. Returns those that it was asked for.
+#[cold]
 fn end_session(state: &mut State, broker: NodeId) -> Vec<TopicPartition> {
     state.assignment.touch_all();
     state.sessions.end(broker)
@@ -109,7 +111,9 @@ struct Needs {
 
 /// Another one comes first in each turn.
 fn rotate<T>(items: &mut [T], turn: usize) {
-    items.rotate_left(turn % items.len().max(1));
+    if items.len() > 1 {
+        items.rotate_left(turn % items.len());
+    }
 }
 
 impl<P: Platform> Shared<P> {
@@ -133,6 +137,7 @@ impl<P: Platform> Shared<P> {
         }
     }
 
+    #[cold]
     fn take_positions(&self, state: &mut State, now: Instant, request: InFlight, reply: Reply) {
         let mut asked = request.asked;
         asked.retain(|asked| {
@@ -179,11 +184,16 @@ impl<P: Platform> Shared<P> {
         match reply {
             Ok(Some(Response::Fetch(response))) if !response.error.is_error() => {
                 let goes_on = state.sessions.answered(broker, &response);
-                let answered = self.take_partitions(state, now, broker, response);
-                let asked = if goes_on { Vec::new() } else { end_session(state, broker) };
+                if goes_on {
+                    return self.take_partitions(state, now, broker, response, None);
+                }
+                let mut answered = SortedSet::new();
+                self.take_partitions(state, now, broker, response, Some(&mut answered));
                 // Only an answer within a session may leave a partition out.
-                for partition in asked.iter().filter(|partition| !was_open && !answered.contains(partition)) {
-                    self.retry_later(state, now, partition);
+                for partition in end_session(state, broker) {
+                    if !was_open && !answered.contains(&partition) {
+                        self.retry_later(state, now, &partition);
+                    }
                 }
             }
             // The broker has lost the session. It is asked for everything again, at once.
@@ -201,15 +211,15 @@ impl<P: Platform> Shared<P> {
         }
     }
 
-    /// Returns the partitions that the answer has.
+    /// Puts the partitions that the answer has into `answered`.
     fn take_partitions(
         &self,
         state: &mut State,
         now: Instant,
         broker: NodeId,
         response: FetchResponse,
-    ) -> SortedSet<TopicPartition> {
-        let mut answered = SortedSet::new();
+        mut answered: Option<&mut SortedSet<TopicPartition>>,
+    ) {
         for topic in response.topics {
             // What is said of a deleted topic must not be taken for its successor's.
             let by_id = || {
@@ -224,11 +234,14 @@ impl<P: Platform> Shared<P> {
                 let leader = fetched.current_leader.map(|leader| (partition.clone(), leader));
                 self.take_partition(state, now, broker, &partition, fetched);
                 // Only now, so that a failure counts against the old leader and the new one is asked at once.
-                self.cluster.learn_leaders(leader.into_iter(), &response.node_endpoints);
-                answered.insert(partition);
+                if leader.is_some() {
+                    self.cluster.learn_leaders(leader.into_iter(), &response.node_endpoints);
+                }
+                if let Some(answered) = &mut answered {
+                    answered.insert(partition);
+                }
             }
         }
-        answered
     }
 
     fn take_partition(
@@ -263,6 +276,7 @@ impl<P: Platform> Shared<P> {
         }
     }
 
+    #[cold]
     fn take_fetch_error(
         &self,
         state: &mut State,
@@ -343,6 +357,7 @@ impl<P: Platform> Shared<P> {
     }
 
     /// The wait does not grow with each failure: in Kafka only the requests for metadata become rarer.
+    #[cold]
     fn retry_later(&self, state: &mut State, now: Instant, partition: &TopicPartition) {
         let leader = self.cluster.metadata().leader(partition);
         if let Some(assigned) = state.assignment.get_mut(partition) {
@@ -365,6 +380,7 @@ impl<P: Platform> Shared<P> {
         }
         let Needs { questions, full, mut next } = self.needs(state, now);
         for ((purpose, broker), partitions) in questions {
+            cold_path();
             let Some(connection) = self.free_connection(state, broker, purpose, &mut next) else { continue };
             let request = if purpose == Purpose::Reset {
                 self.reset_request(&partitions)
@@ -380,9 +396,14 @@ impl<P: Platform> Shared<P> {
             state.in_flight.push(InFlight { broker, purpose, call, asked });
         }
         let purpose = Purpose::Fetch;
-        let free = |broker| Some((broker, self.free_connection(state, broker, purpose, &mut next)?));
-        let free: Vec<_> =
-            state.sessions.brokers().filter(|broker| !full.contains(broker)).filter_map(free).collect();
+        let mut free = Vec::new();
+        for broker in state.sessions.brokers() {
+            if !full.contains(&broker)
+                && let Some(connection) = self.free_connection(state, broker, purpose, &mut next)
+            {
+                push_sparingly(&mut free, (broker, connection));
+            }
+        }
         for (broker, connection) in free {
             let call = connection.call(self.fetch_request(state, broker), self.config.request_timeout);
             state.in_flight.push(InFlight { broker, purpose, call, asked: Vec::new() });

@@ -15,7 +15,7 @@ use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
 use crate::sorted::SortedSet;
-use crate::time::{Duration, Instant, Timestamp};
+use crate::time::{Duration, Instant, Timestamp, earliest};
 
 /// What became of a record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -160,9 +160,15 @@ impl Accumulator {
         last.is_some_and(|batch| batch.size_bytes() >= self.batch_size)
     }
 
+    /// Whether any queue has a batch.
+    pub(super) fn has_batches(&self) -> bool {
+        self.queues.filled().next().is_some()
+    }
+
     /// When the oldest of the first batches of all queues was made.
     pub(super) fn oldest(&self) -> Option<Instant> {
-        self.queues.filled().filter_map(|(_, queue)| queue.batches.front()).map(|batch| batch.created).min()
+        let firsts = self.queues.filled().map(|(_, queue)| queue.batches.front().map(|batch| batch.created));
+        firsts.fold(None, earliest)
     }
 
     /// Whether the order allows the first batch of a queue to be sent.

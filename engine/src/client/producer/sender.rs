@@ -4,6 +4,7 @@
 //! ready, and says when to look again. A turn is taken only when something happened; nothing polls.
 
 use std::collections::VecDeque;
+use std::hint::cold_path;
 use std::rc::Rc;
 
 use tokio::sync::oneshot::error::TryRecvError;
@@ -19,7 +20,7 @@ use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
 use crate::message::{ApiKey, ProducePartition, ProduceRequest, Request, Response};
 use crate::offset::Offset;
-use crate::sorted::SortedMap;
+use crate::sorted::{SortedMap, push_sparingly};
 use crate::time::{Instant, earliest};
 
 /// One Produce request under way.
@@ -65,8 +66,11 @@ impl<P: Platform> Sender<'_, P> {
             self.abort(state, &error);
             return true;
         }
-        self.expire(state, now);
+        if self.next_expiry(state).is_some_and(|at| at <= now) {
+            self.expire(state, now);
+        }
         for mut batch in state.accumulator.settle() {
+            cold_path();
             batch.give_up(&ClientError::Broker(ErrorCode::OutOfOrderSequenceNumber), false);
             state.accumulator.complete(&mut batch);
         }
@@ -115,7 +119,10 @@ impl<P: Platform> Sender<'_, P> {
         reply: &Reply,
         batches: Vec<(TopicPartition, Batch)>,
     ) {
-        if let Ok(Some(Response::Produce(response))) = reply {
+        if let Ok(Some(Response::Produce(response))) = reply
+            && response.partitions.iter().any(|produced| produced.current_leader.is_some())
+        {
+            cold_path();
             let leaders = response.partitions.iter().filter_map(|produced| {
                 let leader = produced.current_leader?;
                 Some((produced.partition.clone(), leader))
@@ -141,6 +148,7 @@ impl<P: Platform> Sender<'_, P> {
         }
     }
 
+    #[cold]
     fn retry_or_give_up(
         &self,
         state: &mut State,
@@ -231,6 +239,7 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     /// Gives up batches older than `delivery.timeout.ms`, those under way too: their answer will not be awaited.
+    #[cold]
     fn expire(&mut self, state: &mut State, now: Instant) {
         let after = self.shared.config.delivery_timeout;
         while let Some((partition, mut batch)) = state.accumulator.take_expired(now) {
@@ -255,10 +264,16 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     /// The first delivery timeout among all batches.
+    #[inline(never)]
     fn next_expiry(&self, state: &State) -> Option<Instant> {
-        let under_way = self.in_flight.values().flatten().flat_map(|request| &request.batches);
-        let under_way = under_way.filter(|(_, batch)| !batch.is_finished()).map(|(_, batch)| batch.created);
-        let first = earliest(under_way.min(), state.accumulator.oldest());
+        let mut first = state.accumulator.oldest();
+        for requests in self.in_flight.values() {
+            for request in requests {
+                for (_, batch) in &request.batches {
+                    first = earliest(first, Some(batch.created).filter(|_| !batch.is_finished()));
+                }
+            }
+        }
         first.map(|created| created.after(self.shared.config.delivery_timeout))
     }
 
@@ -266,6 +281,7 @@ impl<P: Platform> Sender<'_, P> {
     /// first of them has waited for too long.
     fn place_blocked(&self, state: &mut State, now: Instant) -> (bool, Option<Instant>) {
         while let Some(blocked) = state.blocked.pop_front() {
+            cold_path();
             let (error, promise) = match self.shared.place(state, blocked) {
                 Placed::Done { .. } => continue,
                 Placed::Blocked(blocked, Obstacle::Refused(error)) => (error, blocked.promise),
@@ -293,7 +309,7 @@ impl<P: Platform> Sender<'_, P> {
     /// Sends every batch that may go. Gives when the next one may.
     fn send_ready(&mut self, state: &mut State, now: Instant, hurry: bool) -> Option<Instant> {
         let mut next = None;
-        loop {
+        while state.accumulator.has_batches() {
             let (nodes, later) = self.plan(state, now, hurry);
             next = earliest(next, later);
             let mut sent = false;
@@ -315,9 +331,10 @@ impl<P: Platform> Sender<'_, P> {
                 }
             }
             if !sent {
-                return next;
+                break;
             }
         }
+        next
     }
 
     /// The brokers with a batch that is ready, each with all partitions it leads whose first batch may be sent along,
@@ -342,7 +359,7 @@ impl<P: Platform> Sender<'_, P> {
             if is_ready || batch.failures == 0 {
                 let (any, partitions) = nodes.get_or_default(&leader.broker);
                 *any |= is_ready;
-                partitions.push(partition.clone());
+                push_sparingly(partitions, partition.clone());
             }
             if !is_ready {
                 next = earliest(next, Some(ready));
@@ -350,8 +367,10 @@ impl<P: Platform> Sender<'_, P> {
         }
         // Kafka's producer stops filling a request at such a partition, and begins the next one there. So batches at a silent
         // old leader hold up everything for the new one, until their request times out.
-        let held = state.accumulator.out_of_turn().filter_map(|partition| metadata.leader(partition));
-        let held: Vec<NodeId> = held.map(|leader| leader.broker).collect();
+        let mut held = Vec::new();
+        for partition in state.accumulator.out_of_turn() {
+            held.extend(metadata.leader(partition).map(|leader| leader.broker));
+        }
         drop(metadata);
         if leaderless {
             self.shared.cluster.request_update();
@@ -403,6 +422,7 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     /// Gives up everything: the producer was dropped, or can do nothing any more.
+    #[cold]
     fn abort(&mut self, state: &mut State, error: &ClientError) {
         give_up_waiting(state, error);
         let requests = std::mem::take(&mut self.in_flight).into_iter().flat_map(|(_, requests)| requests);
@@ -414,6 +434,7 @@ impl<P: Platform> Sender<'_, P> {
 }
 
 /// Gives up all that is not under way.
+#[cold]
 fn give_up_waiting(state: &mut State, error: &ClientError) {
     for blocked in state.blocked.drain(..) {
         // Whoever dropped the future does not want to know.
