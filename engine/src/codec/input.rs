@@ -55,6 +55,14 @@ impl Input {
         Ok(*bytes)
     }
 
+    /// Steps over the next byte if it is zero.
+    #[inline]
+    pub(super) fn skips_zero(&mut self) -> bool {
+        let is_zero = self.at < self.end && self.frame.get(self.at) == Some(&0);
+        self.at += usize::from(is_zero);
+        is_zero
+    }
+
     /// An unsigned varint of at most 32 bits.
     #[inline]
     pub(crate) fn varint(&mut self) -> Result<u32, Malformed> {
@@ -82,11 +90,17 @@ impl Input {
     }
 
     /// The length of a string (which is `short`), of bytes or of an array; `None` is null.
+    #[inline]
     pub(crate) fn length(&mut self, flexible: bool, short: bool) -> Result<Option<usize>, Malformed> {
         if flexible {
             // One more than the length, 0 for null.
             return Ok(self.varint()?.checked_sub(1).map(|length| length as usize));
         }
+        self.fixed_length(short)
+    }
+
+    #[inline(never)]
+    fn fixed_length(&mut self, short: bool) -> Result<Option<usize>, Malformed> {
         let length =
             if short { i16::from_be_bytes(self.array()?).into() } else { i32::from_be_bytes(self.array()?) };
         match length {
@@ -108,16 +122,24 @@ impl Input {
     }
 
     /// Checks the count of an array: each element has a byte at least.
+    #[inline]
     pub(super) fn expect_elements(&mut self, count: usize) -> Result<(), Malformed> {
-        let remaining = self.remaining();
-        if count > remaining {
-            return Err(malformed(format!("{count} elements do not fit in {remaining} bytes")));
+        self.elements = self.elements.saturating_add(count);
+        if count > self.remaining() || self.elements > ELEMENTS_MAX {
+            Err(self.too_many(count))
+        } else {
+            Ok(())
         }
-        self.elements += count;
-        if self.elements > ELEMENTS_MAX {
-            return Err(malformed(format!("more than {ELEMENTS_MAX} elements")));
+    }
+
+    #[cold]
+    fn too_many(&self, count: usize) -> Malformed {
+        match self.remaining() {
+            remaining if count > remaining => {
+                malformed(format!("{count} elements do not fit in {remaining} bytes"))
+            }
+            _ => malformed(format!("more than {ELEMENTS_MAX} elements")),
         }
-        Ok(())
     }
 
     /// Ends the walk after the next `size` bytes; returns the end it had.

@@ -126,6 +126,7 @@ pub(crate) trait Tagged {
 }
 
 impl<T: Wire + Default + PartialEq> Tagged for T {
+    #[inline]
     fn says_something(&self) -> bool {
         *self != T::default()
     }
@@ -211,6 +212,7 @@ impl<'a> Io<'a> {
 
     /// The length of a string (which is `short`), of bytes or of an array; `None` is null. Puts this one out, or returns
     /// the one that is there.
+    #[inline]
     fn length(&mut self, length: Option<usize>, short: bool) -> Result<Option<usize>, Malformed> {
         match &mut self.way {
             Way::Write { out, .. } => {
@@ -243,7 +245,9 @@ impl<'a> Io<'a> {
         let length = self.length(text.map(str::len), true)?;
         match &mut self.way {
             Way::Write { out, .. } => {
-                out.put_slice(text.unwrap_or_default().as_bytes());
+                if let Some(text) = text.filter(|text| !text.is_empty()) {
+                    out.extend_from_slice(text.as_bytes());
+                }
                 Ok(None)
             }
             Way::Read(input) => {
@@ -269,7 +273,7 @@ impl<'a> Io<'a> {
         let length = self.length(bytes.map(Bytes::len), false)?;
         match &mut self.way {
             Way::Write { out, .. } => {
-                out.put_slice(bytes.map_or(&[], |bytes| bytes));
+                put_bytes(out, bytes.map_or(&[], |bytes| bytes));
                 Ok(None)
             }
             Way::Read(input) => length.map(|length| input.view(length)).transpose(),
@@ -295,17 +299,19 @@ impl<'a> Io<'a> {
         let Way::Write { out, splices } = &mut self.way else { return Ok(()) };
         match (spliced, splices) {
             (Some(spliced), Some(splices)) => splices.push(Splice { position: out.len(), spliced }),
-            _ => out.put_slice(records),
+            _ => put_bytes(out, records),
         }
         Ok(())
     }
 
     /// How many elements an array has: puts this number out, or returns the one that is there.
+    #[inline(never)]
     pub(crate) fn count(&mut self, count: usize) -> Result<usize, Malformed> {
         self.count_or_null(Some(count))?.ok_or_else(|| malformed("an array is null that must not be"))
     }
 
     /// How many elements an array has that may be null.
+    #[inline]
     pub(crate) fn count_or_null(&mut self, count: Option<usize>) -> Result<Option<usize>, Malformed> {
         let count = self.length(count, false)?;
         if let (Way::Read(input), Some(count)) = (&mut self.way, count) {
@@ -348,16 +354,22 @@ impl<'a> Io<'a> {
         if !self.fills() {
             return items.iter_mut().try_for_each(|item| element(item, self));
         }
-        if let Way::Read(input) = &self.way
-            && items.is_empty()
-        {
-            // Never more memory than the frame has bytes, and one element.
-            *items = Vec::with_capacity(count.min(input.remaining() / size_of::<T>().max(1) + 1));
-        }
+        self.make_room(items, count);
         for _ in 0..count {
             element(items.push_mut(T::default()), self)?;
         }
         Ok(())
+    }
+
+    /// Room for the first elements that are read: never more memory than the frame has bytes, and one element.
+    #[inline]
+    fn make_room<T>(&self, items: &mut Vec<T>, count: usize) {
+        if let Way::Read(input) = &self.way
+            && items.capacity() == 0
+            && count > 0
+        {
+            *items = Vec::with_capacity(count.min(input.remaining() / size_of::<T>().max(1) + 1));
+        }
     }
 
     /// Whether a struct is there that may be null.
@@ -385,12 +397,36 @@ impl<'a> Io<'a> {
     }
 
     /// The end of a struct without tagged fields.
+    #[inline]
     pub(crate) fn end(&mut self) -> Outcome {
         self.tags(&mut [])
     }
 
     /// The end of a struct: its tagged fields, each with its number and whether the version has it, ascending.
+    #[inline(always)]
     pub(crate) fn tags(&mut self, fields: &mut [(u32, bool, &mut dyn Tagged)]) -> Outcome {
+        // Inlined, the fields are asked without a call.
+        let has_some = !self.fills() && fields.iter().any(|field| field.1 && field.2.says_something());
+        if !has_some && self.ends_without_tags() { Ok(()) } else { self.some_tags(fields) }
+    }
+
+    /// Ends a struct that has no tagged fields to write. False if there are some to read.
+    #[inline(never)]
+    fn ends_without_tags(&mut self) -> bool {
+        match &mut self.way {
+            _ if !self.flexible => true,
+            Way::Write { out, .. } => {
+                out.extend_from_slice(&[0]);
+                true
+            }
+            Way::Read(input) => input.skips_zero(),
+            #[cfg(test)]
+            Way::Invent(_) => false,
+        }
+    }
+
+    #[inline(never)]
+    fn some_tags(&mut self, fields: &mut [(u32, bool, &mut dyn Tagged)]) -> Outcome {
         if !self.flexible {
             return Ok(());
         }
@@ -471,7 +507,19 @@ fn put_tagged(out: &mut BytesMut, version: i16, tag: u32, field: &mut dyn Tagged
     Ok(())
 }
 
-fn put_varint(out: &mut BytesMut, mut value: u32) {
+/// With room for the fields that follow: a buffer that grew to fit the bytes exactly would have to move them again.
+fn put_bytes(out: &mut BytesMut, bytes: &[u8]) {
+    out.reserve(bytes.len() + 64);
+    out.extend_from_slice(bytes);
+}
+
+#[inline]
+fn put_varint(out: &mut BytesMut, value: u32) {
+    if value < 0x80 { out.extend_from_slice(&[value as u8]) } else { put_long_varint(out, value) }
+}
+
+#[inline(never)]
+fn put_long_varint(out: &mut BytesMut, mut value: u32) {
     while value >= 0x80 {
         out.extend_from_slice(&[value as u8 | 0x80]);
         value >>= 7;

@@ -416,6 +416,7 @@ fn topics<T: InTopic>(
         if let Some(entries) = &mut io.entries {
             entries.add(items, &topic, length);
         }
+        io.make_room(items, length);
         for _ in 0..length {
             element(items.push_mut(T::of(topic.clone())), io)?;
         }

@@ -62,6 +62,10 @@ macro_rules! apis {
             pub const ALL: [ApiKey; [$($code),*].len()] = [$(ApiKey::$key,)*];
         }
 
+        fn key_of(code: i16) -> Option<ApiKey> {
+            match code { $($code => Some(ApiKey::$key),)* _ => None }
+        }
+
         /// The versions of an API that are spoken.
         pub(crate) fn versions(key: ApiKey) -> std::ops::RangeInclusive<i16> {
             match key { $(ApiKey::$key => $versions,)* }
@@ -235,6 +239,6 @@ impl ApiKey {
     /// The key of a number from the wire, if we speak it.
     #[must_use]
     pub fn from_code(code: i16) -> Option<ApiKey> {
-        Self::ALL.into_iter().find(|key| key.code() == code)
+        key_of(code)
     }
 }
