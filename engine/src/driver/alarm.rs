@@ -14,14 +14,15 @@ type Timer = Pin<Box<dyn Future<Output = ()>>>;
 
 pub(crate) struct Alarm<C: Clock> {
     clock: C,
-    /// The earliest is the last. The others are most often wanted again after it, as a timeout is after a linger.
-    timers: Vec<(Instant, Timer)>,
+    earliest: Option<(Instant, Timer)>,
+    /// The next is the last. They are most often wanted again after the earliest, as a timeout is after a linger.
+    later: Vec<(Instant, Timer)>,
 }
 
 impl<C: Clock> Alarm<C> {
     /// An alarm that is not set.
     pub(crate) fn new(clock: C) -> Self {
-        Alarm { clock, timers: Vec::new() }
+        Alarm { clock, earliest: None, later: Vec::new() }
     }
 
     pub(crate) fn clock(&self) -> &C {
@@ -35,17 +36,15 @@ impl<C: Clock> Alarm<C> {
     /// Asks to be woken at `deadline` or before.
     pub(crate) fn set(&mut self, deadline: Option<Instant>) {
         let Some(deadline) = deadline else { return };
-        if self.timers.last().is_none_or(|(earliest, _)| deadline < *earliest) {
-            self.timers.push((deadline, Box::pin(self.clock.sleep_until(deadline))));
+        if self.earliest.as_ref().is_none_or(|(earliest, _)| deadline < *earliest) {
+            self.later.extend(self.earliest.replace((deadline, Box::pin(self.clock.sleep_until(deadline)))));
         }
     }
 
     /// Ready once for each time that it was set to. Then it has to be set again.
     pub(crate) fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        match self.timers.pop_if(|(_, timer)| timer.as_mut().poll(context).is_ready()) {
-            Some(_) => Poll::Ready(()),
-            None => Poll::Pending,
-        }
+        let Some((_, timer)) = &mut self.earliest else { return Poll::Pending };
+        timer.as_mut().poll(context).map(|()| self.earliest = self.later.pop())
     }
 
     /// What `work` gives, or `None` if it is not done at `deadline`.

@@ -33,6 +33,10 @@ impl<T> Mailbox<T> {
     /// Adds an item and wakes the receiver.
     pub(super) fn send(&self, item: T) {
         let mut state = self.0.borrow_mut();
+        if state.queue.is_empty() {
+            // Begins at the front again, which is still in the processor's cache. By itself the queue goes round all its room.
+            state.queue.clear();
+        }
         state.queue.push_back(item);
         if std::mem::take(&mut state.waits)
             && let Some(receiver) = &state.receiver
@@ -44,29 +48,29 @@ impl<T> Mailbox<T> {
     /// The next item. One receiver at a time. An item leaves the queue only when it is returned, so that giving up
     /// the wait loses nothing.
     pub(super) fn receive(&self) -> impl Future<Output = T> {
-        poll_fn(|context| self.poll(context))
+        poll_fn(|context| {
+            let mut state = self.0.borrow_mut();
+            state.queue.pop_front().map_or_else(|| state.wait(context), Poll::Ready)
+        })
     }
 
     /// Waits until there is an item, and leaves it there.
     pub(super) fn filled(&self) -> impl Future<Output = ()> {
-        poll_fn(|context| {
-            let mut state = self.0.borrow_mut();
-            if state.queue.is_empty() { state.wait(context) } else { Poll::Ready(()) }
-        })
+        poll_fn(|context| self.poll_look(context, |_| ()))
+    }
+
+    /// What `look` says of the next item, which stays there; without one, the task is woken when one comes.
+    pub(super) fn poll_look<R>(&self, context: &Context<'_>, look: impl FnOnce(&T) -> R) -> Poll<R> {
+        let mut state = self.0.borrow_mut();
+        match state.queue.front() {
+            Some(item) => Poll::Ready(look(item)),
+            None => state.wait(context),
+        }
     }
 
     /// The next item, if one is there.
     pub(super) fn take(&self) -> Option<T> {
         self.0.borrow_mut().queue.pop_front()
-    }
-
-    /// The next item; without one, the task is woken when one comes.
-    pub(super) fn poll(&self, context: &Context<'_>) -> Poll<T> {
-        let mut state = self.0.borrow_mut();
-        if let Some(item) = state.queue.pop_front() {
-            return Poll::Ready(item);
-        }
-        state.wait(context)
     }
 }
 

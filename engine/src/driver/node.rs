@@ -19,7 +19,7 @@ use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
 use crate::machine::{Effect, Effects, Input, Lane, Machine};
 use crate::message::Request;
-use crate::sorted::SortedMap;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Duration, Instant, Now};
 use crate::wire::Listener;
 
@@ -95,7 +95,7 @@ pub struct Node<P: Platform, M: Machine> {
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
     /// Those that the machine has closed, until their task has ended. Further requests of theirs may be in the inbox.
-    closing: BTreeSet<ConnectionId>,
+    closing: SortedSet<ConnectionId>,
     /// By process, lane, and whether the calls carry ends of transactions.
     peers: SortedMap<(NodeId, Lane, bool), Peer>,
     directories: SortedMap<Arc<str>, Directory<P::Disk, P::Spawner>>,
@@ -123,7 +123,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             observer,
             inbox: Mailbox::new(),
             connections: Rc::default(),
-            closing: BTreeSet::new(),
+            closing: SortedSet::new(),
             peers: SortedMap::new(),
             directories: SortedMap::new(),
             effects: Effects::default(),
@@ -163,31 +163,12 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let mut is_open = true;
         let mut rest = Rest::default();
         while !self.machine.may_stop() {
-            match poll_fn(|context| self.next_mail(&mut alarm, context)).await {
-                Some(Mail::Input { input: input @ Input::Disk { token, .. }, .. })
-                    if self.machine.is_in_background(token) =>
-                {
-                    self.step_in_background(input, &mut rest);
-                }
-                Some(Mail::Input { input: Input::Request { ref context, .. }, .. })
-                    if self.closing.contains(&context.connection) => {}
-                Some(Mail::Input { input, bytes }) => {
-                    if bytes > 0 {
-                        rest.has_traffic = true;
-                        self.platform.clock().work(bytes).await;
-                    }
-                    self.step(input);
-                }
-                Some(Mail::ConnectionClosed { connection, closed }) => self.forget(connection, closed),
-                None => {
-                    assert!(
-                        ticks.may_go_on(self.platform.clock().now().mono),
-                        "the machine wakes up again and again and no time passes: {:?}",
-                        self.machine.next_wakeup()
-                    );
-                    self.step(Input::Tick);
-                }
+            let bytes = poll_fn(|context| self.next_bytes(&mut alarm, context)).await;
+            if bytes > 0 {
+                rest.has_traffic = true;
+                self.platform.clock().work(bytes).await;
             }
+            self.take_mail(&mut ticks, &mut rest);
             // Closing the logs may take long. Whoever waits for an answer must not learn only afterwards that none will come.
             if is_open && let Some(reason) = self.machine.why_closed() {
                 is_open = false;
@@ -200,15 +181,47 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         Ok(self.machine)
     }
 
-    /// `None` when the machine is to be woken without any. Mail goes first, so its time matters only when there is none.
-    fn next_mail(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<Option<Mail>> {
-        if let Poll::Ready(mail) = self.inbox.poll(context) {
-            return Poll::Ready(Some(mail));
+    /// Ready when there is mail, with the bytes that it makes work for, or when the machine is to be woken without any. Mail goes
+    /// first, so its time matters only when there is none. A mail is large, and stays where it is until its step.
+    fn next_bytes(&self, alarm: &mut Alarm<P::Clock>, context: &mut Context<'_>) -> Poll<usize> {
+        let bytes = |mail: &Mail| match mail {
+            Mail::Input { input, bytes } if !self.comes_too_late(input) => *bytes,
+            _ => 0,
+        };
+        if let Poll::Ready(bytes) = self.inbox.poll_look(context, bytes) {
+            return Poll::Ready(bytes);
         }
         alarm.set(self.machine.next_wakeup().map(|(at, _)| at));
-        alarm.poll(context).map(|()| None)
+        alarm.poll(context).map(|()| 0)
     }
 
+    /// Whether it is a request of a connection that the machine has closed.
+    fn comes_too_late(&self, input: &Input) -> bool {
+        matches!(input, Input::Request { context, .. } if self.closing.contains(&context.connection))
+    }
+
+    fn take_mail(&mut self, ticks: &mut Ticks, rest: &mut Rest) {
+        match self.inbox.take() {
+            Some(Mail::Input { input: input @ Input::Disk { token, .. }, .. })
+                if self.machine.is_in_background(token) =>
+            {
+                self.step_in_background(input, rest);
+            }
+            Some(Mail::Input { ref input, .. }) if self.comes_too_late(input) => {}
+            Some(Mail::Input { input, .. }) => self.step(input),
+            Some(Mail::ConnectionClosed { connection, closed }) => self.forget(connection, closed),
+            None => {
+                assert!(
+                    ticks.may_go_on(self.platform.clock().now().mono),
+                    "the machine wakes up again and again and no time passes: {:?}",
+                    self.machine.next_wakeup()
+                );
+                self.step(Input::Tick);
+            }
+        }
+    }
+
+    #[cold]
     fn step_in_background(&mut self, input: Input, rest: &mut Rest) {
         let began = self.platform.clock().now().mono;
         self.step(input);
@@ -225,8 +238,8 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         if cfg!(debug_assertions) {
             self.machine.invariants();
         }
-        for effect in effects.drain() {
-            self.perform(now, effect);
+        if !effects.is_empty() {
+            effects.drain().for_each(|effect| self.perform(now, effect));
         }
         self.effects = effects;
         self.observer.stepped(now, &self.machine);
@@ -271,6 +284,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         self.connections.answer(connection, answer);
     }
 
+    #[cold]
     fn forget(&mut self, connection: ConnectionId, closed: Option<Closed>) {
         self.connections.remove(connection);
         self.closing.remove(&connection);

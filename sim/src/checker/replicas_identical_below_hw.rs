@@ -104,10 +104,10 @@ impl ReplicasIdentical {
     ) {
         let Some(replica) = state.replicas.get(&broker) else { return };
         let Some(end) = committed_end(replica) else { return };
-        if !self.agreed.contains_key(partition) {
-            self.agreed.insert(partition.clone(), Agreed::new());
-        }
-        let Some(agreed) = self.agreed.get_mut(partition) else { return };
+        let agreed = match self.agreed.get_mut(partition) {
+            Some(agreed) => agreed,
+            None => self.agreed.entry(partition.clone()).or_default(),
+        };
         for (other, other_replica) in &state.replicas {
             let Some(other_end) = committed_end(other_replica).filter(|_| *other != broker) else { continue };
             let known = agreed.entry((broker.min(*other), broker.max(*other))).or_insert(Offset::ZERO);

@@ -44,10 +44,10 @@ impl Checker for SingleLeaderPerEpoch {
             _ => return,
         };
         self.checked += 1;
-        if !self.leaders.contains_key(partition) {
-            self.leaders.insert(partition.clone(), BTreeMap::new());
-        }
-        let Some(epochs) = self.leaders.get_mut(partition) else { return };
+        let epochs = match self.leaders.get_mut(partition) {
+            Some(epochs) => epochs,
+            None => self.leaders.entry(partition.clone()).or_default(),
+        };
         let first = *epochs.entry(epoch).or_insert(broker);
         if first != broker {
             self.found.add(|| {

@@ -4,6 +4,7 @@
 //! date, 2026-01-01T00:00:00Z, plus its offset, runs at the same rate, and jumps when the offset is set anew.
 
 use std::future::Future;
+use std::hint::cold_path;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
@@ -48,6 +49,7 @@ impl HostClock {
         if self.settings.drift_ppm == 0 && self.anchor.0 == self.anchor.1 {
             return now;
         }
+        cold_path();
         let elapsed = i128::from(now.saturating_sub(self.anchor.0));
         let gained = elapsed * (PARTS + i128::from(self.settings.drift_ppm)) / PARTS;
         u64::try_from(i128::from(self.anchor.1) + gained).unwrap_or(u64::MAX)
@@ -58,6 +60,7 @@ impl HostClock {
         if self.settings.drift_ppm == 0 && self.anchor.0 == self.anchor.1 {
             return mono;
         }
+        cold_path();
         let rate = PARTS + i128::from(self.settings.drift_ppm);
         let wanted = i128::from(mono.saturating_sub(self.anchor.1));
         let elapsed = (wanted * PARTS + rate - 1) / rate;

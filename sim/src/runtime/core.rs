@@ -29,6 +29,8 @@ pub(super) struct Runtime {
     polls_at_one_instant_max: u64,
     polls_at_this_instant: Cell<u64>,
     pub(super) attention: Cell<bool>,
+    /// How often a clock was set, which fires the timers of its host.
+    pub(super) clock_changes: Cell<u64>,
     closing: Cell<bool>,
     recent_blocks: RecentBlocks,
     pub(super) tasks: RefCell<Tasks>,
@@ -46,6 +48,7 @@ impl Runtime {
             polls_at_one_instant_max: settings.polls_at_one_instant_max,
             polls_at_this_instant: Cell::new(0),
             attention: Cell::new(false),
+            clock_changes: Cell::new(0),
             closing: Cell::new(false),
             recent_blocks: RecentBlocks::default(),
             tasks: RefCell::new(Tasks::new(root.fork("sched"))),

@@ -59,8 +59,12 @@ pub(super) fn transfer_nanos(bytes: u64, bytes_per_second: Option<u64>) -> u64 {
     match bytes_per_second {
         None => 0,
         Some(rate) => {
-            let nanos = u128::from(bytes) * 1_000_000_000 / u128::from(rate.max(1));
-            u64::try_from(nanos).unwrap_or(u64::MAX)
+            let wide = || u128::from(bytes) * 1_000_000_000 / u128::from(rate.max(1));
+            // Every message asks, and a division of 128 bits is a call.
+            match bytes.checked_mul(1_000_000_000) {
+                Some(product) => product / rate.max(1),
+                None => u64::try_from(wide()).unwrap_or(u64::MAX),
+            }
         }
     }
 }

@@ -262,6 +262,7 @@ impl Simulation {
         self.runtime.fault(host, format_args!("clock {settings:?}"));
         let now = self.runtime.now_nanos();
         self.runtime.hosts.borrow_mut()[host.index()].clock.set(now, settings);
+        self.runtime.clock_changes.update(|changes| changes + 1);
         let sleepers = self.runtime.timers.borrow_mut().fire_all_of(host);
         for sleeper in sleepers {
             sleeper.wake();

@@ -9,7 +9,7 @@ use std::collections::BinaryHeap;
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, RawWakerVTable, Waker};
 
 use super::core::Runtime;
 use super::host::HostId;
@@ -69,6 +69,7 @@ impl Timers {
     }
 
     /// Makes a set timer wake `waker`; false if it has fired.
+    #[inline(never)]
     pub(super) fn rewake(&mut self, key: TimerKey, waker: &Waker) -> bool {
         let slot = &mut self.slots[key.slot as usize];
         if slot.sequence != key.sequence {
@@ -149,12 +150,18 @@ pub(super) struct Timer {
     host: HostId,
     deadline: u64,
     key: Option<TimerKey>,
+    /// What it was polled with last. While that is the same, it need not look at its slot, which is seldom in the cache.
+    polled: Option<Polled>,
 }
+
+/// A waker by its addresses, which stay its own while the slot has a clone, and how often timers were fired before their time.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Polled(*const (), *const RawWakerVTable, u64);
 
 impl Timer {
     /// A timer that ends at `deadline` (nanoseconds of true time). It is set when first polled.
     pub(super) fn new(runtime: Rc<Runtime>, host: HostId, deadline: u64) -> Self {
-        Timer { runtime, host, deadline, key: None }
+        Timer { runtime, host, deadline, key: None, polled: None }
     }
 
     /// The simulation it belongs to.
@@ -168,9 +175,17 @@ impl Timer {
     }
 
     /// True if it is set and has not fired. It wakes `waker` then.
-    pub(super) fn waits_on(&self, waker: &Waker) -> bool {
-        self.runtime.now_nanos() < self.deadline
-            && self.key.is_some_and(|key| self.runtime.timers.borrow_mut().rewake(key, waker))
+    #[inline]
+    pub(super) fn waits_on(&mut self, waker: &Waker) -> bool {
+        let Some(key) = self.key.filter(|_| self.runtime.now_nanos() < self.deadline) else { return false };
+        let polled = self.polled_with(waker);
+        let waits = self.polled == polled || self.runtime.timers.borrow_mut().rewake(key, waker);
+        self.polled = polled.filter(|_| waits);
+        waits
+    }
+
+    fn polled_with(&self, waker: &Waker) -> Option<Polled> {
+        Some(Polled(waker.data(), waker.vtable(), self.runtime.clock_changes.get()))
     }
 
     /// Takes the timer back and gives it a new deadline.
@@ -198,7 +213,7 @@ impl Future for Timer {
         }
         if !self.waits_on(context.waker()) {
             let key = self.runtime.timers.borrow_mut().set(self.deadline, self.host, context.waker().clone());
-            self.key = Some(key);
+            (self.key, self.polled) = (Some(key), self.polled_with(context.waker()));
         }
         Poll::Pending
     }

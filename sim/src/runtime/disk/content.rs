@@ -64,6 +64,8 @@ pub(super) struct Content {
     chunks: Vec<Chunk>,
     /// Copied small parts behind the last chunk.
     tail: BytesMut,
+    /// What was read of the tail last. Each follower and each consumer reads the same.
+    last_read: Option<Chunk>,
     length: u64,
 }
 
@@ -133,8 +135,14 @@ impl Content {
         }
         let sealed = self.length - self.tail.len() as u64;
         if position >= sealed {
+            if let Some(last) =
+                self.last_read.as_ref().filter(|last| (last.start, last.end()) == (position, end))
+            {
+                return last.bytes.clone();
+            }
             // Followers read each batch as soon as it is there. To share it would make a chunk of every one.
-            return Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
+            let bytes = Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
+            return self.last_read.insert(Chunk { start: position, bytes }).bytes.clone();
         }
         if end > sealed {
             self.seal();
@@ -240,6 +248,7 @@ impl Content {
     }
 
     fn seal(&mut self) {
+        self.last_read = None;
         if !self.tail.is_empty() {
             let bytes = self.tail.split().freeze();
             let start = self.length - bytes.len() as u64;
@@ -314,6 +323,17 @@ mod tests {
                 prop_assert_eq!(content.length(), model.len() as u64);
             }
         }
+    }
+
+    #[test]
+    fn readers_of_the_same_bytes_share_them_until_they_change() {
+        let mut content = Content::default();
+        content.append(Bytes::from_static(b"one"));
+        let first = content.read(0, 3);
+        assert_eq!(content.read(0, 3).as_ptr(), first.as_ptr());
+        content.truncate(0);
+        content.append(Bytes::from_static(b"two"));
+        assert_eq!(content.read(0, 3), "two");
     }
 
     #[test]

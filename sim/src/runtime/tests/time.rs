@@ -73,6 +73,25 @@ fn a_sleeper_follows_its_clock_when_the_rate_changes() {
     assert_eq!(*seen.borrow(), [(150_000, "woke".to_owned())]);
 }
 
+#[test]
+fn a_sleep_wakes_the_task_that_polled_it_last() {
+    let (mut simulation, host) = one_host(HostSettings::default());
+    let (seen, platform) = (Seen::default(), simulation.platform(host));
+    let told = Rc::clone(&seen);
+    simulation.spawn(host, "first", async move {
+        let mut sleep = Box::pin(platform.clock().sleep(Duration::from_millis(100)));
+        for _ in 0..2 {
+            assert!(futures_util::poll!(&mut sleep).is_pending());
+        }
+        platform.clone().spawner().spawn("second", async move {
+            sleep.await;
+            see(&told, &platform, "woke");
+        });
+    });
+    simulation.run_until(millis(200));
+    assert_eq!(*seen.borrow(), [(100_000, "woke".to_owned())]);
+}
+
 fn log() -> FileName {
     FileName::new(&Arc::from("orders-0"), "0.log")
 }
