@@ -220,9 +220,13 @@ int main(int count, char **given) {
             "the second topic cannot be deleted");
     }
 
-    qsort(times, records, sizeof *times, ascending);
-    printf("{\"written/s\": %f, \"read/s\": %f, \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f}\n", records / writing, records / reading,
-        times[records / 2] * 1e3, times[records * 99 / 100] * 1e3, times[records * 999 / 1000] * 1e3);
+    printf("{\"written/s\": %f, \"read/s\": %f", records / writing, records / reading);
+    if (rate > PREPARED && rate != FLOOD) {
+        qsort(times, records, sizeof *times, ascending);
+        printf(", \"p50 ms\": %f, \"p99 ms\": %f, \"p99.9 ms\": %f",
+            times[records / 2] * 1e3, times[records * 99 / 100] * 1e3, times[records * 999 / 1000] * 1e3);
+    }
+    puts("}");
 
     rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
     delete(client, given[2], answers);

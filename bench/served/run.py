@@ -170,6 +170,17 @@ def measure(command, nodes, client, cases, rounds):
     return {key: statistics.median(values) for key, values in found.items()}
 
 
+def in_turn(commands, count, measure_one):
+    """So many clusters of each broker, one after the other. Gives, for each broker, each figure of each of its clusters."""
+    found = {command: {} for command in commands}
+    for turn in range(count):
+        # The machine changes with time, so none is always the first.
+        for command in commands[:: -1 if turn % 2 else 1]:
+            for key, figure in measure_one(command).items():
+                found[command].setdefault(key, []).append(figure)
+    return found.values()
+
+
 def floors(cases, rounds):
     """The same for what the machine needs without a broker, where a case writes as fast as it can and nothing is synced."""
     found = {}
@@ -184,12 +195,21 @@ def shown(number):
     return f"{float(f'{number:.3g}'):,.10g}".replace(",", " ")
 
 
+def compared(ours, theirs):
+    """The columns for one figure: both medians, their ratio, and the lowest and highest ratio of the clusters that ran in turn."""
+    own, other = statistics.median(ours), statistics.median(theirs)
+    ratios = [one / another for one, another in zip(ours, theirs)]
+    return [shown(other), shown(own), f"{own / other:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}" if len(ratios) > 1 else ""]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tribunal", help="the binary")
     parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
     parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
-    parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
+    count = {"type": int, "choices": range(1, 100), "metavar": "N"}
+    parser.add_argument("--rounds", default=3, help="rounds on each cluster, after one to warm up (default: 3)", **count)
+    parser.add_argument("--clusters", help='clusters of each broker (default: 3 for the rows down to "all of these", 1 for others)', **count)
     given = parser.parse_args()
     # The client of MANY needs more sockets than most shells allow at first.
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -209,17 +229,17 @@ def main():
     name, peer, nodes = "Apache Kafka", kafka, 3
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
-    least, ours, theirs = {}, {}, {}
-    for client, cases in series:
+    least, rows = {}, {}
+    for number, (client, cases) in enumerate(series):
         with memory.at_hand():
             least |= floors(cases, given.rounds)
-        for found, command in [(ours, tribunal), (theirs, peer)]:
-            for key, figure in measure(command, nodes, client, cases, given.rounds).items():
-                found.setdefault(key, figure)
-    print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio |\n|---|---|--:|--:|--:|--:|")
-    for key, own in ours.items():
-        bare = shown(least[key]) if key in least else ""
-        print("|", " | ".join([*key, bare, shown(theirs[key]), shown(own), f"{own / theirs[key]:.2f}"]), "|")
+        clusters = given.clusters or (3 if number == 0 else 1)
+        ours, theirs = in_turn([tribunal, peer], clusters, lambda command: measure(command, nodes, client, cases, given.rounds))
+        for key in ours:
+            rows.setdefault(key, compared(ours[key], theirs[key]))
+    print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio | Range |\n|---|---|--:|--:|--:|--:|--:|")
+    for key, columns in rows.items():
+        print("|", " | ".join([*key, shown(least[key]) if key in least else "", *columns]), "|")
 
 
 if __name__ == "__main__":
