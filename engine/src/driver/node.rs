@@ -238,8 +238,8 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         if cfg!(debug_assertions) {
             self.machine.invariants();
         }
-        if !effects.is_empty() {
-            effects.drain().for_each(|effect| self.perform(now, effect));
+        for effect in effects.drain() {
+            self.perform(now, effect);
         }
         self.effects = effects;
         self.observer.stepped(now, &self.machine);
