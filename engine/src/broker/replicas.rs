@@ -4,7 +4,7 @@
 //! follower's fetch session: a fetch does not look at it, and counts for it all the same (`fetched`). So a fetch costs what
 //! has changed, not what there is. Whoever takes a replica to change it ends its rest first, here and nowhere else: then the
 //! follower was last seen when its session was used last, and the session looks at the partition again.
-//! In the same way a partition rests for a consumer that has read all of it.
+//! In the same way a partition rests for a consumer that has read all of it. A session with a single partition does not let it rest.
 //! The one exception is a change that no reader can see ([`Replicas::for_checkpoint`]).
 
 use std::collections::{BTreeMap, VecDeque};

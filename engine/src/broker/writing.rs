@@ -22,7 +22,7 @@ pub(super) struct Gathered {
 
 impl Broker {
     pub(super) fn submit(&mut self, partition: &TopicPartition, mut io: LogIo, effects: &mut Effects) {
-        if io.is_empty() {
+        if !io.has_room() {
             return;
         }
         io.take_each(|op, completion, turn| {

@@ -130,6 +130,11 @@ impl LogIo {
         self.turns.clear();
     }
 
+    /// False if it never had an operation.
+    pub(crate) fn has_room(&self) -> bool {
+        self.pending.capacity() > 0
+    }
+
     #[cfg(test)]
     pub(super) fn into_operations(mut self) -> impl Iterator<Item = (DiskOp, LogCompletion, Turn)> {
         let mut all = Vec::new();

@@ -322,7 +322,7 @@ impl RecordBatch {
         self
     }
 
-    /// Its bytes in two slices, without copying the content.
+    /// Its bytes in two slices, without copying the content. The first is empty if nothing of the header has changed.
     #[must_use]
     pub fn parts(&self) -> [Bytes; 2] {
         let head = self.head();
@@ -338,8 +338,8 @@ impl RecordBatch {
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let [head, rest] = self.parts();
-        if self.bytes.starts_with(&head) {
-            return self.bytes.clone();
+        if head.is_empty() {
+            return rest;
         }
         let mut whole = Vec::with_capacity(self.bytes.len());
         whole.extend_from_slice(&head);

@@ -11,6 +11,7 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf, BytesMut};
 use tokio::io::ReadBuf;
+use tribunal_engine::wire::make_room;
 
 use super::host::HostId;
 use super::link::FaultId;
@@ -39,15 +40,20 @@ impl Spares {
         self.0.borrow_mut().pop().unwrap_or_else(|| BytesMut::with_capacity(Self::BYTES_MIN))
     }
 
-    /// Keeps an empty buffer, unless frames that were split off it still live.
+    /// Keeps an empty buffer that nobody else has a part of.
     fn keep(&self, mut buffer: BytesMut) {
         let mut spares = self.0.borrow_mut();
-        // To ask for more than it has left makes it take back what was split off.
-        let is_whole = buffer.try_reclaim(buffer.capacity() + 1);
-        if is_whole && buffer.capacity() <= Self::BYTES_MAX && spares.len() < Self::COUNT_MAX {
+        // Its capacity does not tell: it may be one piece of a large write.
+        let is_large = buffer.try_reclaim(Self::BYTES_MAX + 1);
+        if !is_large && buffer.capacity() >= Self::BYTES_MIN && spares.len() < Self::COUNT_MAX {
             spares.push(buffer);
         }
     }
+}
+
+/// Takes back the room of the frames that were split off an empty buffer. False if one of them still lives.
+fn reclaim(buffer: &mut BytesMut) -> bool {
+    buffer.try_reclaim(buffer.capacity() + 1)
 }
 
 /// What the sender wrote and the network has not taken.
@@ -234,7 +240,9 @@ impl Flow {
                 incoming.messages.push_front(message);
                 break;
             }
-            spares.keep(message);
+            if reclaim(&mut message) {
+                spares.keep(message);
+            }
         }
         let read = buffer.filled().len() - before;
         if read == 0 && incoming.messages.is_empty() {
@@ -243,7 +251,7 @@ impl Flow {
         Poll::Ready(read)
     }
 
-    /// Adds what has arrived to `buffer`; waits if there is nothing. A message takes the place of an empty buffer, and the pieces
+    /// Adds what has arrived to `buffer`; waits if there is nothing. A message takes the place of a free buffer, and the pieces
     /// of a large write are joined where they lie.
     pub(super) fn receive(
         &self,
@@ -260,8 +268,12 @@ impl Flow {
                 incoming.messages.push_front(message.split_off(most - read));
             }
             read += message.len();
-            if buffer.is_empty() {
+            if buffer.is_empty() && reclaim(buffer) {
                 spares.keep(std::mem::replace(buffer, message));
+            } else if buffer.capacity() > 0 && message.len() < Spares::BYTES_MAX / 4 {
+                // A reader that keeps its frames would keep a whole buffer for each small one.
+                make_room(buffer);
+                buffer.extend_from_slice(&message);
             } else {
                 buffer.unsplit(message);
             }

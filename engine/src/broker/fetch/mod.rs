@@ -66,7 +66,8 @@ struct PendingFetch {
     limits: Limits,
     /// What it looks at, in order.
     targets: SortedMap<Place, Target>,
-    /// Where the targets stand that are partitions: finds the one that changed. Left empty for a single target.
+    /// Where the targets stand that are partitions: finds the one that changed. If it is empty, only the first target can be
+    /// that one.
     by_partition: SortedMap<TopicPartition, Place>,
     /// The targets that have something to say: found when it was parked, or changed since. The others need not be looked
     /// at again.
@@ -99,8 +100,8 @@ impl PendingFetch {
         self.by_partition = self.targets.iter().filter_map(of).collect();
     }
 
-    /// The partitions that it waits for.
-    fn partitions(&mut self) -> Vec<TopicPartition> {
+    /// Gets ready for [`PendingFetch::place_of`], and gives the partitions that it waits for.
+    fn begin_to_wait(&mut self) -> Vec<TopicPartition> {
         if self.targets.len() == 1 {
             self.by_partition.clear();
             let only = self.targets.first().and_then(|(_, target)| target.partition.clone());
@@ -259,7 +260,7 @@ impl Broker {
         fetch.news.clear();
         fetch.news.extend(plan.answers.iter().map(|(wanted, _)| wanted.place));
         fetch.news.extend(plan.held_back);
-        let partitions = fetch.partitions();
+        let partitions = fetch.begin_to_wait();
         let (connection, session, deadline) = (fetch.context.connection, fetch.session, fetch.deadline);
         let id = self.fetches.waiting.park(connection, fetch, partitions, deadline);
         self.fetches.sessions.waits(session, id);

@@ -45,6 +45,30 @@ fn a_message_arrives_in_the_memory_that_it_was_written_into() {
 }
 
 #[test]
+fn small_frames_that_are_kept_share_their_memory() {
+    let frames = Rc::new(RefCell::new(Vec::new()));
+    let kept = Rc::clone(&frames);
+    let (mut simulation, client) = one_connection(one_millisecond(), async move |_, mut stream| {
+        let mut buffer = BytesMut::new();
+        while receive(&mut stream, &mut buffer).await.expect("the connection stands") > 0 {
+            kept.borrow_mut().push(buffer.split().freeze());
+        }
+    });
+    client.clone().spawner().spawn("send", async move {
+        let (mut stream, mut buffer) = (connect(&client).await.expect("the server listens"), BytesMut::new());
+        for _ in 0..100 {
+            buffer.extend_from_slice(&[7; 100]);
+            send(&mut stream, &mut buffer).await;
+            client.clock().sleep(Duration::from_millis(2)).await;
+        }
+    });
+    simulation.run_until(millis(300));
+    let frames = frames.borrow();
+    let apart = frames.windows(2).filter(|pair| pair[0].as_ptr_range().end != pair[1].as_ptr()).count();
+    assert!(frames.len() == 100 && apart <= 2, "{} frames, {apart} apart", frames.len());
+}
+
+#[test]
 fn what_one_read_leaves_of_a_large_message_makes_a_close_a_reset() {
     for (size, end) in [(16 * 1024, "Ok(0)"), (16 * 1024 + 1, "Err(ConnectionReset)")] {
         let (mut simulation, client) = one_connection(one_millisecond(), async |_, mut stream| {
