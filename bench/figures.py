@@ -69,7 +69,8 @@ SERVED = """\
 {machine}
 
 From `bench/served/run.py`; [benchmarks.md](benchmarks.md#a-served-cluster-beside-others) says how it measures. Topics have one
-partition, three replicas and `acks=all`, unless the row says otherwise. The ratio is Tribunal's figure to the other's.
+partition, three replicas and `acks=all`, unless the row says otherwise. The ratio is Tribunal's figure to the other's. Rows with
+a range were measured on three clusters of each, the others on one.
 
 {kafka}
 
