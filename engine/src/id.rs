@@ -144,23 +144,18 @@ impl PartialOrd for TopicName {
 impl Ord for TopicName {
     #[inline]
     fn cmp(&self, other: &TopicName) -> Ordering {
-        compare_names(&self.0, &other.0)
+        if Arc::ptr_eq(&self.0, &other.0) { Ordering::Equal } else { by_letters(&self.0, &other.0) }
     }
 }
 
-/// The order of two texts of which one is most often a clone of the other.
-#[inline]
-pub(crate) fn compare_names(one: &Arc<str>, another: &Arc<str>) -> Ordering {
-    /// One copy of this for all searches keeps each of them short.
-    #[inline(never)]
-    fn by_letters(one: &[u8], another: &[u8]) -> Ordering {
-        match (one, another) {
-            // A search among a broker's partitions passes those of `__consumer_offsets`: the first letter decides without a call.
-            ([first, ..], [other, ..]) if first != other => first.cmp(other),
-            _ => one.cmp(another),
-        }
+/// One copy of this for all searches keeps each of them short.
+#[inline(never)]
+fn by_letters(one: &str, another: &str) -> Ordering {
+    // A search among a broker's partitions passes those of `__consumer_offsets`: the first letter decides without a call.
+    match (one.as_bytes(), another.as_bytes()) {
+        ([one, ..], [another, ..]) if one != another => one.cmp(another),
+        (one, another) => one.cmp(another),
     }
-    if Arc::ptr_eq(one, another) { Ordering::Equal } else { by_letters(one.as_bytes(), another.as_bytes()) }
 }
 
 /// No legal name begins with it.

@@ -322,15 +322,11 @@ impl RecordBatch {
         self
     }
 
-    /// Its bytes in two slices, without copying the content. The first is empty if nothing of the header has changed.
+    /// Its bytes in two slices, without copying the content.
     #[must_use]
     pub fn parts(&self) -> [Bytes; 2] {
         let head = self.head();
         let head = head.get(..self.stale).unwrap_or(&head);
-        // A follower's batch has its position already.
-        if self.bytes.starts_with(head) {
-            return [Bytes::new(), self.bytes.clone()];
-        }
         [Bytes::copy_from_slice(head), self.bytes.slice(self.stale..)]
     }
 
@@ -338,8 +334,8 @@ impl RecordBatch {
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let [head, rest] = self.parts();
-        if head.is_empty() {
-            return rest;
+        if self.bytes.starts_with(&head) {
+            return self.bytes.clone();
         }
         let mut whole = Vec::with_capacity(self.bytes.len());
         whole.extend_from_slice(&head);

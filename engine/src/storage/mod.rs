@@ -14,7 +14,6 @@ mod file;
 pub mod mem;
 pub mod progress;
 
-use std::cmp::Ordering;
 use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
@@ -22,7 +21,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::file_range::FileRange;
-use crate::id::compare_names;
 
 #[cfg(test)]
 pub(crate) use crate::record::{BatchBuilder, Compression};
@@ -31,7 +29,7 @@ pub use file::DiskFile;
 pub use progress::Progress;
 
 /// A file: a directory and a name within it. Directories are flat; `orders-0/00000000000000000000.log`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct FileName {
     /// The directory; operations within one are ordered.
     pub directory: Arc<str>,
@@ -44,19 +42,6 @@ impl FileName {
     #[must_use]
     pub fn new(directory: &Arc<str>, name: &str) -> Self {
         FileName { directory: directory.clone(), name: Arc::from(name) }
-    }
-}
-
-impl Ord for FileName {
-    #[inline]
-    fn cmp(&self, other: &FileName) -> Ordering {
-        compare_names(&self.directory, &other.directory).then_with(|| compare_names(&self.name, &other.name))
-    }
-}
-
-impl PartialOrd for FileName {
-    fn partial_cmp(&self, other: &FileName) -> Option<Ordering> {
-        Some(self.cmp(other))
     }
 }
 

@@ -268,14 +268,16 @@ impl Flow {
                 incoming.messages.push_front(message.split_off(most - read));
             }
             read += message.len();
-            if buffer.is_empty() && reclaim(buffer) {
+            if !buffer.is_empty() {
+                buffer.unsplit(message);
+            } else if reclaim(buffer) {
                 spares.keep(std::mem::replace(buffer, message));
             } else if buffer.capacity() > 0 && message.len() < Spares::BYTES_MAX / 4 {
                 // A reader that keeps its frames would keep a whole buffer for each small one.
                 make_room(buffer);
                 buffer.extend_from_slice(&message);
             } else {
-                buffer.unsplit(message);
+                *buffer = message;
             }
         }
         if read == 0 { incoming.wait(context) } else { Poll::Ready(read) }
