@@ -12,8 +12,10 @@ PIECE = 1 << 20
 
 
 def connected(stack):
-    """Both ends of a connection over loopback."""
+    """Both ends of a connection over loopback. The second was accepted."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
+        # As Tribunal does on loopback.
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
         return stack.enter_context(socket.create_connection(listener.getsockname())), stack.enter_context(listener.accept()[0])
 
 
@@ -38,7 +40,9 @@ def measure(size, records, replicas):
     """The figures of a round, by name."""
     with contextlib.ExitStack() as stack:
         files = [stack.enter_context(tempfile.TemporaryFile()) for _ in range(replicas)]
-        (client, *followers), sources = zip(*(connected(stack) for _ in files))
+        # The leader accepts the client and its followers.
+        (client, first), *others = (connected(stack) for _ in files)
+        sources, followers = [first, *(theirs for theirs, _ in others)], [leaders for _, leaders in others]
         piece, total = memoryview(bytes(PIECE)), size * records
         began = time.monotonic()
         with ThreadPoolExecutor(replicas) as threads, client:

@@ -31,6 +31,12 @@ type Trouble = Box<dyn FnOnce(&str)>;
 pub fn listen(endpoint: &Endpoint) -> io::Result<std::net::TcpListener> {
     let listener = std::net::TcpListener::bind((&*endpoint.host, endpoint.port))?;
     listener.set_nonblocking(true)?;
+    #[cfg(target_os = "linux")]
+    if listener.local_addr()?.ip().is_loopback() {
+        // BBR, which some systems choose, paces large answers with timers: on loopback that only costs time. Every kernel has
+        // Reno, and connections inherit it from their listener. A refusal costs speed, nothing else.
+        let _ = rustix::net::sockopt::set_tcp_congestion(&listener, "reno");
+    }
     Ok(listener)
 }
 
@@ -127,4 +133,25 @@ impl Network for TcpNetwork {
 fn is_of_one_connection(error: &io::Error) -> bool {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset, Interrupted};
     matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset | Interrupted)
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use rustix::net::sockopt::tcp_congestion;
+
+    use super::*;
+
+    #[test]
+    fn only_a_listener_on_loopback_chooses_how_its_connections_send() {
+        let local = listen(&Endpoint::new("127.0.0.1", 0)).expect("a port");
+        let _client =
+            std::net::TcpStream::connect(local.local_addr().expect("an address")).expect("connected");
+        local.set_nonblocking(false).expect("a socket");
+        let (accepted, _) = local.accept().expect("accepted");
+        assert_eq!(tcp_congestion(&accepted).expect("a socket"), "reno");
+
+        let open = listen(&Endpoint::new("0.0.0.0", 0)).expect("a port");
+        let untouched = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        assert_eq!(tcp_congestion(&open), tcp_congestion(&untouched));
+    }
 }
