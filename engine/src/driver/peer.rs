@@ -8,13 +8,13 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use futures_util::{FutureExt, select_biased};
 
 use super::alarm::Alarm;
 use super::mailbox::Mailbox;
 use super::node::Mail;
-use super::platform::{Clock, Network, Platform, receive, send_all};
+use super::platform::{Clock, Network, Platform, receive_frame, send_all};
 use crate::id::{CorrelationId, Endpoint};
 use crate::machine::{CallError, CallToken, Input};
 use crate::message::{Request, Response};
@@ -143,7 +143,8 @@ async fn exchange<P: Platform>(
     sent.clear();
     wire::encode_own_request(Heading { key, version, correlation }, Some(client_id), &mut call.request, sent);
     send_all::<P::Network>(&mut connection.stream, sent).await.map_err(|_| CallError::Disconnected)?;
-    let frame = read_frame::<P::Network>(connection).await?;
+    let received = receive_frame::<P::Network>(&mut connection.stream, &mut connection.received).await;
+    let frame = received.map_err(|_| CallError::Disconnected)?.map_err(|_| CallError::Malformed)?;
     let bytes = frame.len();
     match wire::decode_response(key, version, frame) {
         Ok((answered, response)) if answered == correlation => Ok((response, bytes)),
@@ -157,17 +158,4 @@ async fn connect<P: Platform>(
 ) -> Result<<P::Network as Network>::Stream, CallError> {
     let connected = platform.clock().timeout(CONNECT_WITHIN, platform.network().connect(endpoint)).await;
     connected.flatten().map_err(|_| CallError::Unreachable)
-}
-
-async fn read_frame<N: Network>(connection: &mut Open<N::Stream>) -> Result<Bytes, CallError> {
-    loop {
-        match wire::split_frame(&mut connection.received, wire::FRAME_BYTES_MAX) {
-            Ok(Some(frame)) => return Ok(frame),
-            Ok(None) => match receive::<N>(&mut connection.stream, &mut connection.received).await {
-                Ok(0) | Err(_) => return Err(CallError::Disconnected),
-                Ok(_) => {}
-            },
-            Err(_) => return Err(CallError::Malformed),
-        }
-    }
 }

@@ -8,14 +8,14 @@ use std::net::IpAddr;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::id::Endpoint;
 use crate::storage::Disk;
 use crate::time::{Duration, Instant, Now};
-use crate::wire::{Part, Parts, make_room};
+use crate::wire::{FRAME_BYTES_MAX, FrameError, Part, Parts, make_room, split_frame};
 
 /// Sockets.
 pub trait Network: Clone + 'static {
@@ -99,6 +99,24 @@ pub(crate) fn receive<N: Network>(
     buffer: &mut BytesMut,
 ) -> impl Future<Output = io::Result<usize>> {
     poll_fn(|context| N::poll_receive(stream, context, buffer))
+}
+
+/// The next frame of an answer, or why the bytes are none. What has arrived behind it stays in `buffer`.
+///
+/// # Errors
+/// The connection is over; `UnexpectedEof` if the other side has closed it.
+pub(crate) async fn receive_frame<N: Network>(
+    stream: &mut N::Stream,
+    buffer: &mut BytesMut,
+) -> io::Result<Result<Bytes, FrameError>> {
+    loop {
+        if let Some(frame) = split_frame(buffer, FRAME_BYTES_MAX).transpose() {
+            return Ok(frame);
+        }
+        if receive::<N>(stream, buffer).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
 }
 
 /// Sends all of `buffer`, and leaves it empty.

@@ -8,17 +8,17 @@ use std::task::{Context, Poll};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::io::{AsyncWrite as _, AsyncWriteExt as _};
 
 use super::{CallError, ConnectionError, Shared, Timeouts};
 use crate::client::signal::within;
+use crate::driver::platform::receive_frame;
 use crate::driver::{Alarm, Clock, Network, Platform};
 use crate::error::ErrorCode;
 use crate::id::{CorrelationId, Endpoint};
 use crate::message::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, Request};
 use crate::wire::{
-    FRAME_BYTES_MAX, RequestHeader, decode_response, decode_throttled_response, encode_request, make_room,
-    split_frame,
+    FRAME_BYTES_MAX, RequestHeader, decode_response, decode_throttled_response, encode_request, split_frame,
 };
 
 /// The version of ApiVersions asked first.
@@ -83,15 +83,15 @@ async fn open<P: Platform>(
         .await
         .ok_or(ConnectionError::ConnectTimeout)?
         .map_err(|error| ConnectionError::Connect(error.kind()))?;
-    let versions = within(platform.clock(), timeouts.request, agree(&mut stream, client_id))
+    let versions = within(platform.clock(), timeouts.request, agree::<P::Network>(&mut stream, client_id))
         .await
         .ok_or(ConnectionError::ConnectTimeout)??;
     Ok((stream, versions))
 }
 
 /// Asks for the broker's versions: with version 3, and with version 0 if the broker does not know that (KIP-511).
-async fn agree<S: AsyncRead + AsyncWrite + Unpin>(
-    stream: &mut S,
+async fn agree<N: Network>(
+    stream: &mut N::Stream,
     client_id: &str,
 ) -> Result<ApiVersionsResponse, ConnectionError> {
     let request = Request::from(ApiVersionsRequest {
@@ -109,7 +109,7 @@ async fn agree<S: AsyncRead + AsyncWrite + Unpin>(
         encode_request(&header, &request, &mut out);
         stream.write_all(&out).await.map_err(io_error)?;
         stream.flush().await.map_err(io_error)?;
-        let frame = read_frame(stream, &mut reading).await?;
+        let frame = receive_frame::<N>(stream, &mut reading).await.map_err(io_error)?.map_err(malformed)?;
         let (answered, response) = decode_response(key, version, frame).map_err(malformed)?;
         if answered != correlation {
             return Err(ConnectionError::Malformed("it answers another request".to_owned()));
@@ -123,21 +123,6 @@ async fn agree<S: AsyncRead + AsyncWrite + Unpin>(
         }
     }
     Err(ConnectionError::Unsupported(ApiKey::ApiVersions))
-}
-
-async fn read_frame<S: AsyncRead + Unpin>(
-    stream: &mut S,
-    reading: &mut BytesMut,
-) -> Result<Bytes, ConnectionError> {
-    loop {
-        if let Some(frame) = split_frame(reading, FRAME_BYTES_MAX).map_err(malformed)? {
-            return Ok(frame);
-        }
-        make_room(reading);
-        if stream.read_buf(reading).await.map_err(io_error)? == 0 {
-            return Err(ConnectionError::Disconnected);
-        }
-    }
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the shape map_err wants")]
