@@ -127,6 +127,7 @@ mod files {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use std::io::Write;
+    use std::rc::Rc;
     use std::sync::Arc;
 
     use bytes::{Bytes, BytesMut};
@@ -135,10 +136,17 @@ mod tests {
 
     use super::*;
     use crate::driver::real::disk::test_folder;
+    use crate::driver::real::{FileDisk, LocalSpawner, RealClock, RealPlatform, TcpNetwork, listen};
+    use crate::driver::{Clock as _, Node, Observer, ShutdownSignal};
+    use crate::event::Event;
     use crate::file_range::{FileRange, Lease};
-    use crate::id::{CorrelationId, PartitionIndex, TopicId};
-    use crate::message::{ApiKey, FetchResponse, FetchedPartition, FetchedTopic, Response};
-    use crate::wire::{decode_response, encode_response_in_parts};
+    use crate::id::{CorrelationId, Endpoint, NodeId, PartitionIndex, TopicId};
+    use crate::machine::{Effects, Input, Machine, RequestContext, Wakeup};
+    use crate::message::{
+        ApiKey, FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, Request, Response,
+    };
+    use crate::time::{Duration, Instant, Now};
+    use crate::wire::{Listener, RequestHeader, decode_response, encode_request, encode_response_in_parts};
 
     const VERSION: i16 = 16;
 
@@ -234,5 +242,84 @@ mod tests {
         let (outcome, read) = exchange(&response);
         assert_eq!(outcome.expect_err("the file ends too early").kind(), io::ErrorKind::UnexpectedEof);
         assert!(read.len() < 1_001_000, "{} bytes arrived", read.len());
+    }
+
+    /// Waits for as many requests as it has answers, and answers the last one first.
+    struct Backwards {
+        answers: Vec<Response>,
+        asked: Vec<RequestContext>,
+    }
+
+    impl Machine for Backwards {
+        fn step(&mut self, _now: Now, input: Input, effects: &mut Effects) {
+            let Input::Request { context, .. } = input else { return };
+            self.asked.push(context);
+            if self.asked.len() == self.answers.len() {
+                for (context, answer) in self.asked.drain(..).zip(self.answers.drain(..)).rev() {
+                    effects.respond(&context, answer);
+                }
+            }
+        }
+
+        fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
+            None
+        }
+
+        fn may_stop(&self) -> bool {
+            false
+        }
+
+        fn may_overlap(&self) -> fn(&Request) -> bool {
+            |_| true
+        }
+
+        fn invariants(&self) {}
+    }
+
+    impl Observer<Backwards> for () {
+        fn note(&self, _now: Now, _event: &Event) {}
+        fn stepped(&self, _now: Now, _machine: &Backwards) {}
+    }
+
+    #[test]
+    fn fetches_that_overlap_are_answered_from_their_files_in_the_order_of_the_requests() {
+        let (file, ranges) = (file("sending-overlap"), [(5, 2_500_000), (0, 1), (100, 70_000)]);
+        let answers = ranges.iter().map(|range| fetched(&[*range], &file)).collect();
+        let listener = listen(&Endpoint::new("127.0.0.1", 0)).expect("a port");
+        let address = listener.local_addr().expect("an address");
+        let endpoint = Endpoint::new("127.0.0.1", address.port());
+        let client = async {
+            let (mut stream, mut requests) =
+                (TcpStream::connect(address).await.expect("connected"), BytesMut::new());
+            for correlation in (0..3).map(CorrelationId) {
+                let header =
+                    RequestHeader { key: ApiKey::Fetch, version: VERSION, correlation, client_id: None };
+                encode_request(&header, &FetchRequest::new(NodeId::NONE, Vec::new()).into(), &mut requests);
+            }
+            stream.write_all(&requests).await.expect("sent");
+            for (number, (position, length)) in (0..).zip(ranges) {
+                let mut frame = vec![0; stream.read_u32().await.expect("a length") as usize];
+                stream.read_exact(&mut frame).await.expect("a frame");
+                let (correlation, response) =
+                    decode_response(ApiKey::Fetch, VERSION, frame.into()).expect("a response");
+                let Response::Fetch(response) = response else { panic!("a fetch response") };
+                assert_eq!(correlation, CorrelationId(number));
+                assert!(
+                    response.topics[0].partitions[0].records
+                        == content().slice(position as usize..).slice(..length)
+                );
+            }
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(tokio::task::LocalSet::new().run_until(async {
+            let network = TcpNetwork::with_listener(endpoint.clone(), listener);
+            let disk = FileDisk::new(&test_folder("sending-overlap-disk"), |_| ());
+            let platform = RealPlatform::new(network, disk, LocalSpawner::default());
+            let machine = Backwards { answers, asked: Vec::new() };
+            let node =
+                Node::new(platform, machine, Listener::Broker, "broker-1".to_owned(), 1 << 20, Rc::new(()));
+            tokio::task::spawn_local(async move { node.run(endpoint, &ShutdownSignal::new()).await });
+            RealClock::start().timeout(Duration::from_secs(60), client).await.expect("all are answered");
+        }));
     }
 }
