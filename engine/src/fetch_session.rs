@@ -98,7 +98,7 @@ impl FetchSession {
             }
         }
         let (mut topics, mut forgotten_topics) = (Vec::<FetchTopic>::new(), Vec::<ForgottenTopic>::new());
-        // In the order of the partitions, so those of one topic follow each other.
+        // In the order of the partitions, so those of one name follow each other. While a topic is replaced, they may have two ids.
         while let Some((partition, asked)) = self.changes.pop_first() {
             let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
             let before = match &asked {
@@ -108,9 +108,14 @@ impl FetchSession {
             let topic = asked.as_ref().map(|(topic, _)| *topic);
             // A topic of this name that is there no more is taken out, whatever took its place.
             if let Some((id, _)) = before.filter(|(before, _)| Some(*before) != topic) {
-                match forgotten_topics.last_mut() {
-                    Some(last) if last.id == id && last.name == name => last.partitions.push(index),
-                    _ => forgotten_topics.push(ForgottenTopic {
+                match forgotten_topics
+                    .iter_mut()
+                    .rev()
+                    .take(2)
+                    .find(|entry| entry.id == id && entry.name == name)
+                {
+                    Some(entry) => entry.partitions.push(index),
+                    None => forgotten_topics.push(ForgottenTopic {
                         name: name.clone(),
                         id,
                         partitions: vec![index],
@@ -118,9 +123,9 @@ impl FetchSession {
                 }
             }
             let Some((id, fetch)) = asked else { continue };
-            match topics.last_mut() {
-                Some(last) if last.id == id && last.name == name => last.partitions.push(fetch),
-                _ => _ = push_sparingly(&mut topics, FetchTopic { name, id, partitions: vec![fetch] }),
+            match topics.iter_mut().rev().take(2).find(|entry| entry.id == id && entry.name == name) {
+                Some(entry) => entry.partitions.push(fetch),
+                None => _ = push_sparingly(&mut topics, FetchTopic { name, id, partitions: vec![fetch] }),
             }
         }
         topics.sort_by_key(|topic| topic.id);
@@ -248,6 +253,16 @@ mod tests {
         assert!(session.is_empty());
         session.ask(&partition(2), TOPIC, at(2, 0));
         assert!(!session.is_empty());
+    }
+
+    #[test]
+    fn a_topic_has_one_entry_although_partitions_of_its_old_id_lie_between_its_own() {
+        let (mut session, ids) = (FetchSession::default(), [RECREATED, TOPIC, RECREATED, TOPIC]);
+        (0..).zip(ids).for_each(|(index, id)| session.ask(&partition(index), id, at(index, 0)));
+        let asked = request(&mut session);
+        assert_eq!((asked.topics.len(), said(&asked).1), (2, vec![(1, 0), (3, 0), (0, 0), (2, 0)]));
+        (0..4).for_each(|index| session.forget(&partition(index)));
+        assert_eq!(request(&mut session).forgotten_topics.len(), 2);
     }
 
     #[test]
