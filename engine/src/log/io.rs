@@ -135,13 +135,6 @@ impl LogIo {
         self.pending.capacity() > 0
     }
 
-    #[cfg(test)]
-    pub(super) fn into_operations(mut self) -> impl Iterator<Item = (DiskOp, LogCompletion, Turn)> {
-        let mut all = Vec::new();
-        self.take_each(|op, completion, turn| all.push((op, completion, turn)));
-        all.into_iter()
-    }
-
     /// True if there is nothing to do.
     #[must_use]
     pub fn is_empty(&self) -> bool {

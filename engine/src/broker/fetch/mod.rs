@@ -66,9 +66,8 @@ struct PendingFetch {
     limits: Limits,
     /// What it looks at, in order.
     targets: SortedMap<Place, Target>,
-    /// Where the targets stand that are partitions: finds the one that changed. If it is empty, only the first target can be
-    /// that one.
-    by_partition: SortedMap<TopicPartition, Place>,
+    /// Where the targets stand that are partitions: finds the one that changed. A fetch with a single target needs none.
+    by_partition: Option<SortedMap<TopicPartition, Place>>,
     /// The targets that have something to say: found when it was parked, or changed since. The others need not be looked
     /// at again.
     news: SortedSet<Place>,
@@ -88,28 +87,29 @@ struct ReadingFetch {
 
 impl PendingFetch {
     fn place_of(&self, partition: &TopicPartition) -> Option<Place> {
-        if !self.by_partition.is_empty() {
-            return self.by_partition.get(partition).copied();
+        if let Some(by_partition) = &self.by_partition {
+            return by_partition.get(partition).copied();
         }
         let (place, target) = self.targets.first()?;
         (target.partition.as_ref() == Some(partition)).then_some(*place)
     }
 
-    fn index(&mut self) {
+    /// [`PendingFetch::by_partition`], made if there is none.
+    fn index(&mut self) -> &mut SortedMap<TopicPartition, Place> {
         let of = |(place, target): (&Place, &Target)| Some((target.partition.clone()?, *place));
-        self.by_partition = self.targets.iter().filter_map(of).collect();
+        self.by_partition.get_or_insert_with(|| self.targets.iter().filter_map(of).collect())
     }
 
     /// Gets ready for [`PendingFetch::place_of`], and gives the partitions that it waits for.
     fn begin_to_wait(&mut self) -> Vec<TopicPartition> {
+        self.by_partition = None;
         if self.targets.len() == 1 {
-            self.by_partition.clear();
             let only = self.targets.first().and_then(|(_, target)| target.partition.clone());
             return only.map_or_else(Vec::new, |only| vec![only]);
         }
-        self.index();
-        let mut partitions = Vec::with_capacity(self.by_partition.len());
-        partitions.extend(self.by_partition.keys().cloned());
+        let by_partition = self.index();
+        let mut partitions = Vec::with_capacity(by_partition.len());
+        partitions.extend(by_partition.keys().cloned());
         partitions
     }
 }
@@ -184,7 +184,7 @@ impl Broker {
                 bytes_min: bytes(request.min_bytes.min(bytes_max)),
                 bytes_max: bytes(bytes_max),
             },
-            by_partition: SortedMap::new(),
+            by_partition: None,
             news: SortedSet::new(),
             available: Available::default(),
             targets,
@@ -339,11 +339,8 @@ impl Broker {
         let Some((wanted, Some(waiting))) = self.fetches.sessions.wake(session, place) else { return };
         let Some(fetch) = self.fetches.waiting.get_mut(waiting) else { return };
         fetch.targets.get_or_insert_with(&place, || target(topic(&self.image, &wanted.topic), wanted));
-        if fetch.by_partition.is_empty() {
-            fetch.index();
-        }
         // Also if its topic is gone, and the target does not name it.
-        fetch.by_partition.insert(partition.clone(), place);
+        fetch.index().insert(partition.clone(), place);
         self.fetches.waiting.join(waiting, partition);
     }
 

@@ -182,8 +182,7 @@ fn a_leader_of_an_older_epoch_is_a_bug_of_ours() {
 #[test]
 fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
     let in_foreground = |bench: &mut Bench| -> Vec<String> {
-        let operations =
-            std::mem::take(&mut bench.io).into_operations().filter(|(_, _, turn)| *turn != Turn::Background);
+        let operations = bench.take_operations().filter(|(_, turn)| *turn != Turn::Background);
         operations.map(|(op, ..)| op.to_string().split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()
     };
     let append = "append orders-0/00000000000000000012.log";
@@ -204,9 +203,8 @@ fn appends_need_not_wait_for_a_closed_segment_or_a_periodic_sync() {
 
 /// The turns of the operations that have been emitted since the last time, but for appends and the background.
 fn turns_of_syncs_and_cuts(bench: &mut Bench) -> Vec<Turn> {
-    let operations = std::mem::take(&mut bench.io).into_operations();
-    let others = operations.filter(|(op, ..)| !matches!(op, DiskOp::Append { .. }));
-    others.map(|(_, _, turn)| turn).filter(|turn| *turn != Turn::Background).collect()
+    let others = bench.take_operations().filter(|(op, ..)| !matches!(op, DiskOp::Append { .. }));
+    others.map(|(_, turn)| turn).filter(|turn| *turn != Turn::Background).collect()
 }
 
 #[test]

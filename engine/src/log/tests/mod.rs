@@ -23,6 +23,7 @@ use super::*;
 use crate::epoch::LeaderEpoch;
 use crate::event::BatchId;
 use crate::id::TopicPartition;
+use crate::log::Turn;
 use crate::offset::Offset;
 use crate::record::{BatchBuilder, Compression, RecordBatch};
 use crate::storage::mem::MemoryDisk;
@@ -74,6 +75,13 @@ struct Bench {
 }
 
 impl Bench {
+    /// Takes the operations that have been emitted since the last time, each with its turn.
+    fn take_operations(&mut self) -> impl Iterator<Item = (DiskOp, Turn)> + use<> {
+        let mut all = Vec::new();
+        self.io.take_each(|op, _, turn| all.push((op, turn)));
+        all.into_iter()
+    }
+
     fn new(segment_bytes: usize) -> Self {
         Bench::with(LogSettings { segment_bytes, ..LogSettings::default() })
     }

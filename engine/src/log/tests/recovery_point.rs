@@ -144,9 +144,9 @@ fn appends_wait_for_the_first_sync_after_a_cut_and_for_no_other() {
                 bench.perform_all();
             }
             reason(&mut bench);
-            let mut operations = bench.io.into_operations();
+            let mut operations = bench.take_operations();
             let waits =
-                operations.any(|(op, _, turn)| turn != Turn::Background && matches!(op, DiskOp::Sync { .. }));
+                operations.any(|(op, turn)| turn != Turn::Background && matches!(op, DiskOp::Sync { .. }));
             assert_eq!(waits, is_cut);
         }
     }
