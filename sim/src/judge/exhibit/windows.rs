@@ -1,6 +1,7 @@
 //! Results and latency per window of time.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tribunal_reports::artifact::{LatencyWindow, OutcomeWindow};
 
@@ -27,19 +28,24 @@ pub(super) fn outcomes(run: &RunOutcome, window_ns: u64) -> Vec<OutcomeWindow> {
 
 /// Latency of the sends acknowledged in each window, from their intended start.
 pub(super) fn latency(run: &RunOutcome, window_ns: u64) -> Vec<LatencyWindow> {
-    let mut windows: BTreeMap<u64, Latencies> = BTreeMap::new();
+    let mut windows: BTreeMap<u64, Vec<Duration>> = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
         if let (Some(_), Some(at)) = (send.acknowledged(), send.completed) {
             let start_ns = at.as_nanos() / window_ns * window_ns;
-            windows.entry(start_ns).or_default().record(at.since(send.intended));
+            windows.entry(start_ns).or_default().push(at.since(send.intended));
         }
     }
-    let window = |(start_ns, latencies): (u64, Latencies)| LatencyWindow {
-        start_ns,
-        samples: latencies.samples(),
-        p50_ns: latencies.nanos_at(5_000),
-        p99_ns: latencies.nanos_at(9_900),
-        max_ns: latencies.nanos_at(10_000),
+    // One histogram at a time: each takes some 100 KiB, however few values it has.
+    let window = |(start_ns, values): (u64, Vec<Duration>)| {
+        let mut latencies = Latencies::default();
+        values.into_iter().for_each(|value| latencies.record(value));
+        LatencyWindow {
+            start_ns,
+            samples: latencies.samples(),
+            p50_ns: latencies.nanos_at(5_000),
+            p99_ns: latencies.nanos_at(9_900),
+            max_ns: latencies.nanos_at(10_000),
+        }
     };
     windows.into_iter().map(window).collect()
 }
