@@ -3,65 +3,107 @@
 //! clients and rates on stock `turmoil::Sim` with a tick of 1 ms. At the file's load and at 50/s for each producer.
 //!
 //! One iteration is one simulated second, so criterion's `elem/s` is the speed. Both arms are booted and under load
-//! before the clock runs, and every sample must have acknowledged what its load asks for. The best sample of each arm
-//! and the ratio go to standard error as a table, by wall time and, on Linux, by processor time, which says more on a
-//! machine that does other things too. The tick is stock's weakness and its granularity: it sees nothing shorter,
-//! while Tribunal's clock counts nanoseconds.
+//! before the clock runs, and every sample must have acknowledged what its load asks for. The tick is stock's weakness and
+//! its granularity: it sees nothing shorter, while Tribunal's clock counts nanoseconds.
+//!
+//! A shared machine changes its speed within a minute. So the arms take short turns, and `summary` compares their medians.
+//! The best sample of each arm and the ratio go to standard error as a table, by wall time and, on Linux, by processor time,
+//! which says more on a machine that does other things too.
 
 #![expect(clippy::print_stderr, reason = "a bench reports to the person who runs it")]
 
 use std::time::{Duration, Instant};
 
-use criterion::{Criterion, SamplingMode, Throughput};
+use criterion::{Bencher, BenchmarkId, Criterion, SamplingMode, Throughput};
+use tribunal_bench::TURNS;
 use tribunal_bench::simulated::Simulated;
 use tribunal_bench::steady::{self, Arm, LOADS, Load};
 use tribunal_bench::stock::Stock;
+use tribunal_sim::scenario::Plan;
 
 const SEED: u64 = 1;
 /// Simulated seconds under load before the clock runs.
 const WARM_UP: u64 = 5;
+/// A cluster that has run for so many simulated seconds is booted afresh: what it records grows with its age, and few runs are longer.
+const AGE_MAX: u64 = 60;
 /// Share of the records due that must be acknowledged: arrivals are random, and some are in flight.
 const ACKNOWLEDGED_SHARE_MIN: f64 = 0.8;
+/// A shorter sample is never the best: it has a few records more or less by chance, and processor time is counted in ticks.
+const SAMPLE_MIN: Duration = Duration::from_millis(50);
 
-/// Simulated seconds per second of one arm: the best sample by wall time, and by processor time.
-struct Speed {
-    load: &'static str,
-    arm: &'static str,
+/// One arm, and its best sample so far in simulated seconds per second: by wall time, and by processor time.
+struct Contender {
+    name: &'static str,
+    boot: fn(&Plan) -> Box<dyn Arm>,
     wall: f64,
     processor: f64,
 }
 
-fn measure(
-    criterion: &mut Criterion,
-    load: Load,
-    name: &'static str,
-    boot: impl Fn() -> Box<dyn Arm>,
-) -> Speed {
-    let due_per_second = steady::records_per_second(&steady::plan(load));
-    let (mut best_wall, mut best_processor) = (0.0_f64, 0.0_f64);
+impl Contender {
+    fn new(name: &'static str, boot: fn(&Plan) -> Box<dyn Arm>) -> Contender {
+        Contender { name, boot, wall: 0.0, processor: 0.0 }
+    }
+
+    fn under_load(&self, plan: &Plan) -> Box<dyn Arm> {
+        let mut arm = (self.boot)(plan);
+        arm.run(WARM_UP);
+        arm
+    }
+
+    /// Samples follow each other on one cluster. With a boot for each, criterion would leave stock turmoil a second or two to measure.
+    fn turn(&mut self, plan: &Plan) -> impl FnMut(&mut Bencher<'_>) {
+        let (mut cluster, mut age) = (None, 0);
+        move |bencher| {
+            bencher.iter_custom(|seconds| {
+                if age >= AGE_MAX {
+                    (cluster, age) = (None, 0);
+                }
+                age += seconds;
+                let arm = cluster.get_or_insert_with(|| self.under_load(plan));
+                self.sample(plan, arm.as_mut(), seconds)
+            });
+        }
+    }
+
+    fn sample(&mut self, plan: &Plan, arm: &mut dyn Arm, seconds: u64) -> Duration {
+        let name = self.name;
+        let (acknowledged, consumed) = (arm.acknowledged(), arm.consumed());
+        let (start, worked) = (Instant::now(), processor_time());
+        arm.run(seconds);
+        let (time, worked) = (start.elapsed(), processor_time().saturating_sub(worked));
+        let due = steady::records_per_second(plan) * rounded(seconds);
+        let enough = due * ACKNOWLEDGED_SHARE_MIN - 3.0 * due.sqrt();
+        let (acknowledged, consumed) = (arm.acknowledged() - acknowledged, arm.consumed() - consumed);
+        assert!(rounded(acknowledged) >= enough, "{name}: {acknowledged} of {due} records acknowledged");
+        assert!(rounded(consumed) >= enough, "{name}: {consumed} of {due} records consumed");
+        if time >= SAMPLE_MIN {
+            self.wall = self.wall.max(speed(seconds, time));
+            self.processor = self.processor.max(speed(seconds, worked));
+        }
+        time
+    }
+}
+
+/// Measures stock turmoil and Tribunal in turns.
+fn take_turns(criterion: &mut Criterion, load: Load) -> [Contender; 2] {
+    let plan = steady::plan(load);
+    let mut contenders = [
+        Contender::new("stock_turmoil_1ms", |plan| Box::new(Stock::boot(plan, SEED))),
+        Contender::new("tribunal", |plan| Box::new(Simulated::boot(plan, SEED))),
+    ];
     let mut group = criterion.benchmark_group(format!("cluster_steady/{}", load.name));
-    group.sampling_mode(SamplingMode::Flat).sample_size(10).throughput(Throughput::Elements(1));
-    group.bench_function(name, |bencher| {
-        bencher.iter_custom(|seconds| {
-            // Afresh for each sample: what a run records grows with its length, and no run is that long.
-            let mut arm = boot();
-            arm.run(WARM_UP);
-            let (acknowledged, consumed) = (arm.acknowledged(), arm.consumed());
-            let (start, worked) = (Instant::now(), processor_time());
-            arm.run(seconds);
-            let (time, worked) = (start.elapsed(), processor_time().saturating_sub(worked));
-            let due = due_per_second * rounded(seconds);
-            let enough = due * ACKNOWLEDGED_SHARE_MIN - 3.0 * due.sqrt();
-            let (acknowledged, consumed) = (arm.acknowledged() - acknowledged, arm.consumed() - consumed);
-            assert!(rounded(acknowledged) >= enough, "{name}: {acknowledged} of {due} records acknowledged");
-            assert!(rounded(consumed) >= enough, "{name}: {consumed} of {due} records consumed");
-            best_wall = best_wall.max(speed(seconds, time));
-            best_processor = best_processor.max(speed(seconds, worked));
-            time
-        });
-    });
+    group
+        .sampling_mode(SamplingMode::Flat)
+        .sample_size(10)
+        .nresamples(10_000)
+        .throughput(Throughput::Elements(1));
+    for turn in 1..=TURNS {
+        for contender in &mut contenders {
+            group.bench_function(BenchmarkId::new(contender.name, turn), contender.turn(&plan));
+        }
+    }
     group.finish();
-    Speed { load: load.name, arm: name, wall: best_wall, processor: best_processor }
+    contenders
 }
 
 /// Simulated seconds per second; 0 if the time is unknown.
@@ -84,23 +126,22 @@ fn rounded(count: u64) -> f64 {
 fn main() {
     let mut criterion = Criterion::default()
         .warm_up_time(Duration::from_secs(1))
-        .measurement_time(Duration::from_secs(10))
+        .measurement_time(Duration::from_secs(3))
         .configure_from_args();
     // One second, as a test runs it, measures nothing.
     let is_test = std::env::args().any(|argument| argument == "--test");
     let mut rows = String::new();
     for load in LOADS {
-        let plan = steady::plan(load);
-        let stock = measure(&mut criterion, load, "stock_turmoil_1ms", || Box::new(Stock::boot(&plan, SEED)));
-        let ours = measure(&mut criterion, load, "tribunal", || Box::new(Simulated::boot(&plan, SEED)));
+        let [stock, ours] = take_turns(&mut criterion, load);
         // A filter may have left one out.
         if is_test || stock.wall == 0.0 || ours.wall == 0.0 {
             continue;
         }
-        for Speed { load, arm, wall, processor } in [&stock, &ours] {
+        for Contender { name, wall, processor, .. } in [&stock, &ours] {
             let (by_wall, by_processor) = (wall / stock.wall, processor / stock.processor);
             rows.push_str(&format!(
-                "| {load} | {arm} | {wall:.0} | {by_wall:.1} | {processor:.0} | {by_processor:.1} |\n"
+                "| {} | {name} | {wall:.0} | {by_wall:.1} | {processor:.0} | {by_processor:.1} |\n",
+                load.name
             ));
         }
     }

@@ -89,12 +89,12 @@ fn began() -> Option<SystemTime> {
     SystemTime::now().checked_sub(Duration::try_from_secs_f64(uptime - start / 100.0).ok()?)
 }
 
-/// What was measured under that name, or the median of its turns.
+/// The median of the turns that were measured under that name.
 fn median(name: &str, unit: Unit, began: Option<SystemTime>) -> Option<f64> {
     let mut turns: Vec<f64> =
         (1..=TURNS).filter_map(|turn| speed(&format!("{name}/{turn}"), unit, began)).collect();
     turns.sort_by(f64::total_cmp);
-    turns.get(turns.len() / 2).copied().or_else(|| speed(name, unit, began))
+    turns.get(turns.len() / 2).copied()
 }
 
 /// What was measured under that name, in the unit; `None` if it was not since `began`.

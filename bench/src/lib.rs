@@ -15,5 +15,5 @@ pub mod table;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How often a floor and Tribunal are measured, one after the other.
+/// How often Tribunal and its floor or peer are measured, one after the other.
 pub const TURNS: usize = 5;

@@ -251,8 +251,9 @@ impl Flow {
         Poll::Ready(read)
     }
 
-    /// Adds what has arrived to `buffer`; waits if there is nothing. A message takes the place of a free buffer, and the pieces
-    /// of a large write are joined where they lie.
+    /// Adds what has arrived to `buffer`; waits if there is nothing. Most often nothing is copied: the reader gets the message itself
+    /// in place of its empty buffer, and the pieces of a large write are joined where they lie. A small message is copied
+    /// if the reader still holds earlier frames.
     pub(super) fn receive(
         &self,
         context: &Context<'_>,

@@ -150,13 +150,18 @@ pub(super) struct Timer {
     host: HostId,
     deadline: u64,
     key: Option<TimerKey>,
-    /// What it was polled with last. While that is the same, it need not look at its slot, which is seldom in the cache.
+    /// The last poll. If the next one is the same, the slot has the right waker already, and is left alone: it is seldom in the cache.
     polled: Option<Polled>,
 }
 
-/// A waker by its addresses, which stay its own while the slot has a clone, and how often timers were fired before their time.
+/// What tells one poll from another.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Polled(*const (), *const RawWakerVTable, u64);
+struct Polled {
+    /// The addresses of the waker. No other waker can get them while the slot has a clone of it.
+    waker: (*const (), *const RawWakerVTable),
+    /// A change of a clock fires timers before their time, and empties their slots.
+    clock_changes: u64,
+}
 
 impl Timer {
     /// A timer that ends at `deadline` (nanoseconds of true time). It is set when first polled.
@@ -185,7 +190,10 @@ impl Timer {
     }
 
     fn polled_with(&self, waker: &Waker) -> Option<Polled> {
-        Some(Polled(waker.data(), waker.vtable(), self.runtime.clock_changes.get()))
+        Some(Polled {
+            waker: (waker.data(), waker.vtable()),
+            clock_changes: self.runtime.clock_changes.get(),
+        })
     }
 
     /// Takes the timer back and gives it a new deadline.
