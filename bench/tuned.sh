@@ -2,12 +2,13 @@
 # Builds target/tuned/tribunal, which gives the same results as the release build and runs campaigns faster.
 #
 # It builds twice: a command that counts which code some scenarios run through, then one that is optimised by those counts
-# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes twenty minutes on two cores. RUSTFLAGS is not used.
+# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes a quarter of an hour on two cores.
+# RUSTFLAGS is not used.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if [ $# != 0 ]; then
-    sed -n '2,5s/^# *//p' "$0"
+    sed -n '2,6s/^# *//p' "$0"
     [ "$1" = --help ] && exit 0
     exit 2
 fi
@@ -25,10 +26,10 @@ fi
 out=$PWD/target/tuned
 counts=$out/counts.profdata
 
-# Its folder, a flag for every crate, flags for the last one. With a target, build scripts and macros get none of them.
+# Its folder, and a flag for every crate. With a target, build scripts and macros do not get it.
 build() {
-    CARGO_ENCODED_RUSTFLAGS=$2 cargo rustc --release --locked --package tribunal --bin tribunal \
-        --target "$host" --target-dir "$out/$1" -- "${@:3}"
+    CARGO_ENCODED_RUSTFLAGS=$2 cargo build --release --locked --package tribunal --bin tribunal \
+        --target "$host" --target-dir "$out/$1"
 }
 
 build counting "-Cprofile-generate=$out/raw"
@@ -42,6 +43,7 @@ if [ "$counting" -nt "$counts" ]; then
     "$merge" merge --output "$counts" "$out/raw"
 fi
 
-build optimised "-Cprofile-use=$counts" -Clto=fat
+# No fat LTO: it would build twenty minutes longer, and with the counts it gains nothing.
+build optimised "-Cprofile-use=$counts"
 install "$out/optimised/$host/release/tribunal" "$out/tribunal"
 echo "target/tuned/tribunal is built"
