@@ -98,7 +98,6 @@ impl FetchSession {
             }
         }
         let (mut topics, mut forgotten_topics) = (Vec::<FetchTopic>::new(), Vec::<ForgottenTopic>::new());
-        // In the order of the partitions, so those of one name follow each other. While a topic is replaced, they may have two ids.
         while let Some((partition, asked)) = self.changes.pop_first() {
             let (index, name) = (partition.partition, self.has_names.then(|| partition.topic.clone()));
             let before = match &asked {
@@ -108,12 +107,8 @@ impl FetchSession {
             let topic = asked.as_ref().map(|(topic, _)| *topic);
             // A topic of this name that is there no more is taken out, whatever took its place.
             if let Some((id, _)) = before.filter(|(before, _)| Some(*before) != topic) {
-                match forgotten_topics
-                    .iter_mut()
-                    .rev()
-                    .take(2)
-                    .find(|entry| entry.id == id && entry.name == name)
-                {
+                let entries = latest(&mut forgotten_topics);
+                match entries.iter_mut().rfind(|entry| entry.id == id && entry.name == name) {
                     Some(entry) => entry.partitions.push(index),
                     None => forgotten_topics.push(ForgottenTopic {
                         name: name.clone(),
@@ -123,7 +118,7 @@ impl FetchSession {
                 }
             }
             let Some((id, fetch)) = asked else { continue };
-            match topics.iter_mut().rev().take(2).find(|entry| entry.id == id && entry.name == name) {
+            match latest(&mut topics).iter_mut().rfind(|entry| entry.id == id && entry.name == name) {
                 Some(entry) => entry.partitions.push(fetch),
                 None => _ = push_sparingly(&mut topics, FetchTopic { name, id, partitions: vec![fetch] }),
             }
@@ -148,6 +143,14 @@ impl FetchSession {
             if self.id == 0 { FetchRequest::INITIAL_EPOCH } else { FetchRequest::epoch_after(self.epoch) };
         Ok(())
     }
+}
+
+/// The entries of a request to which the next partition may belong. Partitions come in order, so those of one name follow each other.
+/// While a topic is replaced, they may have the old id or the new one.
+fn latest<T>(entries: &mut [T]) -> &mut [T] {
+    const IDS_OF_A_NAME: usize = 2;
+    let first = entries.len().saturating_sub(IDS_OF_A_NAME);
+    &mut entries[first..]
 }
 
 #[cfg(test)]
