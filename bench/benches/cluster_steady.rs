@@ -37,11 +37,13 @@ struct Contender {
     boot: fn(&Plan) -> Box<dyn Arm>,
     wall: f64,
     processor: f64,
+    /// False if a filter left it out.
+    has_run: bool,
 }
 
 impl Contender {
     fn new(name: &'static str, boot: fn(&Plan) -> Box<dyn Arm>) -> Contender {
-        Contender { name, boot, wall: 0.0, processor: 0.0 }
+        Contender { name, boot, wall: 0.0, processor: 0.0, has_run: false }
     }
 
     fn under_load(&self, plan: &Plan) -> Box<dyn Arm> {
@@ -76,6 +78,7 @@ impl Contender {
         let (acknowledged, consumed) = (arm.acknowledged() - acknowledged, arm.consumed() - consumed);
         assert!(rounded(acknowledged) >= enough, "{name}: {acknowledged} of {due} records acknowledged");
         assert!(rounded(consumed) >= enough, "{name}: {consumed} of {due} records consumed");
+        self.has_run = true;
         if time >= SAMPLE_MIN {
             self.wall = self.wall.max(speed(seconds, time));
             self.processor = self.processor.max(speed(seconds, worked));
@@ -133,8 +136,14 @@ fn main() {
     let mut rows = String::new();
     for load in LOADS {
         let [stock, ours] = take_turns(&mut criterion, load);
-        // A filter may have left one out.
-        if is_test || stock.wall == 0.0 || ours.wall == 0.0 {
+        if is_test || !stock.has_run || !ours.has_run {
+            continue;
+        }
+        if stock.wall == 0.0 || ours.wall == 0.0 {
+            eprintln!(
+                "{}: no best sample, because none took {SAMPLE_MIN:?}; raise --measurement-time",
+                load.name
+            );
             continue;
         }
         for Contender { name, wall, processor, .. } in [&stock, &ours] {
