@@ -52,7 +52,7 @@ const AXES: [Axis; 4] = [
     },
     Axis {
         name: "power losses",
-        sizes: &[2, 4, 8, 16, 32],
+        sizes: &[2, 8, 32, 128],
         grow: |plan, size| {
             *plan = steady::plan_of("losses.toml");
             plan.run.duration = Duration::from_secs(30) * size.into();

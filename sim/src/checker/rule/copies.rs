@@ -2,7 +2,6 @@
 //! that is enough to lose a record.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
@@ -13,11 +12,11 @@ use tribunal_engine::time::Instant;
 use tribunal_engine::variant::{EligibleLeaders, LastResort};
 
 use super::super::{FinishedRun, Violation};
+use super::restart::Loss;
 use super::{Excuse, ROT, TOO_SOON, broken_disk};
 use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
-use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
+use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
-use crate::scenario::plan::Action;
 
 /// A record whose copies went with the power of their machines, rotted on their disks, or were in files that are gone.
 #[derive(Default)]
@@ -37,79 +36,6 @@ struct LostCopies {
 }
 
 impl FinishedRun<'_> {
-    /// Whether the power of a broker failed between the cut of a replica at `at`, when it was read back, and the time
-    /// it was read back before: a process that dies alone loses nothing that it has acknowledged. There may be several
-    /// boots in between, none of which came far enough to have the replica.
-    fn power_failed_before(&self, wanted: &TopicPartition, broker: NodeId, at: Instant) -> bool {
-        for happening in self.past_of_replica(wanted, broker, at) {
-            match &happening.what {
-                What::PowerLost => return true,
-                What::Event(Event::Recovered { partition, .. })
-                    if partition == wanted && happening.at < at =>
-                {
-                    return false;
-                }
-                _ => {}
-            }
-        }
-        false
-    }
-
-    /// The fault that struck the log of a replica on its disk before `at`, if it is one that makes a copy worthless:
-    /// rot, or a flush that failed or lied. A full, slow or unreadable disk takes nothing that was acknowledged.
-    fn disk_fault(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> Option<DiskFaultKind> {
-        // Rot needs no power loss to do harm, so no other fault may hide it.
-        if self.rotted(partition, broker, at) {
-            return Some(ROT);
-        }
-        self.bad_flushes(partition, broker).find(|(began, _)| *began <= at).map(|(_, kind)| kind)
-    }
-
-    /// Since when flushes of a log have failed or lied on a broker's disk.
-    pub(super) fn bad_flushes(
-        &self,
-        log: &TopicPartition,
-        broker: NodeId,
-    ) -> impl Iterator<Item = (Instant, DiskFaultKind)> {
-        self.faults.iter().filter_map(move |fault| {
-            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
-            let name = format!("broker {broker}");
-            let here =
-                matches!(disk.kind, DiskFaultKind::FsyncError { .. } | DiskFaultKind::FsyncLies { .. })
-                    && disk.partition.as_ref().is_none_or(|only| only == log)
-                    && matches!(disk.files, FileKind::All | FileKind::Log)
-                    && fault.targets.contains(&name)
-                    && fault.struck.is_some_and(|struck| struck > 0);
-            Some((fault.began.filter(|_| here)?, disk.kind))
-        })
-    }
-
-    /// The fault by which a replica had lost files of the partition when it was read back at `at`.
-    pub(super) fn lost_files(
-        &self,
-        partition: &TopicPartition,
-        broker: NodeId,
-        at: Instant,
-    ) -> Option<FileLossKind> {
-        self.lost_files_between(partition, broker, Instant::START..=at)
-    }
-
-    fn lost_files_between(
-        &self,
-        partition: &TopicPartition,
-        broker: NodeId,
-        time: RangeInclusive<Instant>,
-    ) -> Option<FileLossKind> {
-        self.faults.iter().find_map(|fault| {
-            let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
-            let name = format!("broker {broker}");
-            let here = loss.partition.as_ref().is_none_or(|only| only == partition)
-                && fault.targets.contains(&name)
-                && fault.began.is_some_and(|began| time.contains(&began));
-            here.then_some(loss.kind)
-        })
-    }
-
     /// Excuses that a replica lost files after a clean stop, if it was elected before `until` without having been in sync again.
     fn trusted_without_files(&self, wanted: &TopicPartition, cut: &Cut, until: Instant) -> Option<Excuse> {
         if self.plan.protocol.last_resort == LastResort::LongestLog {
@@ -172,54 +98,45 @@ impl FinishedRun<'_> {
                 && cut.lost.first().is_some_and(|first| offset < first.base)
                 && state.deletions.iter().any(|one| one.at <= cut.at && offset < one.log_start)
         };
-        let cuts = state
-            .cuts
-            .iter()
-            .filter(|cut| cut.why == LOST_AT_RESTART && (batch_of(cut).is_some() || was_past(cut)));
+        let losses = self.losses(partition, epoch).iter();
+        let losses = losses.filter(|loss| batch_of(loss.cut).is_some() || was_past(loss.cut));
         // Who was only copying it anew has not promised to have it: a crash of its process may take it then.
         let mut had_lost_it = BTreeSet::new();
-        let cuts = cuts.filter(|cut| {
-            if self.power_failed_before(partition, cut.broker, cut.at)
-                || self.rotted(partition, cut.broker, cut.at)
-                || self.lost_files(partition, cut.broker, cut.at).is_some()
-            {
-                had_lost_it.insert(cut.broker);
+        let losses = losses.filter(|loss| {
+            if loss.has_cause {
+                had_lost_it.insert(loss.cut.broker);
             }
-            had_lost_it.contains(&cut.broker)
+            had_lost_it.contains(&loss.cut.broker)
         });
-        let missing: Vec<(&Cut, Instant, Instant)> = cuts
-            .map(|cut| {
+        let missing: Vec<(&Loss<'_>, Instant)> = losses
+            .map(|loss| {
                 let (offset, epoch) =
-                    batch_of(cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
-                let again = self.copied_again(partition, cut, offset, epoch);
-                let until = again.unwrap_or(Instant::from_nanos(u64::MAX));
-                (cut, self.stopped_before(partition, cut), until)
+                    batch_of(loss.cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
+                let again = self.copied_again(partition, loss.cut, offset, epoch);
+                (loss, again.unwrap_or(Instant::from_nanos(u64::MAX)))
             })
             .collect();
         let at_once = |now: Instant| {
             missing
                 .iter()
-                .filter(move |(_, since, until)| *since <= now && now < *until)
-                .map(|(cut, ..)| *cut)
+                .filter(move |(loss, until)| loss.stopped <= now && now < *until)
+                .map(|(loss, _)| *loss)
         };
         // With flush.messages=1 the power takes only copies that do not count yet: however many, they must not hide a disk's fault.
         let is_flushed = self.flush_messages(partition) == Some(1);
-        let by_its_disk = |cut: &Cut| {
-            self.disk_fault(partition, cut.broker, cut.at).is_some()
-                || self.lost_files(partition, cut.broker, cut.at).is_some()
-        };
+        let by_its_disk = |loss: &Loss<'_>| loss.disk_fault.is_some() || loss.files.is_some();
         let weight = |now: &Instant| (is_flushed && at_once(*now).any(by_its_disk), at_once(*now).count());
-        let most = at.or_else(|| missing.iter().map(|(_, since, _)| *since).max_by_key(weight));
+        let most = at.or_else(|| missing.iter().map(|(loss, _)| loss.stopped).max_by_key(weight));
         let mut lost: Option<LostCopies> = None;
-        for cut in most.into_iter().flat_map(at_once) {
+        for loss in most.into_iter().flat_map(at_once) {
             let all = lost.get_or_insert_default();
-            all.brokers.insert(cut.broker);
-            all.disk_fault = all.disk_fault.or(self.disk_fault(partition, cut.broker, cut.at));
-            all.files = all.files.or(self.lost_files(partition, cut.broker, cut.at));
-            all.in_turn |= Some(self.stopped_before(partition, cut)) != most;
+            all.brokers.insert(loss.cut.broker);
+            all.disk_fault = all.disk_fault.or(loss.disk_fault);
+            all.files = all.files.or(loss.files);
+            all.in_turn |= Some(loss.stopped) != most;
         }
         let trusted =
-            missing.iter().find_map(|(cut, _, until)| self.trusted_without_files(partition, cut, *until));
+            missing.iter().find_map(|(loss, until)| self.trusted_without_files(partition, loss.cut, *until));
         lost.map(|lost| LostCopies { trusted, at: most, ..lost })
     }
 
@@ -233,11 +150,7 @@ impl FinishedRun<'_> {
     ) -> Option<Instant> {
         let is_own = |append: &&Append| append.broker == cut.broker && cut.at < append.at;
         let again = match epoch {
-            Some(epoch) => self
-                .appends_at(partition, offset)
-                .into_iter()
-                .filter(is_own)
-                .find(|it| it.batch.epoch == epoch),
+            Some(_) => self.appends_at(partition, offset, epoch).into_iter().find(is_own),
             None => {
                 let all = &self.partition(partition)?.appends;
                 let later = all.iter().skip(all.partition_point(|append| append.at <= cut.at));
@@ -247,27 +160,14 @@ impl FinishedRun<'_> {
         again.map(|append| append.at)
     }
 
-    /// When the process stopped whose successor found that records were gone; there may have been others in between that did
-    /// not come far enough to look.
-    fn stopped_before(&self, wanted: &TopicPartition, cut: &Cut) -> Instant {
-        let mut stopped = cut.at;
-        for happening in self.past_of_replica(wanted, cut.broker, cut.at) {
-            match &happening.what {
-                What::Crashed | What::PowerLost => stopped = happening.at,
-                What::Event(Event::Recovered { partition, .. })
-                    if partition == wanted && happening.at < cut.at =>
-                {
-                    break;
-                }
-                _ => {}
-            }
-        }
-        stopped
-    }
-
     /// How many replicas a partition had at a time, if its creation was seen. One that was added protects nothing before it has
     /// been in sync.
     fn replicas_at(&self, wanted: &TopicPartition, at: Instant) -> Option<usize> {
+        let mut known = self.known.replicas.borrow_mut();
+        *known.entry((wanted.clone(), at)).or_insert_with(|| self.count_replicas(wanted, at))
+    }
+
+    fn count_replicas(&self, wanted: &TopicPartition, at: Instant) -> Option<usize> {
         let mut replicas: Option<BTreeSet<NodeId>> = None;
         for happening in self.happenings_of(wanted).iter().take_while(|it| it.at <= at) {
             let What::Event(event) = &happening.what else { continue };
@@ -453,7 +353,7 @@ impl FinishedRun<'_> {
             // was written: a deposed leader goes on writing at offsets that its successor has used.
             let is_own = |cut: &&Cut| cut.broker == leader && cut.why == LOST_AT_RESTART && cut.at <= elected;
             let mut own = state.cuts.iter().rev().filter(is_own).flat_map(|cut| &cut.lost);
-            let mut copies = self.appends_at(wanted, offset);
+            let mut copies = self.appends_at(wanted, offset, None);
             copies.retain(|append| append.at <= elected);
             let all = copies.iter().map(|it| &it.batch).filter(|batch| holds(batch, offset, epoch));
             let stood = own.find(|batch| holds(batch, offset, epoch));

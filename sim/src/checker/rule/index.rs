@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
@@ -38,13 +39,25 @@ impl<'a> ByPartition<'a> {
     }
 }
 
-/// The numbers of a partition's appends, by their first offsets. Each has the highest offset that it or one before it reaches.
+/// The appends of a partition: under each epoch its own, and under `None` all. An offset may have been used in hundreds of epochs.
+pub(super) type Appends = BTreeMap<Option<LeaderEpoch>, ByOffset>;
+
+fn by_epoch(appends: &[Append]) -> Appends {
+    let mut numbers = BTreeMap::from([(None, (0..appends.len()).collect::<Vec<_>>())]);
+    for (number, append) in appends.iter().enumerate() {
+        numbers.entry(Some(append.batch.epoch)).or_default().push(number);
+    }
+    numbers.iter().map(|(epoch, numbers)| (*epoch, ByOffset::of(appends, numbers))).collect()
+}
+
+/// Numbers of a partition's appends, by their first offsets. Each has the highest offset that it or one before it reaches.
 #[derive(Clone, Debug)]
 pub(super) struct ByOffset(Vec<(usize, Offset)>);
 
 impl ByOffset {
-    fn of(appends: &[Append]) -> ByOffset {
-        let mut sorted: Vec<_> = appends.iter().map(|append| append.batch.last).enumerate().collect();
+    fn of(appends: &[Append], numbers: &[usize]) -> ByOffset {
+        let mut sorted: Vec<_> =
+            numbers.iter().map(|number| (*number, appends[*number].batch.last)).collect();
         sorted.sort_by_key(|(number, _)| appends[*number].batch.base);
         let mut highest = Offset::NONE;
         for (_, reached) in &mut sorted {
@@ -84,11 +97,17 @@ impl<'a> FinishedRun<'a> {
         past.filter(move |it| it.node == Some(broker))
     }
 
-    /// Every append of a batch that holds an offset, on any replica and in any epoch, by time.
-    pub(super) fn appends_at(&self, partition: &TopicPartition, offset: Offset) -> Vec<&'a Append> {
+    /// Every append of a batch that holds an offset, on any replica, by time. With an epoch, only those of its batches.
+    pub(super) fn appends_at(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> Vec<&'a Append> {
         let Some((name, state)) = self.view.partitions.get_key_value(partition) else { return Vec::new() };
         let mut known = self.known.appends.borrow_mut();
-        known.entry(name).or_insert_with(|| ByOffset::of(&state.appends)).at(&state.appends, offset)
+        let index = known.entry(name).or_insert_with(|| by_epoch(&state.appends)).get(&epoch);
+        index.map_or_else(Vec::new, |index| index.at(&state.appends, offset))
     }
 }
 
@@ -103,16 +122,17 @@ mod tests {
     proptest! {
         #[test]
         fn appends_at_an_offset_are_those_that_a_walk_finds(
-            batches in prop::collection::vec((1..4, 0..40_i64, 0..15_i64), 0..30),
+            batches in prop::collection::vec((1..4, 0..40_i64, 0..15_i64, 1..5), 0..30),
+            epoch in prop::option::of((0..5).prop_map(LeaderEpoch)),
         ) {
             let mut sample = Sample::new();
-            for (epoch, (broker, base, more)) in (1..).zip(batches) {
+            for (broker, base, more, epoch) in batches {
                 sample.append(broker, base, base + more, epoch, false);
             }
             let (run, all) = (sample.finished(), &sample.view.partitions[&sample.partition].appends);
             for offset in (0..56).map(Offset) {
-                let walked: Vec<&Append> = all.iter().filter(|it| holds(&it.batch, offset, None)).collect();
-                prop_assert_eq!(run.appends_at(&sample.partition, offset), walked);
+                let walked: Vec<&Append> = all.iter().filter(|it| holds(&it.batch, offset, epoch)).collect();
+                prop_assert_eq!(run.appends_at(&sample.partition, offset, epoch), walked);
             }
         }
     }

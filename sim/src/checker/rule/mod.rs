@@ -28,6 +28,7 @@ mod operator;
 mod quorum;
 mod readership;
 pub(super) mod record;
+mod restart;
 mod retention;
 mod rot;
 mod second_round;
@@ -107,7 +108,13 @@ pub struct Known<'a> {
     /// The happenings of each partition.
     happenings: OnceCell<index::ByPartition<'a>>,
     /// The appends of the partitions that were asked about.
-    appends: RefCell<BTreeMap<&'a TopicPartition, index::ByOffset>>,
+    appends: RefCell<BTreeMap<&'a TopicPartition, index::Appends>>,
+    /// The unclean elections.
+    unclean: OnceCell<unclean::Elections<'a>>,
+    /// What the replicas of each partition found gone after a restart.
+    losses: OnceCell<BTreeMap<&'a TopicPartition, restart::Losses<'a>>>,
+    /// How many replicas a partition had at a time.
+    replicas: RefCell<BTreeMap<(TopicPartition, Instant), Option<usize>>>,
     /// Whether too many copies were lost of a place. After each loss its offset is another record's.
     copies_lost: RefCell<BTreeMap<Place, Option<Excuse>>>,
     /// What groups were given.

@@ -136,7 +136,7 @@ fn older_batch(
 ) -> Option<Instant> {
     let given = run.acknowledgements(partition, offset, send).next()?;
     let epoch = run.epoch_of_batch(partition, offset, given);
-    let first = run.appends_at(partition, offset).into_iter().find(|append| append.batch.epoch == epoch)?;
+    let first = *run.appends_at(partition, offset, Some(epoch)).first()?;
     Some(first.at).filter(|written| *written < send.invoked)
 }
 
@@ -287,7 +287,7 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
 /// epochs with its records, so a follower that comes later does not cut its own batch there. If it leads, it knows the retry.
 fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
     let state = run.partition(wanted)?;
-    let here = run.appends_at(wanted, offset).into_iter();
+    let here = run.appends_at(wanted, offset, None).into_iter();
     let newest = here.map(|append| append.batch.epoch).max()?;
     let deleted = state.deletions.iter().find(|one| one.took(offset) == Some(newest))?.at;
     let was_too_late = |given: &Acknowledgement| {
@@ -312,7 +312,7 @@ fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: 
 /// Whether a later leader had the record at its offset again, and all that had stood there in between may be gone.
 fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
     let own = run.epoch_of_batch(wanted, offset, run.acknowledgements(wanted, offset, send).next()?);
-    let here = run.appends_at(wanted, offset).into_iter();
+    let here = run.appends_at(wanted, offset, None).into_iter();
     let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
     between.last().filter(|newest| led_with(run, wanted, offset, (own, **newest)))?;
     let excuses = between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch)));

@@ -1,5 +1,7 @@
 //! Unclean elections: a replica leads that was not in sync, and what it lacks is given up.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::TopicPartition;
@@ -7,17 +9,29 @@ use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
-use crate::evidence::view::What;
+use crate::evidence::view::{Happening, What};
+
+/// The unclean elections of each partition, in order: their epochs and times.
+pub(super) type Elections<'a> = BTreeMap<&'a TopicPartition, Vec<(LeaderEpoch, Instant)>>;
+
+fn elections(happenings: &[Happening]) -> Elections<'_> {
+    let mut all = Elections::new();
+    for happening in happenings {
+        if let What::Event(Event::LeaderElected {
+            partition, epoch, reason: ElectionReason::Unclean, ..
+        }) = &happening.what
+        {
+            all.entry(partition).or_default().push((*epoch, happening.at));
+        }
+    }
+    all
+}
 
 impl FinishedRun<'_> {
     /// The unclean elections of the partition, the last first: their epochs and times.
     fn unclean_elections(&self, wanted: &TopicPartition) -> impl Iterator<Item = (LeaderEpoch, Instant)> {
-        self.happenings_of(wanted).iter().rev().filter_map(move |happening| match &happening.what {
-            What::Event(Event::LeaderElected {
-                partition, epoch, reason: ElectionReason::Unclean, ..
-            }) if partition == wanted => Some((*epoch, happening.at)),
-            _ => None,
-        })
+        let all = self.known.unclean.get_or_init(|| elections(&self.view.happenings));
+        all.get(wanted).into_iter().flatten().rev().copied()
     }
 
     /// Whether one of them came after the first epoch and no later than the second.

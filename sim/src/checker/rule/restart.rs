@@ -1,0 +1,153 @@
+//! What replicas found gone when they read their logs back, and why. The reason is the same for every record of one cut, so it is
+//! worked out once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::Instant;
+
+use super::super::FinishedRun;
+use super::ROT;
+use crate::evidence::view::{Cut, LOST_AT_RESTART, What};
+use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
+use crate::scenario::file_loss::FileLossKind;
+use crate::scenario::plan::Action;
+
+/// Records that a replica found gone after a restart.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Loss<'a> {
+    pub(super) cut: &'a Cut,
+    /// When the process stopped that had them.
+    pub(super) stopped: Instant,
+    /// Whether the power, rot or a loss of files took them. A process that dies alone loses nothing that it has acknowledged.
+    pub(super) has_cause: bool,
+    /// A fault of the disk without which they might have stayed. A full, slow or unreadable disk takes nothing that was acknowledged.
+    pub(super) disk_fault: Option<DiskFaultKind>,
+    /// The fault by which files of the replica are gone.
+    pub(super) files: Option<FileLossKind>,
+}
+
+/// The losses of one partition: under each epoch those that took a batch of it, and under `None` all.
+pub(super) type Losses<'a> = BTreeMap<Option<LeaderEpoch>, Vec<Loss<'a>>>;
+
+impl<'a> FinishedRun<'a> {
+    /// The losses of a partition, by time. With an epoch, only those that took a batch of it.
+    pub(super) fn losses(&self, partition: &TopicPartition, epoch: Option<LeaderEpoch>) -> &[Loss<'a>] {
+        let all = self.known.losses.get_or_init(|| {
+            let partitions = self.view.partitions.iter();
+            partitions.map(|(name, state)| (name, self.losses_by_epoch(name, &state.cuts))).collect()
+        });
+        all.get(partition).and_then(|losses| losses.get(&epoch)).map_or(&[], Vec::as_slice)
+    }
+
+    fn losses_by_epoch(&self, partition: &TopicPartition, cuts: &'a [Cut]) -> Losses<'a> {
+        let mut losses = Losses::new();
+        for cut in cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART) {
+            let loss = self.loss(partition, cut);
+            let epochs: BTreeSet<_> = cut.lost.iter().map(|batch| Some(batch.epoch)).chain([None]).collect();
+            for epoch in epochs {
+                losses.entry(epoch).or_default().push(loss);
+            }
+        }
+        losses
+    }
+
+    fn loss(&self, partition: &TopicPartition, cut: &'a Cut) -> Loss<'a> {
+        let (mut stopped, mut power_failed) = (cut.at, false);
+        // Back to when the replica was read before. There may be several boots in between, none of which came far enough to look.
+        for happening in self.past_of_replica(partition, cut.broker, cut.at) {
+            match &happening.what {
+                What::Crashed => stopped = happening.at,
+                What::PowerLost => (stopped, power_failed) = (happening.at, true),
+                What::Event(Event::Recovered { .. }) if happening.at < cut.at => break,
+                _ => {}
+            }
+        }
+        let rotted = self.rotted(partition, cut.broker, cut.at);
+        let bad_flush = self.bad_flushes(partition, cut.broker).find(|(began, _)| *began <= cut.at);
+        // Rot needs no power loss to do harm, so no other fault may hide it.
+        let disk_fault = rotted.then_some(ROT).or(bad_flush.map(|(_, kind)| kind));
+        let files = self.lost_files(partition, cut.broker, cut.at);
+        Loss { cut, stopped, has_cause: power_failed || rotted || files.is_some(), disk_fault, files }
+    }
+
+    /// Since when flushes of a log have failed or lied on a broker's disk.
+    pub(super) fn bad_flushes(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+    ) -> impl Iterator<Item = (Instant, DiskFaultKind)> {
+        self.faults.iter().filter_map(move |fault| {
+            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
+            let name = format!("broker {broker}");
+            let here =
+                matches!(disk.kind, DiskFaultKind::FsyncError { .. } | DiskFaultKind::FsyncLies { .. })
+                    && disk.partition.as_ref().is_none_or(|only| only == log)
+                    && matches!(disk.files, FileKind::All | FileKind::Log)
+                    && fault.targets.contains(&name)
+                    && fault.struck.is_some_and(|struck| struck > 0);
+            Some((fault.began.filter(|_| here)?, disk.kind))
+        })
+    }
+
+    /// The fault by which a replica had lost files of the partition when it was read back at `at`.
+    pub(super) fn lost_files(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<FileLossKind> {
+        self.lost_files_between(partition, broker, Instant::START..=at)
+    }
+
+    pub(super) fn lost_files_between(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        time: RangeInclusive<Instant>,
+    ) -> Option<FileLossKind> {
+        self.faults.iter().find_map(|fault| {
+            let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
+            let name = format!("broker {broker}");
+            let here = loss.partition.as_ref().is_none_or(|only| only == partition)
+                && fault.targets.contains(&name)
+                && fault.began.is_some_and(|began| time.contains(&began));
+            here.then_some(loss.kind)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::offset::Offset;
+
+    use super::*;
+    use crate::checker::sample::Sample;
+
+    #[test]
+    fn a_loss_is_found_under_each_epoch_that_it_took_and_has_a_cause_of_its_own() {
+        let mut sample = Sample::new();
+        for (offset, epoch) in [(0, 1), (1, 2), (2, 2), (3, 3)] {
+            sample.append(1, offset, offset, epoch, false);
+        }
+        sample.power_cycle(1, 2);
+        sample.tick();
+        sample.process(1, What::Crashed);
+        sample.tick();
+        sample.event(1, Event::Recovered { partition: sample.partition.clone(), end: Offset(1) });
+        sample.truncate(1, 0);
+        let run = sample.finished();
+        let found = |epoch: Option<i32>| {
+            let losses = run.losses(&sample.partition, epoch.map(LeaderEpoch));
+            losses.iter().map(|loss| (loss.cut.to.0, loss.has_cause)).collect::<Vec<_>>()
+        };
+        let (with_the_power, with_the_process) = ((2, true), (1, false));
+        assert_eq!(found(None), [with_the_power, with_the_process]);
+        assert_eq!(found(Some(1)), [], "a follower that cuts its log loses nothing");
+        assert_eq!(found(Some(2)), [with_the_power, with_the_process]);
+        assert_eq!(found(Some(3)), [with_the_power]);
+    }
+}
