@@ -128,7 +128,8 @@ enum Call {
 /// What the end of a disk operation means.
 #[derive(Debug)]
 enum DiskWait {
-    Log(TopicPartition, LogCompletion),
+    /// With the bytes that it appends.
+    Log(TopicPartition, LogCompletion, u64),
     Fetch(fetch::ReadSlot),
     GroupLoad(hosting::LoadSlot),
     TransactionLoad(hosting::LoadSlot),
@@ -192,6 +193,8 @@ pub struct Broker {
     calls: SortedMap<CallToken, Call>,
     disk: SortedMap<DiskToken, DiskWait>,
     gathered: SortedMap<TopicPartition, writing::Gathered>,
+    /// The bytes of the appends among `disk`. They stay in memory until they are written.
+    unwritten_bytes: u64,
     /// Empty, with room for the operations of the next append.
     spare_io: LogIo,
     next_token: u64,
@@ -238,6 +241,7 @@ impl Broker {
             calls: SortedMap::new(),
             disk: SortedMap::new(),
             gathered: SortedMap::new(),
+            unwritten_bytes: 0,
             spare_io: LogIo::default(),
             next_token: 0,
         }
@@ -432,8 +436,8 @@ impl Broker {
     fn on_disk(&mut self, now: Now, token: DiskToken, outcome: DiskOutcome, effects: &mut Effects) {
         self.taken_over(token);
         match self.disk.remove(&token) {
-            Some(DiskWait::Log(partition, completion)) => {
-                self.after_write(token, &partition, &outcome, effects);
+            Some(DiskWait::Log(partition, completion, bytes)) => {
+                self.after_write((token, bytes), &partition, &outcome, effects);
                 let Ok(done) = outcome else { return self.fail_replica(now, &partition, effects) };
                 if let LogCompletion::Synced { end, .. } = completion {
                     self.maintenance.note_synced(now.mono, &partition, end);
@@ -556,7 +560,10 @@ impl Broker {
         let Some(replica) = self.replicas.remove(partition) else { return };
         self.write_gathered(partition, Turn::InOrder, effects);
         for wait in self.disk.values_mut() {
-            if matches!(wait, DiskWait::Log(of, _) if of == partition) {
+            if let DiskWait::Log(of, _, bytes) = wait
+                && of == partition
+            {
+                self.unwritten_bytes -= *bytes;
                 *wait = DiskWait::Nothing;
             }
         }

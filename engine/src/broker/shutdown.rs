@@ -115,8 +115,8 @@ impl Broker {
     }
 
     fn on_last_write(&mut self, now: Now, token: DiskToken, outcome: &DiskOutcome, effects: &mut Effects) {
-        let Some(DiskWait::Log(partition, completion)) = self.disk.remove(&token) else { return };
-        self.after_write(token, &partition, outcome, effects);
+        let Some(DiskWait::Log(partition, completion, bytes)) = self.disk.remove(&token) else { return };
+        self.after_write((token, bytes), &partition, outcome, effects);
         let Some(replica) = self.replicas.get_mut(&partition) else { return };
         let mut io = LogIo::default();
         match outcome {

@@ -12,6 +12,9 @@ use crate::storage::{DiskOp, DiskOutcome, DiskToken};
 /// A larger write would save next to nothing, and keep everybody else waiting.
 const GATHERED_BYTES_MAX: u64 = 256 << 10;
 
+/// With more in its queues, the disk does not keep up. Until then it has enough to write between two syncs.
+const UNWRITTEN_BYTES_MAX: u64 = 4 << 20;
+
 /// The appends of a log that wait for the end of an earlier one.
 #[derive(Debug)]
 pub(super) struct Gathered {
@@ -43,11 +46,12 @@ impl Broker {
     /// An operation of a log has ended: what was gathered behind it is next, unless it has failed and left a hole.
     pub(super) fn after_write(
         &mut self,
-        token: DiskToken,
+        (token, bytes): (DiskToken, u64),
         partition: &TopicPartition,
         outcome: &DiskOutcome,
         effects: &mut Effects,
     ) {
+        self.unwritten_bytes -= bytes;
         if self.gathered.get(partition).is_some_and(|gathered| gathered.behind == token) {
             match outcome {
                 Ok(_) => self.write_gathered(partition, Turn::Gathering, effects),
@@ -80,14 +84,23 @@ impl Broker {
                 .insert(partition.clone(), Gathered { behind: token, appends: LogIo::default(), bytes: 0 });
         }
         self.taking_over.begins(token, partition, completion);
-        self.disk.insert(token, DiskWait::Log(partition.clone(), completion));
+        let bytes = if matches!(op, DiskOp::Append { .. }) { op.bytes() } else { 0 };
+        self.unwritten_bytes += bytes;
+        self.disk.insert(token, DiskWait::Log(partition.clone(), completion, bytes));
         effects.push(Effect::Disk { token, op });
     }
 
-    /// Whatever is gathered waits for something that will end.
+    /// Whether appends come faster than the disk takes them.
+    pub(super) fn is_disk_behind(&self) -> bool {
+        self.unwritten_bytes > UNWRITTEN_BYTES_MAX
+    }
+
+    /// Whatever is gathered waits for something that will end, and what has ended does not count as unwritten.
     pub(super) fn writing_invariants(&self) {
+        let bytes = |wait: &DiskWait| if let DiskWait::Log(.., bytes) = wait { *bytes } else { 0 };
+        assert_eq!(self.unwritten_bytes, self.disk.values().map(bytes).sum::<u64>());
         for (partition, Gathered { behind, .. }) in self.gathered.iter() {
-            let waits = matches!(self.disk.get(behind), Some(DiskWait::Log(of, _)) if of == partition);
+            let waits = matches!(self.disk.get(behind), Some(DiskWait::Log(of, ..)) if of == partition);
             assert!(waits, "{partition}: appends are gathered behind nothing");
         }
     }

@@ -1,4 +1,5 @@
-//! A served leader writes small batches together if they come while an append is under way.
+//! Requests that come while an append is under way: a served leader writes small batches together, and no leader takes more than its
+//! disk keeps up with.
 
 use tribunal_engine::id::{TopicId, TopicName};
 use tribunal_engine::message::{CreateTopicsRequest, DeleteTopicsRequest, NewTopic, TopicRef};
@@ -90,4 +91,23 @@ fn a_broker_that_stops_writes_what_it_has_gathered() {
     cluster.advance(Duration::from_secs(40));
     assert!(cluster.transcript.contains("1> stopped"), "{}", cluster.transcript);
     assert_eq!(batches(cluster.log_bytes(1)).flatten().count(), 4);
+}
+
+#[test]
+fn acks_0_holds_its_connection_when_appends_heap_up() {
+    let large = "x".repeat(1_000_000);
+    for variant in [ProtocolVariant::SAFE, ProtocolVariant::SERVED] {
+        let mut cluster = with_requests(variant, &[], &[]);
+        let read_again = |cluster: &MiniCluster| cluster.transcript.matches("to client: nothing").count();
+        // The second time shows that what is written does not count any more.
+        for before in [0, 6] {
+            cluster.hold_disk();
+            (0..6).for_each(|_| cluster.produce(1, 0, &[&large]));
+            cluster.advance(Duration::from_secs(31));
+            assert_eq!(read_again(&cluster), before + 4, "4 MiB may wait, and no timeout lets more in");
+            cluster.release();
+            assert_eq!(read_again(&cluster), before + 6);
+        }
+        assert_eq!(batches(cluster.log_bytes(1)).flatten().count(), 13);
+    }
 }

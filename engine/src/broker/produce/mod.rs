@@ -5,8 +5,9 @@
 //! NOT_LEADER_OR_FOLLOWER, which says nothing about the records' fate. A batch that an idempotent producer sent
 //! before is answered like a new one, with its old offsets, once they are what `acks` asks.
 //!
-//! Kafka flushes (`flush.messages`) before it reads the next request of a connection, also with acks=0. What a disk cannot keep up
-//! with then waits in the socket. In the disk's queue it would hold up the followers' fetches, and with them other topics.
+//! Kafka writes, and flushes if `flush.messages` says so, before it reads the next request of a connection, also with acks=0. What a
+//! disk cannot keep up with then waits in the socket. In the disk's queue it would fill the memory and hold up the followers' fetches,
+//! and with them other topics. So here acks=0 waits like acks=1 when flushes or appends heap up.
 //!
 //! The timeout of a request limits how long it waits for other replicas. Kafka has written the records before that time
 //! begins, so nobody is told that time is up while only this broker's own disk is waited for.
@@ -95,7 +96,8 @@ impl Broker {
         if acks == Acks::None {
             let has_failed = open.len() < answers.len();
             let mut replicas = open.keys().filter_map(|partition| self.replicas.get(partition));
-            if has_failed || !replicas.any(|replica| replica.log().holds_writers()) {
+            let must_wait = self.is_disk_behind() || replicas.any(|replica| replica.log().holds_writers());
+            if has_failed || !must_wait {
                 return finish_unacknowledged(context, has_failed, effects);
             }
         }
