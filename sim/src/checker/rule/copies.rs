@@ -9,10 +9,10 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::log::LogSettings;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_engine::variant::{EligibleLeaders, LastResort};
+use tribunal_engine::variant::EligibleLeaders;
 
 use super::super::{FinishedRun, Violation};
-use super::restart::Loss;
+use super::restart::{Loss, Taken};
 use super::{Excuse, ROT, TOO_SOON, broken_disk};
 use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::DiskFaultKind;
@@ -36,44 +36,6 @@ struct LostCopies {
 }
 
 impl FinishedRun<'_> {
-    /// Excuses that a replica lost files after a clean stop, if it was elected before `until` without having been in sync again.
-    fn trusted_without_files(&self, wanted: &TopicPartition, cut: &Cut, until: Instant) -> Option<Excuse> {
-        if self.plan.protocol.last_resort == LastResort::LongestLog {
-            return None;
-        }
-        let happenings = || self.happenings_of(wanted).iter();
-        let own = self.past_of_replica(wanted, cut.broker, cut.at).filter(|it| it.at < cut.at);
-        let down = own.take_while(
-            |it| !matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted),
-        );
-        // How it went down first counts: a crash before the next registration leaves the mark where it is.
-        let first =
-            down.filter(|it| matches!(it.what, What::Stopped | What::Crashed | What::PowerLost)).last();
-        let stopped = first.filter(|it| matches!(it.what, What::Stopped))?.at;
-        let excuse = match self.lost_files_between(wanted, cut.broker, stopped..=cut.at) {
-            // A new disk has no mark of a clean stop.
-            Some(FileLossKind::Disk) => return None,
-            Some(fault) => trusted(fault),
-            None if self.set_aside_for_rot(wanted, cut.broker, cut.at) >= Some(stopped) => broken_disk(ROT),
-            None => return None,
-        };
-        let elected =
-            happenings().filter(|it| cut.at <= it.at && it.at < until).find_map(|it| match &it.what {
-                What::Event(Event::IsrChanged { partition, isr, .. })
-                    if partition == wanted && isr.contains(&cut.broker) =>
-                {
-                    Some(false)
-                }
-                What::Event(Event::LeaderElected { partition, leader, reason, .. })
-                    if partition == wanted && *leader == Some(cut.broker) =>
-                {
-                    Some(!matches!(reason, ElectionReason::Unclean | ElectionReason::LastKnownLeader))
-                }
-                _ => None,
-            })?;
-        elected.then_some(excuse)
-    }
-
     /// Whose copies of the batch at `offset` went with the power, rotted or were in files that are gone (of `epoch`, if it is
     /// known): those that were missing `at` that time, or else at the worst one. A broker that has copied the record anew has lost nothing.
     fn lost_copies(
@@ -136,7 +98,11 @@ impl FinishedRun<'_> {
             all.in_turn |= Some(loss.stopped) != most;
         }
         let trusted =
-            missing.iter().find_map(|(loss, until)| self.trusted_without_files(partition, loss.cut, *until));
+            missing.iter().find_map(|(loss, until)| loss.trusted.filter(|(elected, _)| elected < until));
+        let trusted = trusted.map(|(_, taken)| match taken {
+            Taken::Files(fault) => trusted_without_files(fault),
+            Taken::Rot => broken_disk(ROT),
+        });
         lost.map(|lost| LostCopies { trusted, at: most, ..lost })
     }
 
@@ -419,7 +385,7 @@ impl FinishedRun<'_> {
 }
 
 /// The excuse of files that were taken from a broker which had stopped in good order.
-fn trusted(fault: FileLossKind) -> Excuse {
+fn trusted_without_files(fault: FileLossKind) -> Excuse {
     Excuse::new(
         format!("{} after a clean stop", fault.name()),
         "A broker that stopped in good order stays eligible to lead (KIP-966): Kafka believes its .kafka_cleanshutdown, whatever became of its logs. Delete that file when you touch them.",

@@ -39,14 +39,24 @@ impl<'a> ByPartition<'a> {
     }
 }
 
-/// The appends of a partition: under each epoch its own, and under `None` all. An offset may have been used in hundreds of epochs.
-pub(super) type Appends = BTreeMap<Option<LeaderEpoch>, ByOffset>;
+/// Under each epoch what concerns it, and under `None` all. An offset may have been used in hundreds of epochs.
+pub(super) type ByEpoch<T> = BTreeMap<Option<LeaderEpoch>, T>;
 
-fn by_epoch(appends: &[Append]) -> Appends {
-    let mut numbers = BTreeMap::from([(None, (0..appends.len()).collect::<Vec<_>>())]);
-    for (number, append) in appends.iter().enumerate() {
-        numbers.entry(Some(append.batch.epoch)).or_default().push(number);
+/// Groups items, each with its epochs, and keeps their order.
+pub(super) fn by_epoch<T: Copy>(
+    items: impl Iterator<Item = (T, impl IntoIterator<Item = LeaderEpoch>)>,
+) -> ByEpoch<Vec<T>> {
+    let mut groups = ByEpoch::<Vec<T>>::new();
+    for (item, epochs) in items {
+        for epoch in epochs.into_iter().map(Some).chain([None]) {
+            groups.entry(epoch).or_default().push(item);
+        }
     }
+    groups
+}
+
+fn index_of(appends: &[Append]) -> ByEpoch<ByOffset> {
+    let numbers = by_epoch(appends.iter().map(|append| [append.batch.epoch]).enumerate());
     numbers.iter().map(|(epoch, numbers)| (*epoch, ByOffset::of(appends, numbers))).collect()
 }
 
@@ -106,7 +116,7 @@ impl<'a> FinishedRun<'a> {
     ) -> Vec<&'a Append> {
         let Some((name, state)) = self.view.partitions.get_key_value(partition) else { return Vec::new() };
         let mut known = self.known.appends.borrow_mut();
-        let index = known.entry(name).or_insert_with(|| by_epoch(&state.appends)).get(&epoch);
+        let index = known.entry(name).or_insert_with(|| index_of(&state.appends)).get(&epoch);
         index.map_or_else(Vec::new, |index| index.at(&state.appends, offset))
     }
 }

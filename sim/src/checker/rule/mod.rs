@@ -95,8 +95,8 @@ type Given<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<Option<Reco
 pub struct Known<'a> {
     /// What readers saw, by partition.
     sightings: OnceCell<BTreeMap<&'a TopicPartition, FirstSeen>>,
-    /// Whether `retention.bytes` asks for a deletion, by partition and time.
-    by_size: RefCell<BTreeMap<(TopicPartition, Instant), bool>>,
+    /// Whether `retention.bytes` asks for a deletion, by partition, time and new start: replicas may delete at the same instant.
+    by_size: RefCell<BTreeMap<(TopicPartition, Instant, Offset), bool>>,
     /// The place of each transaction in the history, by its first record.
     transactions: OnceCell<BTreeMap<RecordId, usize>>,
     /// What members have made of each record.
@@ -108,11 +108,11 @@ pub struct Known<'a> {
     /// The happenings of each partition.
     happenings: OnceCell<index::ByPartition<'a>>,
     /// The appends of the partitions that were asked about.
-    appends: RefCell<BTreeMap<&'a TopicPartition, index::Appends>>,
+    appends: RefCell<BTreeMap<&'a TopicPartition, index::ByEpoch<index::ByOffset>>>,
     /// The unclean elections.
     unclean: OnceCell<unclean::Elections<'a>>,
     /// What the replicas of each partition found gone after a restart.
-    losses: OnceCell<BTreeMap<&'a TopicPartition, restart::Losses<'a>>>,
+    losses: OnceCell<BTreeMap<&'a TopicPartition, index::ByEpoch<Vec<restart::Loss<'a>>>>>,
     /// How many replicas a partition had at a time.
     replicas: RefCell<BTreeMap<(TopicPartition, Instant), Option<usize>>>,
     /// Whether too many copies were lost of a place. After each loss its offset is another record's.

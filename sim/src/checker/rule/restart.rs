@@ -1,16 +1,18 @@
 //! What replicas found gone when they read their logs back, and why. The reason is the same for every record of one cut, so it is
 //! worked out once.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::event::Event;
+use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
+use tribunal_engine::variant::LastResort;
 
 use super::super::FinishedRun;
 use super::ROT;
+use super::index::{ByEpoch, by_epoch};
 use crate::evidence::view::{Cut, LOST_AT_RESTART, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
@@ -24,39 +26,43 @@ pub(super) struct Loss<'a> {
     pub(super) stopped: Instant,
     /// Whether the power, rot or a loss of files took them. A process that dies alone loses nothing that it has acknowledged.
     pub(super) has_cause: bool,
-    /// A fault of the disk without which they might have stayed. A full, slow or unreadable disk takes nothing that was acknowledged.
+    /// The fault of the disk without which they might have stayed: rot, or a flush that failed or lied. A full, slow or unreadable
+    /// disk takes nothing that was acknowledged.
     pub(super) disk_fault: Option<DiskFaultKind>,
     /// The fault by which files of the replica are gone.
     pub(super) files: Option<FileLossKind>,
+    /// If they went after a clean stop: when the replica was elected for its mark, without having been in sync again.
+    pub(super) trusted: Option<(Instant, Taken)>,
 }
 
-/// The losses of one partition: under each epoch those that took a batch of it, and under `None` all.
-pub(super) type Losses<'a> = BTreeMap<Option<LeaderEpoch>, Vec<Loss<'a>>>;
+/// What took the records of a broker that had stopped in good order.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Taken {
+    Files(FileLossKind),
+    /// The log was set aside for rot in its topic id.
+    Rot,
+}
 
 impl<'a> FinishedRun<'a> {
     /// The losses of a partition, by time. With an epoch, only those that took a batch of it.
     pub(super) fn losses(&self, partition: &TopicPartition, epoch: Option<LeaderEpoch>) -> &[Loss<'a>] {
         let all = self.known.losses.get_or_init(|| {
-            let partitions = self.view.partitions.iter();
+            let partitions = self.view.partitions.iter().filter(|(_, state)| !state.cuts.is_empty());
             partitions.map(|(name, state)| (name, self.losses_by_epoch(name, &state.cuts))).collect()
         });
         all.get(partition).and_then(|losses| losses.get(&epoch)).map_or(&[], Vec::as_slice)
     }
 
-    fn losses_by_epoch(&self, partition: &TopicPartition, cuts: &'a [Cut]) -> Losses<'a> {
-        let mut losses = Losses::new();
-        for cut in cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART) {
-            let loss = self.loss(partition, cut);
-            let epochs: BTreeSet<_> = cut.lost.iter().map(|batch| Some(batch.epoch)).chain([None]).collect();
-            for epoch in epochs {
-                losses.entry(epoch).or_default().push(loss);
-            }
-        }
-        losses
+    fn losses_by_epoch(&self, partition: &TopicPartition, cuts: &'a [Cut]) -> ByEpoch<Vec<Loss<'a>>> {
+        let epochs = |cut: &Cut| cut.lost.iter().map(|batch| batch.epoch).collect::<BTreeSet<_>>();
+        let cuts = cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
+        by_epoch(cuts.map(|cut| (self.loss(partition, cut), epochs(cut))))
     }
 
     fn loss(&self, partition: &TopicPartition, cut: &'a Cut) -> Loss<'a> {
         let (mut stopped, mut power_failed) = (cut.at, false);
+        // How it went down first counts: a crash before the next registration leaves the mark of a clean stop where it is.
+        let mut first_end = None;
         // Back to when the replica was read before. There may be several boots in between, none of which came far enough to look.
         for happening in self.past_of_replica(partition, cut.broker, cut.at) {
             match &happening.what {
@@ -65,13 +71,52 @@ impl<'a> FinishedRun<'a> {
                 What::Event(Event::Recovered { .. }) if happening.at < cut.at => break,
                 _ => {}
             }
+            if happening.at < cut.at
+                && matches!(happening.what, What::Stopped | What::Crashed | What::PowerLost)
+            {
+                first_end = Some(happening);
+            }
         }
+        let clean_stop = first_end.filter(|end| matches!(end.what, What::Stopped));
+        let trusted = clean_stop.and_then(|stop| self.trusted(partition, cut, stop.at));
         let rotted = self.rotted(partition, cut.broker, cut.at);
         let bad_flush = self.bad_flushes(partition, cut.broker).find(|(began, _)| *began <= cut.at);
         // Rot needs no power loss to do harm, so no other fault may hide it.
         let disk_fault = rotted.then_some(ROT).or(bad_flush.map(|(_, kind)| kind));
         let files = self.lost_files(partition, cut.broker, cut.at);
-        Loss { cut, stopped, has_cause: power_failed || rotted || files.is_some(), disk_fault, files }
+        Loss {
+            cut,
+            stopped,
+            has_cause: power_failed || rotted || files.is_some(),
+            disk_fault,
+            files,
+            trusted,
+        }
+    }
+
+    fn trusted(&self, partition: &TopicPartition, cut: &Cut, stopped: Instant) -> Option<(Instant, Taken)> {
+        if self.plan.protocol.last_resort == LastResort::LongestLog {
+            return None;
+        }
+        let taken = match self.lost_files_between(partition, cut.broker, stopped..=cut.at) {
+            // A new disk has no mark of a clean stop.
+            Some(FileLossKind::Disk) => return None,
+            Some(fault) => Taken::Files(fault),
+            None if self.set_aside_for_rot(partition, cut.broker, cut.at) >= Some(stopped) => Taken::Rot,
+            None => return None,
+        };
+        for happening in self.happenings_of(partition).iter().filter(|it| cut.at <= it.at) {
+            match &happening.what {
+                What::Event(Event::IsrChanged { isr, .. }) if isr.contains(&cut.broker) => break,
+                What::Event(Event::LeaderElected { leader, reason, .. }) if *leader == Some(cut.broker) => {
+                    let is_trusted =
+                        !matches!(reason, ElectionReason::Unclean | ElectionReason::LastKnownLeader);
+                    return is_trusted.then_some((happening.at, taken));
+                }
+                _ => {}
+            }
+        }
+        None
     }
 
     /// Since when flushes of a log have failed or lied on a broker's disk.
@@ -103,7 +148,7 @@ impl<'a> FinishedRun<'a> {
         self.lost_files_between(partition, broker, Instant::START..=at)
     }
 
-    pub(super) fn lost_files_between(
+    fn lost_files_between(
         &self,
         partition: &TopicPartition,
         broker: NodeId,

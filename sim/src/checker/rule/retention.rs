@@ -66,7 +66,7 @@ impl FinishedRun<'_> {
 
     /// Whether a deletion left at least so many bytes of what had been sent: no segment goes before that.
     fn leaves_bytes(&self, wanted: &TopicPartition, deletion: &Deletion, limit: u64) -> bool {
-        let key = (wanted.clone(), deletion.at);
+        let key = (wanted.clone(), deletion.at, deletion.log_start);
         let mut known = self.known.by_size.borrow_mut();
         *known.entry(key).or_insert_with(|| {
             let stays = |send: &&Send| match &send.outcome {
@@ -289,6 +289,28 @@ mod tests {
         let send = &run.history.sends[0][0];
         // It takes both sends and three copies, of 328 bytes each, to reach the limit.
         assert!(run.finished(&sample.plan).retention(&partition, Offset(0), send).is_some());
+    }
+
+    #[test]
+    fn two_deletions_at_one_instant_are_judged_each_by_what_it_left() {
+        let mut sample = Sample::new();
+        sample.plan.topics[0].config.log.retention_bytes = 1000;
+        let (producer, partition) = (sample.producer(Acks::All), sample.partition.clone());
+        (0..6).for_each(|offset| _ = sample.acked(producer, offset));
+        let now = sample.tick();
+        for (broker, log_start) in [(1, Offset(1)), (2, Offset(5))] {
+            sample.event(broker, Event::LogStart { partition: partition.clone(), log_start });
+        }
+        let deletions = &mut sample.view.partitions.get_mut(&partition).expect("a partition").deletions;
+        deletions.iter_mut().for_each(|deletion| deletion.at = now);
+        for offsets in [[0_u8, 4], [4, 0]] {
+            let run = sample.finished();
+            for offset in offsets {
+                let send = &run.history.sends[0][usize::from(offset)];
+                let excuse = run.retention(&partition, Offset(offset.into()), send);
+                assert_eq!(excuse.is_some(), offset == 0, "only the first deletion left 1000 bytes");
+            }
+        }
     }
 
     fn setting(verdict: &Verdict) -> &str {

@@ -95,7 +95,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::checker::TOO_SOON;
 pub(crate) use crate::checker::no_acked_record_lost::risks;
-use crate::checker::{self, Excuse, Finding, Violation};
+use crate::checker::{self, Excuse, Finding, FinishedRun, Violation};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{Guarantee, Plan};
 
@@ -139,7 +139,9 @@ pub struct Judgement<'a> {
 /// Judges everything that was found in a run of this plan, in the order of the findings.
 #[must_use]
 pub fn judge_all<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<Judgement<'a>> {
-    run.findings.iter().map(|finding| judgement(plan, run, finding)).collect()
+    // One loss breaks several guarantees, and what the rules have worked out for one holds for the others.
+    let finished = run.finished(plan);
+    run.findings.iter().map(|finding| judgement(&finished, run, finding)).collect()
 }
 
 /// The judgement on one guarantee.
@@ -151,18 +153,17 @@ pub fn on<'a, 'b>(judgements: &'b [Judgement<'a>], guarantee: Guarantee) -> Opti
 /// Judges what a checker found in a run of this plan.
 #[must_use]
 pub fn judge(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
-    judgement(plan, run, finding).verdict
+    judgement(&run.finished(plan), run, finding).verdict
 }
 
-fn judgement<'a>(plan: &Plan, run: &RunOutcome, finding: &'a Finding) -> Judgement<'a> {
+fn judgement<'a>(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &'a Finding) -> Judgement<'a> {
     let checker = checker::of(finding.guarantee);
-    let finished = run.finished(plan);
     let aftermath = finished.after_contradiction(&run.findings, finding.guarantee);
     let excuse =
-        |violation: &Violation| checker.allowed_by(&finished, violation).or_else(|| aftermath(violation));
+        |violation: &Violation| checker.allowed_by(finished, violation).or_else(|| aftermath(violation));
     let excuses: Vec<Option<Excuse>> = finding.violations.iter().map(excuse).collect();
     let verdict = match excuses.is_empty() {
-        true => clean(plan, run, finding),
+        true => clean(finished, run, finding),
         false => sum_up(&excuses),
     };
     Judgement { finding, excuses, verdict }
@@ -198,11 +199,11 @@ fn disk_fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
     Some(format!("fault {} ({}) changed no operation of a disk", fault.label(), strike.action.name()))
 }
 
-fn clean(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
+fn clean(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &Finding) -> Verdict {
     if let Some(why) = &run.abandoned {
         return Verdict::NotTested { reason: format!("the run ended early: {why}") };
     }
-    if let Some(reason) = disk_fault_without_effect(plan, run) {
+    if let Some(reason) = disk_fault_without_effect(finished.plan, run) {
         return Verdict::NotTested { reason };
     }
     if let Some(reason) = &finding.undecided {
@@ -211,7 +212,7 @@ fn clean(plan: &Plan, run: &RunOutcome, finding: &Finding) -> Verdict {
     if finding.checked > 0 {
         return Verdict::Held;
     }
-    Verdict::NotTested { reason: checker::of(finding.guarantee).nothing_seen(&run.finished(plan)) }
+    Verdict::NotTested { reason: checker::of(finding.guarantee).nothing_seen(finished) }
 }
 
 #[cfg(test)]
