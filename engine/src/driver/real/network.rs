@@ -32,12 +32,18 @@ pub fn listen(endpoint: &Endpoint) -> io::Result<std::net::TcpListener> {
     let listener = std::net::TcpListener::bind((&*endpoint.host, endpoint.port))?;
     listener.set_nonblocking(true)?;
     #[cfg(target_os = "linux")]
-    if listener.local_addr()?.ip().is_loopback() {
-        // BBR, which some systems choose, paces large answers with timers: on loopback that only costs time. Every kernel has
-        // Reno, and connections inherit it from their listener. A refusal costs speed, nothing else.
-        let _ = rustix::net::sockopt::set_tcp_congestion(&listener, "reno");
+    if let Some(name) = congestion_control(listener.local_addr()?.ip()) {
+        // Connections inherit it from their listener. A refusal costs speed, nothing else.
+        let _ = rustix::net::sockopt::set_tcp_congestion(&listener, name);
     }
     Ok(listener)
+}
+
+/// What a listener asks for instead of the system's choice. BBR, which some systems choose, paces large answers with timers: on
+/// loopback that only costs time. Every kernel has Reno.
+#[cfg(target_os = "linux")]
+fn congestion_control(address: IpAddr) -> Option<&'static str> {
+    address.is_loopback().then_some("reno")
 }
 
 /// The sockets of one process.
@@ -150,8 +156,8 @@ mod tests {
         let (accepted, _) = local.accept().expect("accepted");
         assert_eq!(tcp_congestion(&accepted).expect("a socket"), "reno");
 
-        let open = listen(&Endpoint::new("0.0.0.0", 0)).expect("a port");
-        let untouched = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-        assert_eq!(tcp_congestion(&open), tcp_congestion(&untouched));
+        for address in [Ipv4Addr::UNSPECIFIED, Ipv4Addr::new(192, 0, 2, 1)] {
+            assert_eq!(congestion_control(address.into()), None);
+        }
     }
 }
