@@ -24,6 +24,8 @@ import memory
 HERE = Path(__file__).resolve().parent
 FLOOD, ONE_BY_ONE, PREPARED, CROWD, TRANSACTIONS = 0, -1, -2, -3, -4
 
+TOPICS = itertools.count()
+
 
 class Case(NamedTuple):
     size: int
@@ -78,6 +80,11 @@ LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
 TRANSACTIONAL = [Case(100, rate=TRANSACTIONS, java=True)]
+# A JVM compiles what is called thousands of times, and a flood is only some hundred requests. Each of the three nodes leads here.
+WARMING = [Case(100, partitions=3, rate=ONE_BY_ONE), *MANY, Case(1000, partitions=3), Case(100, partitions=3)]
+# A cluster is warm when its compilers take less than this share of its processor time in a round.
+COMPILING_MAX = 0.1
+WARMING_ROUNDS_MAX = 30
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
 
 
@@ -117,7 +124,8 @@ def java():
 
 def kafka(_node, file, _port):
     subprocess.check_output([*java(), "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
-    return [*java(), "kafka.Kafka", file]
+    # A compiler thread that ended would take its time out of `compiling_seconds`.
+    return [*java(), "-XX:-UseDynamicNumberOfCompilerThreads", "kafka.Kafka", file]
 
 
 @contextlib.contextmanager
@@ -143,31 +151,71 @@ def java_client():
         yield ask
 
 
+def seconds_of(task):
+    own = (task / "stat").read_text().rsplit(")", 1)[1].split()
+    return (int(own[11]) + int(own[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def processor_seconds(ids):
-    fields = [Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split() for pid in ids]
-    return sum(int(own[11]) + int(own[12]) for own in fields) / os.sysconf("SC_CLK_TCK")
+    return sum(seconds_of(Path(f"/proc/{pid}")) for pid in ids)
+
+
+def compiling_seconds(ids):
+    """The part of it that went into the compilers of a JVM."""
+    seconds = 0
+    for thread in itertools.chain(*(Path(f"/proc/{pid}/task").iterdir() for pid in ids)):
+        # Other threads come and go.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            seconds += seconds_of(thread) if "CompilerThre" in (thread / "comm").read_text() else 0
+    return seconds
 
 
 def peak_megabytes(ids):
     return sum(int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) for pid in ids) / 1024
 
 
-def measure(command, nodes, client, cases, rounds):
-    """The median of each figure, by case and name. A first round does not count: a JVM compiles in it."""
-    found, topics = {}, itertools.count()
-    with memory.at_hand(), client() as ask, cluster(command, nodes) as (bootstrap, ids):
-        for turn, case in itertools.product(range(rounds + 1), cases):
-            print(f"round {turn} of {rounds}: {case}", file=sys.stderr)
-            topic = [f"bench-{next(topics)}", case.partitions, case.replicas, int(case.fsync)]
-            given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + ([case.deleted] if case.deleted else [])
-            before = processor_seconds(ids)
-            figures = json.loads(ask(given))
-            figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
-            for name in case.figures() if turn > 0 else []:
-                found.setdefault((str(case), name), []).append(figures[name])
-        found["all of these", "CPU s, with the start"] = [processor_seconds(ids)]
-        found["all of these", "peak memory MiB"] = [peak_megabytes(ids)]
-    return {key: statistics.median(values) for key, values in found.items()}
+def one_round(ask, bootstrap, ids, cases):
+    """Each figure of each case, by case and name, and the processor time of them all."""
+    found, began, compiled = {}, processor_seconds(ids), compiling_seconds(ids)
+    for case in cases:
+        topic = [f"bench-{next(TOPICS)}", case.partitions, case.replicas, int(case.fsync)]
+        given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + ([case.deleted] if case.deleted else [])
+        print(case, file=sys.stderr)
+        before = processor_seconds(ids)
+        figures = json.loads(ask(given))
+        figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
+        found |= {(str(case), name): figures[name] for name in case.figures()}
+    seconds = processor_seconds(ids) - began
+    compiling = (compiling_seconds(ids) - compiled) / seconds
+    print(f"this round took {seconds:.1f} s of the nodes' processor time, {compiling:.0%} of it to compile", file=sys.stderr)
+    return found | {("all of these", "CPU s of a round"): seconds}, compiling
+
+
+def warm_up(bootstrap, ids):
+    """A fresh JVM is about half as fast as one that has been busy for some minutes, and Kafka is used for longer than that."""
+    with librdkafka() as ask:
+        if not any(one_round(ask, bootstrap, ids, WARMING)[1] < COMPILING_MAX for _ in range(WARMING_ROUNDS_MAX)):
+            sys.exit(f"cannot measure: the JVMs still compile after {WARMING_ROUNDS_MAX} rounds; run it when the machine is idle")
+    for pid in ids:
+        # The peak of its memory begins anew.
+        Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def measure(command, nodes, series, rounds):
+    """The median of each figure on one cluster, by case and name. The totals are those of the first series."""
+    found = {}
+    with memory.at_hand(), cluster(command, nodes) as (bootstrap, ids):
+        # The only peer that runs alone has no JVM.
+        if nodes > 1:
+            warm_up(bootstrap, ids)
+        for client, cases in series:
+            with client() as ask:
+                # The first does not count: the client, and what is new to the nodes, warm up in it.
+                _, *counted = (one_round(ask, bootstrap, ids, cases)[0] for _ in range(rounds + 1))
+            for key in counted[0]:
+                found.setdefault(key, statistics.median(one[key] for one in counted))
+            found.setdefault(("all of these", "peak memory MiB"), peak_megabytes(ids))
+    return found
 
 
 def in_turn(commands, count, measure_one):
@@ -176,7 +224,7 @@ def in_turn(commands, count, measure_one):
     for turn in range(count):
         # The machine changes with time, so none is always the first.
         for command in commands[:: -1 if turn % 2 else 1]:
-            for key, figure in measure_one(command).items():
+            for key, figure in measure_one(command, turn).items():
                 found[command].setdefault(key, []).append(figure)
     return found.values()
 
@@ -208,7 +256,7 @@ def main():
     parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
     parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
     count = {"type": int, "choices": range(1, 100), "metavar": "N"}
-    parser.add_argument("--rounds", default=3, help="rounds on each cluster, after one to warm up (default: 3)", **count)
+    parser.add_argument("--rounds", default=3, help="rounds on each cluster, after those that warm it up (default: 3)", **count)
     parser.add_argument("--clusters", help='clusters of each broker (default: 3 for the rows down to "all of these", 1 for others)', **count)
     given = parser.parse_args()
     # The client of MANY needs more sockets than most shells allow at first.
@@ -223,23 +271,22 @@ def main():
 
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
-    # Each series has clusters of its own, and the totals are those of the first: the bytes of LONG would be most of them.
-    in_c = [cases] + ([] if given.all else [VARIED]) + [LONG, MANY, DISTURBED]
-    series = [(librdkafka, some) for some in in_c] + [(java_client, some) for some in [in_java, TRANSACTIONAL]]
+    # The bytes of LONG would be most of the totals, and a disk is busy with DISTURBED for some time afterwards.
+    in_c = [cases] + ([] if given.all else [VARIED]) + [MANY, LONG]
+    series = [(librdkafka, some) for some in in_c] + [(java_client, in_java), (java_client, TRANSACTIONAL), (librdkafka, DISTURBED)]
     name, peer, nodes = "Apache Kafka", kafka, 3
     if given.noida:
         name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
-    least, rows = {}, {}
-    for number, (client, cases) in enumerate(series):
-        with memory.at_hand():
-            least |= floors(cases, given.rounds)
-        clusters = given.clusters or (3 if number == 0 else 1)
-        ours, theirs = in_turn([tribunal, peer], clusters, lambda command: measure(command, nodes, client, cases, given.rounds))
-        for key in ours:
-            rows.setdefault(key, compared(ours[key], theirs[key]))
+    with memory.at_hand():
+        least = floors([case for _, some in series for case in some], given.rounds)
+
+    def measure_one(command, turn):
+        return measure(command, nodes, series if turn == 0 or given.clusters else series[:1], given.rounds)
+
+    ours, theirs = in_turn([tribunal, peer], given.clusters or 3, measure_one)
     print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio | Range |\n|---|---|--:|--:|--:|--:|--:|")
-    for key, columns in rows.items():
-        print("|", " | ".join([*key, shown(least[key]) if key in least else "", *columns]), "|")
+    for key in ours:
+        print("|", " | ".join([*key, shown(least[key]) if key in least else "", *compared(ours[key], theirs[key])]), "|")
 
 
 if __name__ == "__main__":
