@@ -9,7 +9,7 @@ use tribunal_engine::message::{
     AlterPartitionReassignmentsRequest, CreateTopicsRequest, DeleteTopicsRequest,
     DescribeClientQuotasRequest, ElectLeadersRequest, FindCoordinatorRequest, InitProducerIdRequest,
     InitProducerIdResponse, NewTopic, OffsetToCommit, ProducePartition, ProduceRequest, QuotaFilter,
-    Reassignment, Response, TopicRef, TxnOffsetCommitRequest,
+    Reassignment, Request, Response, TopicRef, TxnOffsetCommitRequest,
 };
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression};
@@ -41,15 +41,22 @@ fn cluster() -> MiniCluster {
     cluster
 }
 
-/// Writes one record to each topic, and does not wait.
-fn produce_at_once(cluster: &mut MiniCluster, acks: i16, topics: &[&str]) -> Vec<ErrorCode> {
+/// One record for each topic, and no time to wait.
+fn in_a_hurry(acks: i16, topics: &[&str]) -> Request {
     let partitions = topics.iter().map(|topic| {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.push(Timestamp(5), None, Some(b"a"), &[]);
         ProducePartition { partition: TopicPartition::new(topic, 0), records: Some(batch.build()) }
     });
-    let request = ProduceRequest::new(acks, Duration::ZERO, partitions.collect());
-    match cluster.ask(1, 9, request.into()) {
+    ProduceRequest::new(acks, Duration::ZERO, partitions.collect()).into()
+}
+
+fn produce_at_once(cluster: &mut MiniCluster, acks: i16, topics: &[&str]) -> Vec<ErrorCode> {
+    errors(cluster.ask(1, 9, in_a_hurry(acks, topics)))
+}
+
+fn errors(answer: Option<Response>) -> Vec<ErrorCode> {
+    match answer {
         Some(Response::Produce(response)) => response.partitions.iter().map(|one| one.error).collect(),
         other => panic!("an answer to Produce, not {other:?}"),
     }
@@ -63,6 +70,50 @@ fn time_is_up_only_for_who_waits_for_other_replicas() {
     assert_eq!(produce_at_once(&mut cluster, -1, &["alone"]), [done]);
     assert_eq!(produce_at_once(&mut cluster, -1, &["orders"]), [late]);
     assert_eq!(produce_at_once(&mut cluster, -1, &["orders", "alone"]), [late, done]);
+}
+
+#[test]
+fn time_is_not_up_before_the_leader_has_written() {
+    let mut cluster = cluster();
+    cluster.hold_disk();
+    let asked = cluster.submit(1, 9, in_a_hurry(-1, &["orders"]));
+    cluster.advance(Duration::from_secs(1));
+    assert!(cluster.answer_to(asked).is_none());
+    cluster.release();
+    assert_eq!(errors(cluster.answer_to(asked)), [ErrorCode::RequestTimedOut]);
+}
+
+/// How many requests with acks=0 have let their connection be read again, and how many have closed it.
+fn read_on_and_closed(cluster: &MiniCluster) -> [usize; 2] {
+    ["to client: nothing", "acks=0 request failed"].map(|line| cluster.transcript.matches(line).count())
+}
+
+#[test]
+fn acks_0_of_which_a_part_is_left_out_waits_for_the_write_of_the_others() {
+    for (topics, in_the_end) in [(["missing", "orders"], [0, 1]), (["orders", "orders"], [1, 0])] {
+        let mut cluster = cluster();
+        cluster.hold_disk();
+        cluster.ask(1, 9, in_a_hurry(0, &topics));
+        assert_eq!(read_on_and_closed(&cluster), [0, 0]);
+        cluster.release();
+        assert_eq!(read_on_and_closed(&cluster), in_the_end);
+    }
+}
+
+#[test]
+fn acks_0_that_waits_closes_its_connection_for_a_failed_write_and_not_for_a_lost_lead() {
+    let waiting = || in_a_hurry(0, &["orders", "orders"]);
+    let mut full = cluster();
+    full.fill(1, true);
+    full.ask(1, 9, waiting());
+    assert_eq!(read_on_and_closed(&full), [0, 1]);
+
+    let mut deleted = cluster();
+    deleted.hold_disk();
+    deleted.ask(1, 9, waiting());
+    delete(&mut deleted, vec![named("orders")], TIMEOUT);
+    deleted.release();
+    assert_eq!(read_on_and_closed(&deleted), [1, 0]);
 }
 
 /// A producer with the transactional id `t` begins anew.

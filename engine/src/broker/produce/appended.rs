@@ -25,14 +25,9 @@ impl Appended {
         self.last.next()
     }
 
-    /// Whether the records are not written yet, and nobody else has to have them.
-    pub(super) fn waits_for_own_disk(&self, replica: Option<&Replica>, acks: Acks) -> bool {
-        let Some((replica, leader)) = replica.and_then(|replica| Some((replica, replica.leader().ok()?)))
-        else {
-            return false;
-        };
-        let is_written = replica.log().progress().submitted() > self.last;
-        !is_written && (acks != Acks::All || leader.maximal_isr().len() == 1)
+    /// Whether the leader has not written the records yet.
+    pub(super) fn is_unwritten(&self, replica: Option<&Replica>) -> bool {
+        replica.is_some_and(|it| it.leader().is_ok() && it.log().progress().submitted() <= self.last)
     }
 
     /// What became of the records, once it is known.

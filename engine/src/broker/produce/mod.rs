@@ -7,10 +7,12 @@
 //!
 //! Kafka writes, and flushes if `flush.messages` says so, before it reads the next request of a connection, also with acks=0. What a
 //! disk cannot keep up with then waits in the socket. In the disk's queue it would fill the memory and hold up the followers' fetches,
-//! and with them other topics. So here acks=0 waits like acks=1 when flushes or appends heap up.
+//! and with them other topics. So here acks=0 waits like acks=1 when flushes or appends heap up. It also waits if a part of it was left
+//! out: that part stays in memory with the others, and no count of appends has it.
 //!
 //! The timeout of a request limits how long it waits for other replicas. Kafka has written the records before that time
-//! begins, so nobody is told that time is up while only this broker's own disk is waited for.
+//! begins, so nobody is told that time is up before they are written. Else a short timeout would let requests in faster than the disk
+//! takes them.
 
 mod appended;
 mod waiting;
@@ -76,7 +78,8 @@ impl Broker {
         permission: Option<&Permission>,
         effects: &mut Effects,
     ) {
-        let (mut answers, mut open) = (Vec::with_capacity(request.partitions.len()), SortedMap::new());
+        let parts = request.partitions.len();
+        let (mut answers, mut open) = (Vec::with_capacity(parts), SortedMap::new());
         let guards = permission.filter(|_| request.transactional_id.is_some()).map(|(guards, _)| guards);
         for part in last_of_each(request.partitions) {
             let partition = part.partition.clone();
@@ -93,12 +96,10 @@ impl Broker {
                 Err(refusal) => self.refused(partition, refusal),
             });
         }
-        if acks == Acks::None {
-            let has_failed = open.len() < answers.len();
+        if acks == Acks::None && open.len() == parts {
             let mut replicas = open.keys().filter_map(|partition| self.replicas.get(partition));
-            let must_wait = self.is_disk_behind() || replicas.any(|replica| replica.log().holds_writers());
-            if has_failed || !must_wait {
-                return finish_unacknowledged(context, has_failed, effects);
+            if !self.is_disk_behind() && !replicas.any(|replica| replica.log().holds_writers()) {
+                return finish_unacknowledged(context, false, effects);
             }
         }
         // A retry may be acknowledged already.
@@ -194,8 +195,7 @@ impl Broker {
     fn respond_if_settled(&mut self, id: ParkId, effects: &mut Effects) {
         let Some(waiting) = self.produces.get(id) else { return };
         let is_given_up = |(_, appended): &(usize, Appended)| {
-            waiting.is_late
-                && !appended.waits_for_own_disk(self.replicas.get(&appended.partition), waiting.acks)
+            waiting.is_late && !appended.is_unwritten(self.replicas.get(&appended.partition))
         };
         if waiting.open.values().all(is_given_up)
             && let Some(waiting) = self.produces.take(id)
@@ -206,7 +206,8 @@ impl Broker {
 
     fn answer_produce(&self, waiting: Waiting, effects: &mut Effects) {
         if waiting.acks == Acks::None {
-            return finish_unacknowledged(waiting.context, false, effects);
+            let has_failed = waiting.answers.iter().any(|answer| answer.error.is_error());
+            return finish_unacknowledged(waiting.context, has_failed, effects);
         }
         let mut partitions = waiting.answers;
         if waiting.context.api_version >= NEW_LEADERS {
@@ -297,12 +298,12 @@ fn judge(
 ) -> Option<ProducedPartition> {
     let outcome = appended.outcome(replica, acks)?;
     let partition = appended.partition.clone();
+    if acks == Acks::None && outcome != Err(ErrorCode::KafkaStorageError) {
+        // Nobody is told, so nothing is acknowledged. A lead that moved meanwhile is no failure: Kafka would have been done before.
+        return Some(ProducedPartition::new(partition));
+    }
     if let Err(error) = outcome {
         return Some(refused(partition, error));
-    }
-    if acks == Acks::None {
-        // Nobody is told, so nothing is acknowledged.
-        return Some(ProducedPartition::new(partition));
     }
     let replica = replica?;
     let leader = replica.leader().ok()?;
