@@ -94,6 +94,7 @@ impl<'a> FinishedRun<'a> {
         }
     }
 
+    /// See [`Loss::trusted`]. The first election of the broker after the cut decides, unless it was in sync again before.
     fn trusted(&self, partition: &TopicPartition, cut: &Cut, stopped: Instant) -> Option<(Instant, Taken)> {
         if self.plan.protocol.last_resort == LastResort::LongestLog {
             return None;
@@ -105,7 +106,8 @@ impl<'a> FinishedRun<'a> {
             None if self.set_aside_for_rot(partition, cut.broker, cut.at) >= Some(stopped) => Taken::Rot,
             None => return None,
         };
-        for happening in self.happenings_of(partition).iter().filter(|it| cut.at <= it.at) {
+        let all = self.happenings_of(partition);
+        for happening in &all[all.partition_point(|it| it.at < cut.at)..] {
             match &happening.what {
                 What::Event(Event::IsrChanged { isr, .. }) if isr.contains(&cut.broker) => break,
                 What::Event(Event::LeaderElected { leader, reason, .. }) if *leader == Some(cut.broker) => {
