@@ -80,7 +80,8 @@ LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
 TRANSACTIONAL = [Case(100, rate=TRANSACTIONS, java=True)]
-# A JVM compiles what is called thousands of times, and a flood is only some hundred requests. Each of the three nodes leads here.
+# A JVM compiles what is called thousands of times, and a flood is only some hundred requests.
+# With three partitions each node leads one.
 WARMING = [Case(100, partitions=3, rate=ONE_BY_ONE), *MANY, Case(1000, partitions=3), Case(100, partitions=3)]
 # A cluster is warm when its compilers take less than this share of its processor time in a round.
 COMPILING_MAX = 0.1
@@ -119,22 +120,23 @@ def cluster(command, count):
 def java():
     jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
     # The heap and the collector of Kafka's own start script.
-    return ["java", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
+    heap = ["-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
+    # A compiler thread that ended would take its time out of `compiling_seconds`.
+    return ["java", *heap, "-XX:-UseDynamicNumberOfCompilerThreads", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
 
 
 def kafka(_node, file, _port):
     subprocess.check_output([*java(), "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", file])
-    # A compiler thread that ended would take its time out of `compiling_seconds`.
-    return [*java(), "-XX:-UseDynamicNumberOfCompilerThreads", "kafka.Kafka", file]
+    return [*java(), "kafka.Kafka", file]
 
 
 @contextlib.contextmanager
 def librdkafka():
-    """Gives a client: a function from the arguments of a measurement to its JSON."""
+    """Gives a client: a function from the arguments of a measurement to its JSON, and the ids of the processes that stay between them."""
     with tempfile.TemporaryDirectory() as folder:
         client = Path(folder, "client")
         subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
-        yield lambda given: subprocess.check_output([client, *map(str, given)], timeout=600)
+        yield lambda given: subprocess.check_output([client, *map(str, given)], timeout=600), []
 
 
 @contextlib.contextmanager
@@ -148,7 +150,7 @@ def java_client():
                 raise subprocess.CalledProcessError(process.wait(), "Client.java")
             return answer
 
-        yield ask
+        yield ask, [process.pid]
 
 
 def seconds_of(task):
@@ -176,7 +178,7 @@ def peak_megabytes(ids):
 
 def one_round(ask, bootstrap, ids, cases):
     """Each figure of each case, by case and name, and the processor time of them all."""
-    found, began, compiled = {}, processor_seconds(ids), compiling_seconds(ids)
+    found, began = {}, processor_seconds(ids)
     for case in cases:
         topic = [f"bench-{next(TOPICS)}", case.partitions, case.replicas, int(case.fsync)]
         given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + ([case.deleted] if case.deleted else [])
@@ -185,33 +187,40 @@ def one_round(ask, bootstrap, ids, cases):
         figures = json.loads(ask(given))
         figures["CPU µs/record"] = (processor_seconds(ids) - before) * 1e6 / case.records()
         found |= {(str(case), name): figures[name] for name in case.figures()}
-    seconds = processor_seconds(ids) - began
-    compiling = (compiling_seconds(ids) - compiled) / seconds
-    print(f"this round took {seconds:.1f} s of the nodes' processor time, {compiling:.0%} of it to compile", file=sys.stderr)
-    return found | {("all of these", "CPU s of a round"): seconds}, compiling
+    return found | {("all of these", "CPU s of a round"): processor_seconds(ids) - began}
 
 
-def warm_up(bootstrap, ids):
-    """A fresh JVM is about half as fast as one that has been busy for some minutes, and Kafka is used for longer than that."""
-    with librdkafka() as ask:
-        if not any(one_round(ask, bootstrap, ids, WARMING)[1] < COMPILING_MAX for _ in range(WARMING_ROUNDS_MAX)):
-            sys.exit(f"cannot measure: the JVMs still compile after {WARMING_ROUNDS_MAX} rounds; run it when the machine is idle")
+def warm_up(ask, client_ids, bootstrap, ids, cases):
+    """Rounds that do not count: at least one, and as many as the JVMs of the nodes and of the client need. A fresh JVM is about half as
+    fast as one that has been busy for some minutes, and Kafka is used for longer than that."""
+    everybody = ids + client_ids
+    for _ in range(WARMING_ROUNDS_MAX):
+        began, compiled = processor_seconds(everybody), compiling_seconds(everybody)
+        one_round(ask, bootstrap, ids, cases)
+        seconds, compiling = processor_seconds(everybody) - began, compiling_seconds(everybody) - compiled
+        print(f"warming up: {seconds:.1f} s of processor time, {compiling:.1f} s of it to compile", file=sys.stderr)
+        if compiling < COMPILING_MAX * seconds:
+            return
+    sys.exit(f'cannot measure "{cases[0]}": the JVMs still compile after {WARMING_ROUNDS_MAX} rounds; run it when the machine is idle')
+
+
+def forget_peak_memory(ids):
     for pid in ids:
-        # The peak of its memory begins anew.
         Path(f"/proc/{pid}/clear_refs").write_text("5")
 
 
-def measure(command, nodes, series, rounds):
+def measure(command, nodes, warming, series, rounds):
     """The median of each figure on one cluster, by case and name. The totals are those of the first series."""
     found = {}
     with memory.at_hand(), cluster(command, nodes) as (bootstrap, ids):
-        # The only peer that runs alone has no JVM.
-        if nodes > 1:
-            warm_up(bootstrap, ids)
+        if warming:
+            with librdkafka() as (ask, client_ids):
+                warm_up(ask, client_ids, bootstrap, ids, warming)
+            forget_peak_memory(ids)
         for client, cases in series:
-            with client() as ask:
-                # The first does not count: the client, and what is new to the nodes, warm up in it.
-                _, *counted = (one_round(ask, bootstrap, ids, cases)[0] for _ in range(rounds + 1))
+            with client() as (ask, client_ids):
+                warm_up(ask, client_ids, bootstrap, ids, cases)
+                counted = [one_round(ask, bootstrap, ids, cases) for _ in range(rounds)]
             for key in counted[0]:
                 found.setdefault(key, statistics.median(one[key] for one in counted))
             found.setdefault(("all of these", "peak memory MiB"), peak_megabytes(ids))
@@ -274,14 +283,14 @@ def main():
     # The bytes of LONG would be most of the totals, and a disk is busy with DISTURBED for some time afterwards.
     in_c = [cases] + ([] if given.all else [VARIED]) + [MANY, LONG]
     series = [(librdkafka, some) for some in in_c] + [(java_client, in_java), (java_client, TRANSACTIONAL), (librdkafka, DISTURBED)]
-    name, peer, nodes = "Apache Kafka", kafka, 3
+    name, peer, nodes, warming = "Apache Kafka", kafka, 3, WARMING
     if given.noida:
-        name, peer, nodes, series = "noida-db", noida, 1, [(librdkafka, ALONE)]
+        name, peer, nodes, warming, series = "noida-db", noida, 1, [], [(librdkafka, ALONE)]
     with memory.at_hand():
         least = floors([case for _, some in series for case in some], given.rounds)
 
     def measure_one(command, turn):
-        return measure(command, nodes, series if turn == 0 or given.clusters else series[:1], given.rounds)
+        return measure(command, nodes, warming, series if turn == 0 or given.clusters else series[:1], given.rounds)
 
     ours, theirs = in_turn([tribunal, peer], given.clusters or 3, measure_one)
     print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio | Range |\n|---|---|--:|--:|--:|--:|--:|")
