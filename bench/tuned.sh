@@ -2,7 +2,7 @@
 # Builds target/tuned/tribunal, which gives the same results as the release build and runs campaigns faster.
 #
 # It builds twice: a command that counts which code some scenarios run through, then one that is optimised by those counts
-# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes a quarter of an hour on two cores.
+# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes ten minutes on two cores.
 # RUSTFLAGS is not used.
 set -euo pipefail
 cd "$(dirname "$0")/.."
