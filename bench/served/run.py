@@ -83,7 +83,7 @@ TRANSACTIONAL = [Case(100, rate=TRANSACTIONS, java=True)]
 # A JVM compiles what is called thousands of times, and a flood is only some hundred requests.
 # With three partitions each node leads one.
 WARMING = [Case(100, partitions=3, rate=ONE_BY_ONE), *MANY, Case(1000, partitions=3), Case(100, partitions=3)]
-# A cluster is warm when its compilers take less than this share of its processor time in a round.
+# The nodes and the client are warm when compilers take less than this share of their processor time in a round.
 COMPILING_MAX = 0.1
 WARMING_ROUNDS_MAX = 30
 EVERY = [Case(*case) for case in itertools.product([100, 1000], [1, 12], [1, 3], ["0", "1", "all"], [False, True])]
@@ -120,9 +120,9 @@ def cluster(command, count):
 def java():
     jars = subprocess.check_output([HERE / "../../engine/tests/kafka/jars.sh"], text=True).split()[-1]
     # The heap and the collector of Kafka's own start script.
-    heap = ["-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
+    as_shipped = ["-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
     # A compiler thread that ended would take its time out of `compiling_seconds`.
-    return ["java", *heap, "-XX:-UseDynamicNumberOfCompilerThreads", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
+    return ["java", *as_shipped, "-XX:-UseDynamicNumberOfCompilerThreads", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", f"{jars}/*"]
 
 
 def kafka(_node, file, _port):
