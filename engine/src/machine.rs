@@ -265,6 +265,12 @@ pub trait Machine {
         None
     }
 
+    /// Whether it has so much to do that further requests would only fill the memory. The shell then takes no connections, and at most one
+    /// more request of each that it has. This must end without any request. Asked after every step.
+    fn is_full(&self) -> bool {
+        false
+    }
+
     /// Whether the disk operation with this token may run in the background. It waits for all before it in its directory, like
     /// any other. But a later append or read that is not in the background waits for it only if it changes that very file; syncs and reads
     /// change none. A read that waits for it goes into the background, too. Asked when the operation is handed over.

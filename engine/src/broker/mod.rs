@@ -128,8 +128,8 @@ enum Call {
 /// What the end of a disk operation means.
 #[derive(Debug)]
 enum DiskWait {
-    /// With the bytes that it appends.
-    Log(TopicPartition, LogCompletion, u64),
+    /// With what it appends.
+    Log(TopicPartition, LogCompletion, writing::Unwritten),
     Fetch(fetch::ReadSlot),
     GroupLoad(hosting::LoadSlot),
     TransactionLoad(hosting::LoadSlot),
@@ -193,8 +193,8 @@ pub struct Broker {
     calls: SortedMap<CallToken, Call>,
     disk: SortedMap<DiskToken, DiskWait>,
     gathered: SortedMap<TopicPartition, writing::Gathered>,
-    /// The bytes of the appends among `disk`. They stay in memory until they are written.
-    unwritten_bytes: u64,
+    /// The sum of the appends among `disk`.
+    unwritten: writing::Unwritten,
     /// Empty, with room for the operations of the next append.
     spare_io: LogIo,
     next_token: u64,
@@ -241,7 +241,7 @@ impl Broker {
             calls: SortedMap::new(),
             disk: SortedMap::new(),
             gathered: SortedMap::new(),
-            unwritten_bytes: 0,
+            unwritten: writing::Unwritten::default(),
             spare_io: LogIo::default(),
             next_token: 0,
         }
@@ -563,7 +563,7 @@ impl Broker {
             if let DiskWait::Log(of, _, bytes) = wait
                 && of == partition
             {
-                self.unwritten_bytes -= *bytes;
+                self.unwritten -= *bytes;
                 *wait = DiskWait::Nothing;
             }
         }
@@ -785,6 +785,10 @@ impl Machine for Broker {
 
     fn why_closed(&self) -> Option<&'static str> {
         self.shutdown.is_closed().then_some(STOPPING)
+    }
+
+    fn is_full(&self) -> bool {
+        self.unwritten.is_too_much()
     }
 
     fn is_in_background(&self, token: DiskToken) -> bool {

@@ -2,6 +2,10 @@
 //!
 //! While such an append is under way, those behind it become one. It is handed over when the first has ended, or before any other
 //! change of its log, so the order stays. No batch is fetched or acknowledged before its append has ended.
+//!
+//! What is handed over stays in memory until it is written, so it is counted ([`Unwritten`]).
+
+use std::ops::{AddAssign, SubAssign};
 
 use super::{Broker, DiskWait, IN_BACKGROUND, PASSING};
 use crate::id::TopicPartition;
@@ -14,6 +18,39 @@ const GATHERED_BYTES_MAX: u64 = 256 << 10;
 
 /// With more in its queues, the disk does not keep up. Until then it has enough to write between two syncs.
 const UNWRITTEN_BYTES_MAX: u64 = 4 << 20;
+
+/// With a larger backlog the broker reads no more requests. That each request waits for its write is not enough: clients give up and
+/// connect again, and coordinators answer when their time is up.
+const BACKLOG_BYTES_MAX: u64 = 64 << 20;
+
+/// Appends in the disk's queues.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Unwritten {
+    bytes: u64,
+    /// Those of them that leaders added when the disk was behind already. What followers copy is left out: it has a limit of its own,
+    /// and would not become less if clients waited.
+    backlog: u64,
+}
+
+impl Unwritten {
+    pub(super) fn is_too_much(self) -> bool {
+        self.backlog > BACKLOG_BYTES_MAX
+    }
+}
+
+impl AddAssign for Unwritten {
+    fn add_assign(&mut self, other: Unwritten) {
+        self.bytes += other.bytes;
+        self.backlog += other.backlog;
+    }
+}
+
+impl SubAssign for Unwritten {
+    fn sub_assign(&mut self, other: Unwritten) {
+        self.bytes -= other.bytes;
+        self.backlog -= other.backlog;
+    }
+}
 
 /// The appends of a log that wait for the end of an earlier one.
 #[derive(Debug)]
@@ -46,12 +83,12 @@ impl Broker {
     /// An operation of a log has ended: what was gathered behind it is next, unless it has failed and left a hole.
     pub(super) fn after_write(
         &mut self,
-        (token, bytes): (DiskToken, u64),
+        (token, bytes): (DiskToken, Unwritten),
         partition: &TopicPartition,
         outcome: &DiskOutcome,
         effects: &mut Effects,
     ) {
-        self.unwritten_bytes -= bytes;
+        self.unwritten -= bytes;
         if self.gathered.get(partition).is_some_and(|gathered| gathered.behind == token) {
             match outcome {
                 Ok(_) => self.write_gathered(partition, Turn::Gathering, effects),
@@ -85,20 +122,28 @@ impl Broker {
         }
         self.taking_over.begins(token, partition, completion);
         let bytes = if matches!(op, DiskOp::Append { .. }) { op.bytes() } else { 0 };
-        self.unwritten_bytes += bytes;
-        self.disk.insert(token, DiskWait::Log(partition.clone(), completion, bytes));
+        let leads = || self.replicas.get(partition).is_some_and(|replica| replica.leader().is_ok());
+        let unwritten =
+            Unwritten { bytes, backlog: if self.is_disk_behind() && leads() { bytes } else { 0 } };
+        self.unwritten += unwritten;
+        self.disk.insert(token, DiskWait::Log(partition.clone(), completion, unwritten));
         effects.push(Effect::Disk { token, op });
     }
 
     /// Whether appends come faster than the disk takes them.
     pub(super) fn is_disk_behind(&self) -> bool {
-        self.unwritten_bytes > UNWRITTEN_BYTES_MAX
+        self.unwritten.bytes > UNWRITTEN_BYTES_MAX
     }
 
     /// Whatever is gathered waits for something that will end, and what has ended does not count as unwritten.
     pub(super) fn writing_invariants(&self) {
-        let bytes = |wait: &DiskWait| if let DiskWait::Log(.., bytes) = wait { *bytes } else { 0 };
-        assert_eq!(self.unwritten_bytes, self.disk.values().map(bytes).sum::<u64>());
+        let mut sum = Unwritten::default();
+        for wait in self.disk.values() {
+            if let DiskWait::Log(.., unwritten) = wait {
+                sum += *unwritten;
+            }
+        }
+        assert_eq!(self.unwritten, sum);
         for (partition, Gathered { behind, .. }) in self.gathered.iter() {
             let waits = matches!(self.disk.get(behind), Some(DiskWait::Log(of, ..)) if of == partition);
             assert!(waits, "{partition}: appends are gathered behind nothing");

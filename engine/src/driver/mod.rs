@@ -11,6 +11,7 @@ mod alarm;
 pub mod boot;
 mod connection;
 mod files;
+mod gate;
 mod limits;
 mod mailbox;
 mod node;

@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use super::alarm::Alarm;
 use super::connection::{Answer, Closed, Connection, OpenRequests};
 use super::files::Directory;
+use super::gate::Gate;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
 use super::peer::{Outgoing, Peer, converse};
@@ -94,6 +95,7 @@ pub struct Node<P: Platform, M: Machine> {
     observer: Rc<dyn Observer<M>>,
     inbox: Mailbox<Mail>,
     connections: Rc<Connections>,
+    gate: Rc<Gate>,
     /// Those that the machine has closed, until their task has ended. Further requests of theirs may be in the inbox.
     closing: SortedSet<ConnectionId>,
     /// By process, lane, and whether the calls carry ends of transactions.
@@ -123,6 +125,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             observer,
             inbox: Mailbox::new(),
             connections: Rc::default(),
+            gate: Rc::default(),
             closing: SortedSet::new(),
             peers: SortedMap::new(),
             directories: SortedMap::new(),
@@ -174,6 +177,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 is_open = false;
                 self.connections.close_all(reason);
             }
+            self.gate.set_shut(is_open && self.machine.is_full());
             // Ten thousand files may have been written at once. What the machine says is sent by other tasks: a heartbeat must
             // not wait until it has heard of all of them.
             self.platform.spawner().take_turns().await;
@@ -316,7 +320,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         let (platform, inbox) = (self.platform.clone(), self.inbox.clone());
         let (connections, frame_bytes_max, kind) =
             (self.connections.clone(), self.frame_bytes_max, self.listener);
-        let (limits, observer) = (self.limits.clone(), self.observer.clone());
+        let (limits, gate, observer) = (self.limits.clone(), self.gate.clone(), self.observer.clone());
         let may_overlap = self.machine.may_overlap();
         let accept = async move {
             let mut next = number << ConnectionId::COUNT_BITS;
@@ -331,6 +335,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     platform.clock().sleep(ACCEPT_AGAIN_AFTER).await;
                     continue;
                 };
+                gate.pass().await;
                 let address = P::Network::address(&stream);
                 if let Some(reason) = limits.refuse(address, &connections) {
                     if refused.len() < REFUSED_TOLD_MAX && refused.insert(address) {
@@ -355,6 +360,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     idle_max: limits.idle_max,
                     alarm: Alarm::new(platform.clock().clone()),
                     open: OpenRequests::new(may_overlap),
+                    gate: gate.clone(),
                 };
                 platform.spawner().spawn("connection", connection.serve());
             }

@@ -114,6 +114,16 @@ fn acks_0_that_waits_closes_its_connection_for_a_failed_write_and_not_for_a_lost
     delete(&mut deleted, vec![named("orders")], TIMEOUT);
     deleted.release();
     assert_eq!(read_on_and_closed(&deleted), [1, 0]);
+
+    let mut moved = cluster();
+    moved.hold_disk();
+    moved.ask(1, 9, waiting());
+    assert_eq!(read_on_and_closed(&moved), [0, 0]);
+    moved.cut(1, CONTROLLER);
+    moved.advance(Duration::from_secs(10));
+    moved.heal();
+    moved.advance(Duration::from_secs(5));
+    assert_eq!((moved.leader(), read_on_and_closed(&moved)), (Some(2), [1, 0]));
 }
 
 /// A producer with the transactional id `t` begins anew.

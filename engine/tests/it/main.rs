@@ -3,6 +3,7 @@
 //! and the rules of the tree.
 
 mod admin;
+mod backlog;
 mod choices;
 mod client;
 mod dialogue;

@@ -263,6 +263,11 @@ impl MiniCluster {
         self.holds_on_disk = |op| matches!(op, DiskOp::Sync { .. } | DiskOp::RemoveDirectory { .. });
     }
 
+    /// The same for appends.
+    pub(crate) fn hold_appends(&mut self) {
+        self.holds_on_disk = |op| matches!(op, DiskOp::Append { .. });
+    }
+
     /// The same for all that is done to its files.
     pub(crate) fn hold_disk(&mut self) {
         self.holds_on_disk = |_| true;
@@ -357,6 +362,11 @@ impl MiniCluster {
             Some(Process::Controller(controller)) => controller.image().topics()[&TopicName::new(name)].id,
             _ => TopicId::ZERO,
         }
+    }
+
+    /// Whether a broker's shell would read no more requests.
+    pub(crate) fn is_full(&self, id: i32) -> bool {
+        matches!(&self.hosts[&id].process, Some(Process::Broker(broker)) if broker.is_full())
     }
 
     /// The epoch of a broker's registration.

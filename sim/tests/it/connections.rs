@@ -25,6 +25,8 @@ const OVERLAPS: i16 = 1;
 const THROTTLED: i16 = 2;
 const CLOSES: i16 = 3;
 const LARGE: i16 = 4;
+/// Is answered at once, and the machine is full until its `timeout` is over.
+const FILLS: i16 = 5;
 
 /// Milliseconds since the first request could arrive, or its answer, and a correlation id.
 type Seen = Vec<(u64, i32)>;
@@ -33,15 +35,20 @@ type Seen = Vec<(u64, i32)>;
 struct Slow {
     taken: Rc<RefCell<Seen>>,
     waiting: Vec<(Instant, RequestContext, i16)>,
+    full_until: Option<Instant>,
 }
 
 impl Machine for Slow {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
-        if let Input::Request { context, request: Request::Produce(request) } = input {
+        self.full_until.take_if(|until| *until <= now.mono);
+        if let Input::Request { context, request: Request::Produce(mut request) } = input {
             self.taken.borrow_mut().push((millis(now.mono) - 3, context.correlation.0));
             if request.acks == THROTTLED {
                 let wait = Duration::from_millis(100);
                 effects.push(Effect::Throttle { connection: context.connection, wait });
+            }
+            if request.acks == FILLS {
+                self.full_until = Some(now.mono.after(std::mem::take(&mut request.timeout)));
             }
             self.waiting.push((now.mono.after(request.timeout), context, request.acks));
         }
@@ -58,7 +65,11 @@ impl Machine for Slow {
     }
 
     fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
-        self.waiting.iter().map(|(due, ..)| (*due, Wakeup::Parked)).min()
+        self.waiting.iter().map(|(due, ..)| *due).chain(self.full_until).min().map(|at| (at, Wakeup::Parked))
+    }
+
+    fn is_full(&self) -> bool {
+        self.full_until.is_some()
     }
 
     fn may_stop(&self) -> bool {
@@ -107,7 +118,7 @@ fn exchange(requests: &[(i32, i16, u64)], tail: &[u8]) -> (Seen, Seen) {
     let [server, client] =
         ["server", "client"].map(|name| simulation.add_host(name, HostSettings::default()));
     let (taken, answered) = (Rc::default(), Rc::new(RefCell::new(None)));
-    let machine = Slow { taken: Rc::clone(&taken), waiting: Vec::new() };
+    let machine = Slow { taken: Rc::clone(&taken), waiting: Vec::new(), full_until: None };
     let node = Node::new(
         simulation.platform(server),
         machine,
@@ -172,6 +183,23 @@ fn a_client_is_also_served_one_by_one_if_the_request_over_its_quota_was_served_a
 }
 
 #[test]
+fn a_full_machine_gets_no_requests_and_its_answers_go_out() {
+    // The first two have the same id, so the second is served alone.
+    let (taken, answered) = exchange(&[(1, OVERLAPS, 10), (1, FILLS, 50), (2, OVERLAPS, 5)], &[]);
+    assert_eq!(taken, [(0, 1), (10, 1), (60, 2)]);
+    assert_eq!(answered, [(10, 1), (10, 1), (65, 2)]);
+}
+
+#[test]
+fn a_client_whose_requests_overlap_is_stopped_by_a_full_machine_too() {
+    let requests: Vec<_> =
+        (1..=8).map(|id| if id == 2 { (id, FILLS, 50) } else { (id, OVERLAPS, 10) }).collect();
+    let (taken, answered) = exchange(&requests, &[]);
+    assert_eq!(taken[4..], [(0, 5), (10, 6), (50, 7), (50, 8)]);
+    assert_eq!(answered[4..], [(10, 5), (20, 6), (60, 7), (60, 8)]);
+}
+
+#[test]
 fn what_came_before_bad_bytes_is_answered() {
     let (too_long, unknown_api) = ([0x7f; 4], [0, 0, 0, 10, 0x7f, 0, 0, 0, 0, 0, 0, 9, 0, 0]);
     for tail in [&too_long[..], &unknown_api, &unknown_api[..6]] {
@@ -196,15 +224,15 @@ proptest! {
     #[test]
     fn each_request_is_taken_and_answered_once_and_in_order(
         requests in prop::collection::vec(
-            (0..12, prop_oneof![2 => Just(ALONE), 12 => Just(OVERLAPS), 1 => Just(THROTTLED)], 0..4_u64),
+            (0..12, prop_oneof![2 => Just(ALONE), 12 => Just(OVERLAPS), 1 => Just(THROTTLED), 1 => Just(FILLS)], 0..4_u64),
             0..30,
         ),
     ) {
         let (taken, answered) = exchange(&requests, &[]);
         prop_assert_eq!((taken.len(), answered.len()), (requests.len(), requests.len()));
-        for (((id, _, work), taken), answered) in requests.into_iter().zip(taken).zip(answered) {
+        for (((id, kind, work), taken), answered) in requests.into_iter().zip(taken).zip(answered) {
             prop_assert_eq!((taken.1, answered.1), (id, id));
-            prop_assert!(answered.0 >= taken.0 + work, "the answer is that of another request");
+            prop_assert!(kind == FILLS || answered.0 >= taken.0 + work, "the answer is that of another request");
         }
     }
 }

@@ -756,6 +756,18 @@ fn members_of_a_kip_848_group_do_not_send_their_heartbeats_together() {
     assert!((45_500_000_000..50_500_000_000).contains(&takeover.max_ns), "{takeover:?}");
 }
 
+/// Each retry leaves a copy in the disk's queue. Without a limit there were more than a thousand, and the run took 6 GiB.
+#[test]
+fn a_broker_stops_reading_retries_while_its_disk_stands_still_and_goes_on_afterwards() {
+    let artifact = judged("retries-at-a-stalled-disk.toml", &[], &[1]);
+    let variant = &artifact.variants[0];
+    let copies = verdict(variant, "no-duplicates").occurrences;
+    // 77 fill the queue. More come while the disk works them off.
+    assert!((70..200).contains(&copies), "{copies} copies of 900 KiB");
+    assert_eq!(verdict(variant, "recovers").outcome, Outcome::Held);
+    assert_eq!((variant.figures.failed, variant.figures.unknown), (0, 0));
+}
+
 /// Kafka closes its sockets before its logs.
 #[test]
 fn a_reader_does_not_wait_until_a_stopping_broker_has_closed_its_logs() {

@@ -8,7 +8,7 @@
 //! Kafka writes, and flushes if `flush.messages` says so, before it reads the next request of a connection, also with acks=0. What a
 //! disk cannot keep up with then waits in the socket. In the disk's queue it would fill the memory and hold up the followers' fetches,
 //! and with them other topics. So here acks=0 waits like acks=1 when flushes or appends heap up. It also waits if a part of it was left
-//! out: that part stays in memory with the others, and no count of appends has it.
+//! out: the whole request stays in memory until the other parts are written, but only those count as appends.
 //!
 //! The timeout of a request limits how long it waits for other replicas. Kafka has written the records before that time
 //! begins, so nobody is told that time is up before they are written. Else a short timeout would let requests in faster than the disk

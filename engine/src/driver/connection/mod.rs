@@ -10,6 +10,7 @@ use std::convert::Infallible;
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::BytesMut;
@@ -19,6 +20,7 @@ use tokio::io::AsyncWriteExt;
 use self::open::Open;
 pub(super) use self::open::OpenRequests;
 use super::alarm::Alarm;
+use super::gate::Gate;
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network, receive, send_all};
@@ -62,6 +64,7 @@ pub(super) struct Connection<N: Network, C: Clock> {
     pub(super) idle_max: Duration,
     pub(super) alarm: Alarm<C>,
     pub(super) open: OpenRequests,
+    pub(super) gate: Rc<Gate>,
 }
 
 impl<N: Network, C: Clock> Connection<N, C> {
@@ -105,7 +108,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     };
                     // Views of its records alone keep the frame from here on.
                     drop(frame);
-                    let overlaps = self.open.may_overlap(header, &request, bytes);
+                    let overlaps = !self.gate.is_shut() && self.open.may_overlap(header, &request, bytes);
                     if !overlaps && !self.open.is_empty() {
                         self.answer_until(OpenRequests::is_empty, reply).await?;
                     }
@@ -113,6 +116,10 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     self.open.add(header, entries);
                     let may_read = if overlaps { OpenRequests::has_room } else { OpenRequests::is_empty };
                     self.answer_until(may_read, reply).await?;
+                    // Not with open requests: their answers would wait, too.
+                    if !overlaps {
+                        self.gate.pass().await;
+                    }
                 }
                 Err(error) => {
                     self.answer_until(OpenRequests::is_empty, reply).await?;

@@ -29,6 +29,7 @@ use crate::controller::{Controller, ControllerSettings};
 use crate::driver::{BootError, Observer, ShutdownSignal, start_broker, start_controller};
 use crate::event::Event;
 use crate::id::{Endpoint, TopicPartition};
+use crate::machine::Machine as _;
 use crate::offset::Offset;
 use crate::storage::DiskError;
 use crate::time::{Duration, Instant, Now};
@@ -41,6 +42,11 @@ const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(15);
 const ELECTIONS_MAX: Duration = Duration::from_secs(1);
 /// How often it looks whether there are leaders: there may be thousands of partitions.
 const ELECTIONS_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What a broker says when it stops reading requests, and how often at most: under too much load it stops many times a second.
+const BACKLOG: &str = "the disk does not keep up, so no requests are read until it has written more. If clients time out, check the \
+                       disk, or let producers send less";
+const BACKLOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Hears what a machine notes, and the words of its disk about errors. Called on the process's thread.
 pub type Hear = Arc<dyn Fn(&str, Result<&Event, &str>) + Send + Sync>;
@@ -243,6 +249,7 @@ async fn serve(
         lost: Lost::default(),
         elections: Cell::new(None),
         in_sync: InSync::default(),
+        told_of_backlog: Cell::new(None),
         past: Cell::new(Offset::ZERO),
         repeats: Cell::new(false),
         hear,
@@ -278,6 +285,8 @@ struct Witness {
     elections: Cell<Option<(Instant, Instant)>>,
     /// A broker: whether it has told that every replica is in sync.
     in_sync: InSync,
+    /// A broker: when it last told that it reads no requests.
+    told_of_backlog: Cell<Option<Instant>>,
     /// A controller: where its log ended when it started, until it has said that it has read it.
     past: Cell<Offset>,
     /// A controller: it tells of what happened before it started.
@@ -291,6 +300,14 @@ impl Witness {
         if !self.ready.replace(true) {
             (self.tell)(Report::Ready { name: self.name.clone() });
         }
+    }
+
+    fn is_backlog_news(&self, now: Instant) -> bool {
+        let is_news = self.told_of_backlog.get().is_none_or(|told| now.since(told) >= BACKLOG_INTERVAL);
+        if is_news {
+            self.told_of_backlog.set(Some(now));
+        }
+        is_news
     }
 
     /// Whether partitions may get a leader at once. Those that have none after a moment wait for an operator, and the controller
@@ -343,6 +360,9 @@ impl Observer<Broker> for Witness {
         }
         if self.in_sync.is_news(now.mono, broker) {
             (self.hear)(&self.name, Ok(&Event::ReplicasInSync));
+        }
+        if broker.is_full() && self.is_backlog_news(now.mono) {
+            (self.hear)(&self.name, Err(BACKLOG));
         }
         let Some(count) = self.ready_when else { return };
         if self.ready.get() || !broker.serves() {
@@ -437,6 +457,7 @@ mod tests {
             lost: Lost::default(),
             elections: Cell::new(None),
             in_sync: InSync::default(),
+            told_of_backlog: Cell::new(None),
             past: Cell::new(Offset(10)),
             repeats: Cell::new(false),
             hear: Arc::new(hear),
@@ -457,6 +478,13 @@ mod tests {
         }
         let of_brokers: Vec<String> = heard.try_iter().filter(|line| line.starts_with("fenced")).collect();
         assert_eq!(of_brokers, ["fenced 3"]);
+    }
+
+    #[test]
+    fn a_backlog_is_told_once_a_minute() {
+        let (witness, _heard) = witness();
+        let is_told = |seconds| witness.is_backlog_news(Instant::START.after(Duration::from_secs(seconds)));
+        assert_eq!([5, 6, 64, 65, 66].map(is_told), [true, false, false, true, false]);
     }
 
     #[test]
