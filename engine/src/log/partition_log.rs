@@ -98,6 +98,8 @@ pub struct PartitionLog {
     pub(super) cutting: Option<Offset>,
     /// A sync was asked for meanwhile.
     pub(super) sync_after_cut: bool,
+    /// The generation in which the log began anew, until its new start is on disk.
+    pub(super) restarting: Option<u64>,
     /// Truncations so far.
     pub(super) generation: u64,
     /// Changes so far that moved batches within files or removed files.
@@ -145,6 +147,7 @@ impl PartitionLog {
             own_point: OwnPoint::Absent,
             cut_unsynced: None,
             cutting: None,
+            restarting: None,
             sync_after_cut: false,
             generation: 0,
             layout: 0,
@@ -530,6 +533,9 @@ impl PartitionLog {
     /// An operation of this log ended well with `done`; what follows from it is emitted. Operations that failed are
     /// not reported: the replica goes offline.
     pub fn complete(&mut self, completion: LogCompletion, done: &DiskDone, io: &mut LogIo) {
+        if let LogCompletion::Truncated { generation, .. } = completion {
+            self.restarting.take_if(|since| *since == generation);
+        }
         match completion {
             LogCompletion::Appended { generation, end } | LogCompletion::Truncated { generation, end }
                 if generation == self.generation =>

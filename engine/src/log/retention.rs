@@ -5,7 +5,7 @@
 //! background: every read that was planned before a deletion is done before it (`file.delete.delay.ms` has nothing to wait for).
 
 use super::checkpoint::Checkpoint;
-use super::io::LogIo;
+use super::io::{LogCompletion, LogIo};
 use super::partition_log::{EpochFile, PartitionLog};
 use super::segment::Segment;
 use crate::offset::Offset;
@@ -117,13 +117,15 @@ impl PartitionLog {
     pub fn restart_at(&mut self, start: Offset, io: &mut LogIo) {
         self.truncate_compaction(start, io);
         self.lower_recovery_point(start, io);
-        Checkpoint::LogStart.write(&self.directory, &self.partition, start, io);
+        (self.generation, self.layout) = (self.generation + 1, self.layout + 1);
+        let written = LogCompletion::Truncated { generation: self.generation, end: start };
+        io.push(Checkpoint::LogStart.operation(&self.directory, &self.partition, start), written);
+        self.restarting = Some(self.generation);
         for segment in self.segments.drain(..).rev() {
             segment.delete(io);
         }
         self.segments.push(Segment::new(&self.directory, start));
         self.tail.clear();
-        (self.generation, self.layout) = (self.generation + 1, self.layout + 1);
         (self.start, self.cutting, self.sync_after_cut) = (start, None, false);
         self.lacks_start = false;
         self.written = start;
@@ -134,5 +136,10 @@ impl PartitionLog {
         if self.epochs.clear() {
             self.persist_epochs(io);
         }
+    }
+
+    /// Whether the log has begun anew and a crash would still take it back to its old end.
+    pub(crate) fn is_restarting(&self) -> bool {
+        self.restarting.is_some()
     }
 }

@@ -8,7 +8,7 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::{Event, TruncationReason};
 use crate::id::NodeId;
-use crate::log::LogIo;
+use crate::log::{AppendError, LogIo};
 use crate::machine::Effects;
 use crate::message::{DivergingEpoch, FetchPartition, FetchedPartition};
 use crate::offset::Offset;
@@ -81,7 +81,7 @@ impl Replica {
     pub fn fetch_position(&self) -> Option<FetchPosition> {
         self.follower()?.leader?;
         let progress = self.log.progress();
-        (progress.submitted() == progress.accepted() && !self.log.is_cutting())
+        (progress.submitted() == progress.accepted() && !self.log.is_cutting() && !self.log.is_restarting())
             .then(|| FetchPosition { epoch: self.leader_epoch, offset: progress.accepted() })
     }
 
@@ -200,6 +200,8 @@ impl Replica {
 
     /// Appends the batches of a fetch. False if it stops at one that is damaged or out of place.
     fn copy(&mut self, fetched: &FetchedPartition, io: &mut LogIo, effects: &mut Effects) -> bool {
+        // If the logs were not compared, an older epoch may only mean that they differ.
+        let is_compared = self.compares_logs();
         let mut all = batches(fetched.records.clone());
         for batch in &mut all {
             // No checksum covers the epoch. One that has not begun yet would keep this replica from ever writing
@@ -215,7 +217,15 @@ impl Replica {
                 // The leader's log was compacted below its high watermark, which may still be on its way back.
                 self.log.allow_gaps_before(fetched.high_watermark.max(batch.next_offset()), io);
             }
-            let Ok(batch) = self.log.append_fetched(&batch, io) else { return false };
+            let batch = match self.log.append_fetched(&batch, io) {
+                Ok(batch) => batch,
+                // Epochs never go back in a log, so that of this batch or of one before it has rotted.
+                Err(AppendError::OldEpoch { .. }) if is_compared => {
+                    self.note_damage(effects);
+                    return false;
+                }
+                Err(_) => return false,
+            };
             effects.note(Event::Appended { partition: self.partition().clone(), batch, as_leader: false });
         }
         // A leader sends the first batch whole (KIP-74). One that seems to be cut short has a damaged length.

@@ -81,6 +81,20 @@ fn a_cut_that_ends_lower_than_it_was_told_says_so() {
     assert_eq!(cuts(4), [(1200, 4)], "a batch ends there");
 }
 
+/// With that fetch it gets in sync. If it then crashed and led with its old log, it would give out offsets a second time.
+#[test]
+fn a_follower_that_begins_anew_fetches_only_when_the_new_start_is_on_its_disk() {
+    let mut bench = Bench::cutting_at(4);
+    bench.perform_all();
+    let asked = bench.replica.fetch_position().expect("all is written");
+    let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+    (fetched.error, fetched.log_start_offset) = (ErrorCode::OffsetOutOfRange, Offset(48));
+    bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+    assert_eq!(bench.replica.fetch_position(), None);
+    bench.perform_all();
+    assert_eq!(bench.replica.fetch_position().map(|position| position.offset), Some(Offset(48)));
+}
+
 #[test]
 fn a_follower_takes_no_batch_of_a_later_epoch_than_its_leaders() {
     for (epoch, end) in [(0, 5), (1, 5), (2, 4), (4096, 4)] {
@@ -95,6 +109,24 @@ fn a_follower_takes_no_batch_of_a_later_epoch_than_its_leaders() {
         bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
         bench.perform_all();
         assert_eq!(bench.replica.log().end_offset(), Offset(end), "epoch {epoch}");
+    }
+}
+
+#[test]
+fn a_follower_tells_of_epochs_that_go_back_in_the_log_of_its_leader() {
+    for (epochs, told) in [([0, 1], 0), ([1, 0], 1)] {
+        let mut bench = Bench::cutting_at(4);
+        bench.perform_all();
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.push(Timestamp(0), None, None, &[]);
+        let batch = RecordBatch::parse(batch.build()).expect("built");
+        let placed = |(base, epoch)| batch.clone().with_position(Offset(base), LeaderEpoch(epoch)).to_bytes();
+        let asked = bench.replica.fetch_position().expect("all is written");
+        let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+        fetched.records = (4..).zip(epochs).flat_map(placed).collect();
+        bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+        let is_told = |effect: &Effect| matches!(effect, Effect::Note(Event::BatchDamaged { .. }));
+        assert_eq!(bench.effects.drain().filter(is_told).count(), told);
     }
 }
 
