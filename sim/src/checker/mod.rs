@@ -118,6 +118,9 @@ pub enum Recovery {
     Unanswered(String),
 }
 
+/// What is pending while the operator's last writes have no answer.
+pub(crate) const PROBE_PENDING: &str = "not every partition has acknowledged a write";
+
 /// A run that is over.
 #[derive(Clone, Debug)]
 pub struct FinishedRun<'a> {

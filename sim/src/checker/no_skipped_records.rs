@@ -327,6 +327,23 @@ mod tests {
     }
 
     #[test]
+    fn a_record_may_have_made_way_for_its_own_retry() {
+        let violated = |acknowledged_at: i64| {
+            let mut sample = reading(&[(0, 0, 0), (2, 0, 2)]);
+            let producer = sample.producer(Acks::All);
+            sample.acked(producer, 0);
+            sample.acked(producer, acknowledged_at);
+            let send = &mut sample.history.sends[0][1];
+            (send.invoked, send.key) = (Instant::START, Some(7));
+            sample.compacts(1, 4);
+            sample.finish(NoSkippedRecords).violated()
+        };
+        assert_eq!(violated(3), 0);
+        assert_eq!(violated(1), 1, "it was sent once");
+        assert_eq!(violated(9), 1, "compaction had not seen the retry");
+    }
+
+    #[test]
     fn a_jump_over_a_gap_is_legal() {
         assert_eq!(reading(&[(2, 0, 2), (5, 0, 3)]).finish(NoSkippedRecords).violated(), 0);
     }

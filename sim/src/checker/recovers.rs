@@ -22,9 +22,10 @@ use tribunal_engine::time::Instant;
 use tribunal_engine::variant::Flushes;
 
 use super::found::Found;
-use super::{Checker, Excuse, Finding, FinishedRun, Recovery, Violation, rule};
+use super::group::groups_progress::restarts_for_refused_writes;
+use super::{Checker, Excuse, Finding, FinishedRun, PROBE_PENDING, Recovery, Violation, rule};
 use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::{GroupView, Phase, What};
+use crate::evidence::view::{Phase, What};
 use crate::scenario::Guarantee;
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
@@ -76,9 +77,9 @@ impl Checker for Recovers {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Every fault has been healed and every process runs again: only rot and what was lost stay.
         let about = violation.partition.as_ref();
-        let mut groups = run.plan.consumers.iter().filter(|table| {
-            let unrest = run.view.group_of(&table.name).and_then(GroupView::unrest);
-            unrest.is_some_and(|unrest| violation.text.ends_with(&unrest))
+        let group = run.plan.consumers.iter().find_map(|table| {
+            let view = run.view.group_of(&table.name)?;
+            violation.text.ends_with(&view.unrest_in_words()).then_some((table, view))
         });
         run.quorum_lost()
             .or_else(|| run.fenced_again_and_again(run.end))
@@ -89,8 +90,12 @@ impl Checker for Recovers {
             .or_else(|| {
                 run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
             })
-            // A member that waits for the offsets of its group does not join it again.
-            .or_else(|| groups.find_map(|table| rule::group::waits_for_a_lost_end(run, table, run.end)))
+            .or_else(|| {
+                // A member that waits for the offsets of its group does not join it again.
+                let (table, _) = group.filter(|(_, view)| view.unrest().is_some())?;
+                rule::group::waits_for_a_lost_end(run, table, run.end)
+            })
+            .or_else(|| restarts_for_refused_writes(run, group?.0, settled(run)?))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -129,10 +134,16 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
     let over = settled(run)?;
     let stretch = run.plan.recovery_time() / 4;
     let is_recent = |at: Instant| at <= over && over.since(at) <= stretch;
+    // Under a backlog the replicas are level only now and then, and the probe waits for such a moment.
+    let probe_is_new = || {
+        let mut probes = run.history.sends.iter().flatten().filter(|send| !run.history.is_load(send.record));
+        probes.next().is_some_and(|first| is_recent(first.invoked))
+    };
     let is_under_way = |what: &String| {
         let is_lag = what.contains(" ends at ") || what.contains(": high watermark ");
         let mut partitions = run.view.partitions.iter().filter(|(name, _)| is_lag && is_about(what, name));
         what.ends_with("sends have no outcome")
+            || what == PROBE_PENDING && probe_is_new()
             || partitions.any(|(_, state)| state.readable.iter().any(|(at, _)| is_recent(*at)))
     };
     if !pending.iter().all(is_under_way) {
@@ -167,7 +178,9 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
             state = Writes::HeapedUp;
         }
     }
-    Some(state)
+    // Without a backlog it is the cluster that took so long.
+    let is_probing = pending.iter().any(|what| what == PROBE_PENDING);
+    (state == Writes::HeapedUp || !is_probing).then_some(state)
 }
 
 /// How long the syncs take that `flush.messages` and `segment.ms` have heaped up on the busiest disk when the load is over.
@@ -264,6 +277,21 @@ mod tests {
         state.readable.push((second(served), Offset(1)));
         sample.view.take(&Happening { at: second(50), node: None, what: What::Phase(Phase::FinalRead) });
         sample
+    }
+
+    #[test]
+    fn a_probe_that_had_to_wait_for_a_backlog_is_not_stuck() {
+        let violated = |sent: u64, probed: u64| {
+            let mut sample = open_send(Recovery::Pending(vec![PROBE_PENDING.to_owned()]), 48, sent, 0);
+            let probe = sample.producer(Acks::All);
+            sample.unknown(probe);
+            sample.history.producers[1].table = None;
+            sample.history.sends[1][0].invoked = Instant::START.after(Duration::from_secs(probed));
+            sample.finish(Recovers).violated()
+        };
+        assert_eq!(violated(5, 49), 0);
+        assert_eq!(violated(5, 20), 1, "it had time enough");
+        assert_eq!(violated(48, 49), 1, "no backlog explains why it came so late");
     }
 
     #[test]

@@ -135,7 +135,7 @@ impl<'a> Run<'a> {
         let probing = workload::probe(&self.load, &mut self.cluster, self.plan);
         if !self.cluster.run_while(deadline, |_| !probing.is_done()) {
             let mut reasons = pending(&self.cluster);
-            reasons.push("not every partition has acknowledged a write".to_owned());
+            reasons.push(checker::PROBE_PENDING.to_owned());
             return Recovery::Pending(reasons);
         }
         let counts = self.load.clone();

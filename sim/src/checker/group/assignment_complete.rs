@@ -8,7 +8,8 @@
 //! Why not stricter: cooperative assignors leave a partition to nobody for one round, until its old owner has given it
 //! up (KIP-429). It does so when it polls, so a run can end between the rounds; if it dies, its session has to end first.
 //! If that owner is static and restarts meanwhile, nobody asks for the next round: a rule allows it.
-//! If the coordinator goes down before the second round, the time counts anew from the last one that has taken over.
+//! If the coordinator goes down before the second round, the time counts anew from the last one that has taken over. If the cluster
+//! can have none any more, a rule allows it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
 use super::rebalance_ends::absences;
 use super::{Group, SLACK, Stored, groups};
 use crate::evidence::view::{Assigned, GroupView};
@@ -53,7 +54,9 @@ impl Checker for AssignmentComplete {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Stored(stored) = &violation.case else { return None };
-        run.left_to_nobody(stored, violation.partition.as_ref()?)
+        let partition = violation.partition.as_ref()?;
+        run.left_to_nobody(stored, partition)
+            .or_else(|| second_round_has_no_coordinator(run, stored, partition))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -131,6 +134,23 @@ fn due_without_coordinator(
     let back = absences.iter().filter(|absence| absence.from <= end).map(|absence| absence.until);
     let moves = run.view.coordinator_moves.iter().copied().filter(|at| *at <= end);
     Some(back.chain(moves).max()?.after(group.patience(run.plan)))
+}
+
+/// Excuses that the last assignment stands to the end: the coordinator went down before the second round, and by the time that
+/// was due again the cluster had lost what a coordinator needs.
+fn second_round_has_no_coordinator(
+    run: &FinishedRun<'_>,
+    stored: &Stored,
+    partition: &TopicPartition,
+) -> Option<Excuse> {
+    let group = groups(run.plan, run.history, run.view).find(|group| group.id == stored.group)?;
+    let (index, assigned) = group.view?.assignments.iter().enumerate().next_back()?;
+    if assigned.at != stored.since || stands_until(group.view?, index).is_some() {
+        return None;
+    }
+    let due = second_round_due(run, &group, assigned, partition)?;
+    let later = due_without_coordinator(run, &group, (assigned.at, due), run.end)?;
+    rule::group::coordinator_stays_away(run, group.id, later)
 }
 
 fn incomplete(

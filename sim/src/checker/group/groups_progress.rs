@@ -342,7 +342,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
         return None;
     }
     let timeout = open_transaction(group.table, run, (from, until), calm - recovery);
-    let refused = refused(group, run, from, until);
+    let refused = refused(group, run, (from, until), None);
     let silent = || joined_in_vain(group, run, (from, until)).then_some(Reason::SilentCoordinator);
     let aborted =
         || outlived(group.table, run, (from, until)).map(|timeout| Reason::LongTransaction { timeout });
@@ -355,11 +355,23 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
 fn joined_in_vain(group: &Group<'_>, run: &FinishedRun<'_>, (from, until): (Instant, Instant)) -> bool {
     let Some(view) = group.view else { return false };
     let recovery = run.plan.recovery_time();
+    // Others may have joined the next coordinator and worked on, until they ended.
+    let has_ended = |member: &str| {
+        let mut over = group.lives.iter().filter(|life| life.ended.is_some_and(|ended| ended < until));
+        over.any(|life| life.ownerships.iter().any(|one| one.member == member))
+    };
+    let is_left_waiting = |at: Instant| {
+        let mut running = group.lives.iter().filter(|life| life.ended.is_none_or(|ended| until <= ended));
+        running.any(|life| life.began < at && life.ownerships.iter().all(|one| one.from < at))
+    };
     // They may have had nothing to read when they began to wait.
     let joining_since = |at: Instant| {
         let last = view.rebalances.iter().rfind(|one| one.began <= at);
+        let since = view.assignments.iter().filter(|one| at < one.at && one.at <= from);
         last.is_some_and(|one| one.ended.is_none_or(|ended| at < ended))
-            && !view.assignments.iter().any(|one| at < one.at && one.at <= from)
+            && since
+                .flat_map(|one| &one.assignments)
+                .all(|(member, _)| has_ended(member) && is_left_waiting(at))
     };
     let explains = |absence: &Absence| {
         (from <= absence.from || from < absence.until && joining_since(absence.from))
@@ -389,9 +401,33 @@ pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Inst
         })
 }
 
-/// Whether the brokers refused what members wrote between the two.
-fn refused(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Option<Reason> {
-    let own = |info: &ProducerInfo| info.table.as_ref() == Some(&group.table.name);
+/// Excuses that a group does not come to rest: shortly before `until`, members ended because the brokers refused their writes. Each
+/// that starts again begins a rebalance.
+pub(in crate::checker) fn restarts_for_refused_writes(
+    run: &FinishedRun<'_>,
+    table: &ConsumerPlan,
+    until: Instant,
+) -> Option<Excuse> {
+    let group = groups(run.plan, run.history, run.view).find(|group| group.table.name == table.name)?;
+    let is_recent = |at: &Instant| *at <= until && until.since(*at) <= run.plan.recovery_time();
+    let reason = group.lives.iter().find_map(|life| {
+        let failed = life.restarting_since.filter(is_recent)?;
+        let before = group.lives.iter().rfind(|one| one.name == life.name && one.began < failed)?;
+        refused(&group, run, (before.began, failed), Some(&life.name))
+    });
+    reason?.excuse(run, table)
+}
+
+/// Whether the brokers refused what one member, or any, wrote between the two.
+fn refused(
+    group: &Group<'_>,
+    run: &FinishedRun<'_>,
+    (from, until): (Instant, Instant),
+    member: Option<&str>,
+) -> Option<Reason> {
+    let own = |info: &ProducerInfo| {
+        info.table.as_ref() == Some(&group.table.name) && member.is_none_or(|name| info.name == name)
+    };
     let sends = run.history.load_sends().filter(|(info, _)| own(info));
     let mut within = sends.filter(|(_, send)| from <= send.invoked && send.invoked <= until);
     // A member has nothing to send before it has processed its first record.
@@ -512,6 +548,7 @@ mod tests {
     use super::super::sample::GroupSample;
     use super::*;
     use crate::evidence::history::CommittedRead;
+    use crate::evidence::view::What;
 
     /// `billing` of the sample: a poll may take 3 s, and the run is over after 60 s.
     fn sample() -> GroupSample {
@@ -566,6 +603,33 @@ mod tests {
             gaps.map(|gap| gap.until.since(gap.from).as_secs()).max()
         };
         assert_eq!((longest(false), longest(true)), (Some(20), Some(11)));
+    }
+
+    #[test]
+    fn a_member_may_still_wait_for_a_dead_coordinator_when_those_who_joined_the_next_have_ended() {
+        let waits_in_vain = |one_waits: bool, other_ends: bool| {
+            let mut sample = sample();
+            if one_waits {
+                sample.life("billing-0", "a");
+            }
+            let other = sample.life("billing-1", "b");
+            sample.becomes_coordinator(10, 1);
+            sample.rebalances(20, Some(50));
+            sample.happens(30, 1, What::PowerLost);
+            sample.becomes_coordinator(40, 2);
+            sample.assigned(50, 2, &[("b", &[0])]);
+            sample.owns(other, 0, 2, (50, Some(60)));
+            if other_ends {
+                sample.dies(other, 60);
+            }
+            let run = sample.sample.finished();
+            let group = groups(run.plan, run.history, run.view).next().expect("the sample's group");
+            let at = |millis| Instant::START.after(Duration::from_millis(millis));
+            joined_in_vain(&group, &run, (at(70), at(2_000)))
+        };
+        assert!(waits_in_vain(true, true));
+        assert!(!waits_in_vain(true, false), "the other one could work");
+        assert!(!waits_in_vain(false, true), "everybody had joined the next coordinator");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
 use super::groups;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::scenario::Guarantee;
@@ -57,10 +57,7 @@ impl Checker for RebalanceEnds {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let Case::Overdue(group, due) = &violation.case else { return None };
-        let log = run.log_of_group(group);
-        run.quorum_lost_by(*due)
-            .or_else(|| run.fenced_again_and_again(*due))
-            .or_else(|| run.awaits_operator(|partition| *partition == log, *due))
+        rule::group::coordinator_stays_away(run, group, *due)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -49,6 +49,7 @@ impl Checker for SingleOwnerPerGeneration {
         // A coordinator that has lost the assignment makes another, and an owner that hangs does not hear of it.
         let Case::Stored(stored) = &violation.case else { return None };
         group::lost_what_it_stored(run, stored, violation.at)
+            .or_else(|| group::assigned_by_the_deposed(run, stored, assigned_again(run, stored, violation)?))
             .or_else(|| run.owner_was_absent(&stored.group, violation))
     }
 
@@ -78,20 +79,31 @@ fn violation(
     Violation {
         at: Some(other.from),
         partition: Some(partition.clone()),
-        case: Case::Stored(Stored { group: group.id.to_owned(), since: assigned(group, partition, one) }),
+        case: Case::Stored(Stored {
+            group: group.id.to_owned(),
+            since: assigned(group, partition, one).unwrap_or(one.from),
+        }),
         ..Violation::saying(text)
     }
 }
 
+/// When a coordinator gave the partition of a violation to its second owner.
+fn assigned_again(run: &FinishedRun<'_>, stored: &Stored, violation: &Violation) -> Option<Instant> {
+    let group = groups(run.plan, run.history, run.view).find(|group| group.id == stored.group)?;
+    let (partition, from) = violation.partition.as_ref().zip(violation.at)?;
+    let (_, owners) = intervals(&group, run.end).into_iter().find(|(name, _)| *name == partition)?;
+    assigned(&group, partition, owners.iter().rfind(|owner| owner.from == from)?)
+}
+
 /// When the coordinator decided that this member gets the partition; the member hears of it later.
-fn assigned(group: &Group<'_>, partition: &TopicPartition, owner: &Interval<'_>) -> Instant {
+fn assigned(group: &Group<'_>, partition: &TopicPartition, owner: &Interval<'_>) -> Option<Instant> {
     let assignments = group.view.into_iter().flat_map(|view| view.assignments.iter().rev());
     let mut before = assignments.filter(|assigned| assigned.at <= owner.from);
     let this = before.find(|assigned| {
         let mut shares = assigned.assignments.iter();
         shares.any(|(member, partitions)| member == owner.member && partitions.contains(partition))
     });
-    this.map_or(owner.from, |assigned| assigned.at)
+    this.map(|assigned| assigned.at)
 }
 
 #[cfg(test)]

@@ -64,8 +64,15 @@ pub(in crate::checker) fn was_cleaned_up(
         committed.is_none_or(|committed| !committed.contains_key(&offset))
             && (has_failed || run.aborted_instead(send.record, partition, offset).is_some())
     };
-    offset < run.compacted_before(partition, at)
+    let end = run.compacted_before(partition, at);
+    // Without idempotence a retry is the later record of its own key.
+    let is_seen_later = |(to, retry): (&TopicPartition, Option<Offset>)| {
+        to == partition && retry.is_some_and(|retry| offset < retry && retry < end)
+    };
+    let was_sent_again = send.key.is_some() && send.acknowledged().is_some_and(is_seen_later);
+    offset < end
         && (was_aborted()
+            || was_sent_again
             || later_of_its_key(run.history, send, partition, offset).any(|later| later.invoked <= at))
 }
 

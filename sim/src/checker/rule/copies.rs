@@ -231,20 +231,27 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// The same for a batch behind `offset` that a compaction had seen.
+    /// The same for a batch behind `offset` that a compaction had seen. A replica may have lost it at a restart, or have compacted
+    /// its own log with it and then cut it, because the leader had lost it.
     pub(super) fn compacted_copies_lost(&self, partition: &TopicPartition, offset: Offset) -> Option<Excuse> {
-        let cuts = self.partition(partition)?.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
-        let mut firsts = cuts.filter_map(|cut| {
+        let mut firsts = self.partition(partition)?.cuts.iter().filter_map(|cut| {
             let first = cut.lost.iter().find(|batch| batch.base > offset);
-            first.filter(|batch| batch.base < self.compacted_before(partition, cut.at))
+            let by = Some(cut.broker).filter(|_| cut.why != LOST_AT_RESTART);
+            first.filter(|batch| batch.base < self.compacted_by(by, partition, cut.at))
         });
         firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
     }
 
     /// How far compaction had come at a time.
     pub(super) fn compacted_before(&self, wanted: &TopicPartition, at: Instant) -> Offset {
+        self.compacted_by(None, wanted, at)
+    }
+
+    /// The same on one broker, or on any.
+    fn compacted_by(&self, broker: Option<NodeId>, wanted: &TopicPartition, at: Instant) -> Offset {
         let earlier = self.happenings_of(wanted).iter().take_while(|happening| happening.at <= at);
-        let ends = earlier.filter_map(|happening| match &happening.what {
+        let there = earlier.filter(|happening| broker.is_none() || happening.node == broker);
+        let ends = there.filter_map(|happening| match &happening.what {
             What::Event(Event::Compacted { partition, to, .. }) if partition == wanted => Some(*to),
             _ => None,
         });

@@ -192,6 +192,17 @@ fn asked_the_deposed(run: &FinishedRun<'_>, lost: &LostCommit) -> Option<Excuse>
     run.deposed_uncleanly(&run.log_of_group(&lost.group), view.teller(assigned.at)?, owned.from)
 }
 
+/// Whether such a coordinator assigned, at `again`, what another one had assigned before.
+pub(in crate::checker) fn assigned_by_the_deposed(
+    run: &FinishedRun<'_>,
+    first: &Stored,
+    again: Instant,
+) -> Option<Excuse> {
+    let view = run.view.groups.get(&first.group)?;
+    let second = view.teller(again).filter(|second| view.teller(first.since) != Some(*second))?;
+    run.deposed_uncleanly(&run.log_of_group(&first.group), second, again)
+}
+
 /// Whether the log in which coordinators keep the group may have lost what was written at that time, before `until`.
 pub(in crate::checker) fn lost_what_it_stored(
     run: &FinishedRun<'_>,
@@ -223,6 +234,18 @@ pub(super) fn transactions_of<'a>(
     let writes =
         |one: &&Transaction| run.producer(one.producer).is_some_and(|writer| writer.name == table.name);
     run.history.transactions.iter().filter(writes)
+}
+
+/// Whether a group cannot rebalance from `by` on: the controllers are lost or keep fencing, or its log awaits an operator.
+pub(in crate::checker) fn coordinator_stays_away(
+    run: &FinishedRun<'_>,
+    group: &str,
+    by: Instant,
+) -> Option<Excuse> {
+    let log = run.log_of_group(group);
+    run.quorum_lost_by(by)
+        .or_else(|| run.fenced_again_and_again(by))
+        .or_else(|| run.awaits_operator(|partition| *partition == log, by))
 }
 
 /// Whether a group may stand still until then, because a partition that it needs awaits an operator.
@@ -574,6 +597,27 @@ mod tests {
         };
         assert_eq!(allowed_by(&verdict(ElectionReason::Unclean, 1)), "unclean.leader.election.enable=true");
         assert_eq!(verdict(ElectionReason::Unclean, 2), Verdict::Broken, "its coordinator took the commit");
+        assert_eq!(verdict(ElectionReason::LeaderLost, 1), Verdict::Broken, "the election was clean");
+    }
+
+    #[test]
+    fn a_deposed_coordinator_may_give_a_partition_a_second_owner() {
+        let verdict = |why: ElectionReason, assigner: i32| {
+            let mut sample = GroupSample::new();
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.gambles_on_coordinator(10, 2, why);
+            sample.becomes_coordinator(11, 2);
+            for (life, member, broker, at) in [(one, "a", 2, 20), (other, "b", assigner, 30)] {
+                let (group, protocol) = ("billing".to_owned(), "range".to_owned());
+                let assignments = vec![(member.to_owned(), vec![TopicPartition::new("orders", 0)])];
+                let assigned = Event::GroupAssigned { group, epoch: 2, protocol, assignments };
+                sample.happens(at, broker, What::Event(assigned));
+                sample.owns(life, 0, 2, (at + 1, None));
+            }
+            judged(&sample, Guarantee::SingleOwnerPerGeneration)
+        };
+        assert_eq!(allowed_by(&verdict(ElectionReason::Unclean, 1)), "unclean.leader.election.enable=true");
+        assert_eq!(verdict(ElectionReason::Unclean, 2), Verdict::Broken, "one coordinator assigned it twice");
         assert_eq!(verdict(ElectionReason::LeaderLost, 1), Verdict::Broken, "the election was clean");
     }
 

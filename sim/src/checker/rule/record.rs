@@ -397,6 +397,23 @@ mod tests {
     }
 
     #[test]
+    fn a_replica_may_compact_with_a_record_that_its_next_leader_has_lost() {
+        let verdict = |compacts: i32| {
+            let mut sample = led();
+            write(&mut sample, 0, 1);
+            write(&mut sample, 1, 1);
+            [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 1));
+            sample.compacts(compacts, 2);
+            sample.elect(2, 1, &[2]);
+            sample.truncate(1, 1);
+            sample.log_is(&[]);
+            sample.judged(Guarantee::NoAckedRecordLost)
+        };
+        assert_eq!(verdict(1), NOT_FLUSHED);
+        assert_eq!(verdict(2), "Broken", "that one no longer had the later record");
+    }
+
+    #[test]
     fn a_record_may_be_taken_for_a_retry_only_if_the_coordinator_lost_its_epochs() {
         let verdict = |dark: &[i32]| {
             let mut sample = led();
