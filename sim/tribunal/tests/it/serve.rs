@@ -771,11 +771,22 @@ fn whole_copies_replace(name: &str, lose: impl Fn(&Path)) {
         produce(&platform, &served.bootstrap, "orders", &values("one")).await;
     });
     served.stop();
-    for broker in ["broker-1", "broker-2", "broker-3"] {
+    let brokers = ["broker-1", "broker-2", "broker-3"];
+    let log = |broker: &str| fs::read(data.join(broker).join("orders-0/00000000000000000000.log")).ok();
+    let whole = brokers.map(log).into_iter().flatten().max_by_key(Vec::len);
+    for broker in brokers {
         lose(&data.join(broker));
         let served = Served::start(&arguments);
         let read = client(async |platform| consume(&platform, &served.bootstrap, "orders", 20).await);
         assert_eq!(read, values("one"), "without what {broker} had");
+        // Otherwise the last turn could take the only copy.
+        client(async |platform| {
+            let deadline = platform.clock().now().mono.after(PATIENCE);
+            while log(broker) != whole {
+                assert!(platform.clock().now().mono < deadline, "{broker} does not copy the log");
+                platform.clock().sleep(Duration::from_millis(10)).await;
+            }
+        });
         served.stop();
     }
 }
