@@ -248,7 +248,8 @@ pub enum Event {
     /// coordinator knew and had not stored is void. `stable` is true for a group of the classic protocol, which is taken
     /// up in its last stored generation, and for one of KIP-848 whose stored members have all reached their targets.
     GroupLoaded { group: String, epoch: i32, members: Vec<(String, Option<String>)>, stable: bool },
-    /// A record of `__consumer_offsets` was passed over when a coordinator read its log: it says nothing that is known.
+    /// A coordinator of groups or transactions passed over a record of its log, which says nothing that is known. Or it came to
+    /// damage at this offset or behind it, and passed over all that follows the damage.
     GroupRecordSkipped { partition: TopicPartition, offset: Offset, reason: String },
     /// A broker stopped coordinating the groups of a partition of `__consumer_offsets`; `groups` is their number.
     GroupsResigned { partition: TopicPartition, groups: usize },

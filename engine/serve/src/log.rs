@@ -258,6 +258,15 @@ fn write(name: &str, event: &Event, broker: &str) {
                 "{name}: the metadata log of the active controller is damaged at offset {at}: what follows cannot be copied"
             );
         }
+        Event::BatchDamaged { partition, at, file: Some(file) } if partition.topic.is_internal() => {
+            let TopicPartition { topic, partition: index } = partition;
+            error!(
+                "{name}: the log of {partition} is damaged at offset {at} or later, in the file {file} of this broker. Whenever a \
+                 coordinator loads it, it forgets the committed offsets or transactions behind the damage, also those that are \
+                 written from now on. If another replica is in sync, stop the cluster, delete the folder {topic}-{index} of this \
+                 broker, and start again: it is copied anew. If not, see \"Damaged records\" in docs/serve.md"
+            );
+        }
         Event::BatchDamaged { partition, at, file } => {
             let TopicPartition { topic, partition: index } = partition;
             let place = file.as_ref().map_or_else(

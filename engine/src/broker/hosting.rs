@@ -295,22 +295,25 @@ impl Broker {
         };
         let mut skipped = Vec::new();
         let stray = end.and_then(|end| ends_behind(&bytes, end));
-        match slot.trim.apply(bytes).and_then(|bytes| replay(&mut hosted.shard, bytes, &mut skipped)) {
+        let from = loading.next;
+        let read = slot.trim.apply(bytes).and_then(|bytes| replay(&mut hosted.shard, bytes, &mut skipped));
+        let (next, damage) = match read {
             // A damaged base offset must not send it back: it would come to the same batch for ever.
-            Ok(Some(next)) => loading.next = next.max(loading.next.next()),
+            Ok(Some(next)) if end.is_none_or(|end| next <= end) => (Some(next.max(from.next())), None),
             // Nothing is left between here and the end (KAFKA-9065), or the read has stopped at a damaged batch.
-            Ok(None) => {
-                skipped.extend(
-                    stray.map(|next| (loading.next, format!("a batch ends at {next}, behind the log"))),
-                );
-                loading.next = end.unwrap_or(loading.next);
-            }
+            Ok(_) => (end, stray.map(|next| format!("a batch ends at {next}, behind the log"))),
             // It cannot be read: what came before counts, as with Kafka's loader of transactions. That of groups checks no
             // checksum: it takes a damaged record as it is, and serves no group of the partition if it cannot decode one.
-            Err(error) => {
-                skipped.push((loading.next, error.to_string()));
-                loading.next = end.unwrap_or(loading.next);
+            Err(error) => (end, Some(error.to_string())),
+        };
+        loading.next = next.unwrap_or(from);
+        if let Some(damage) = damage {
+            if let Some(file) = self.replicas.get(&partition).and_then(|replica| replica.log().file_of(from))
+            {
+                let file = Some(file.to_string());
+                effects.note(Event::BatchDamaged { partition: partition.clone(), at: from, file });
             }
+            skipped.push((from, damage));
         }
         for (offset, reason) in skipped {
             effects.note(Event::GroupRecordSkipped { partition: partition.clone(), offset, reason });
@@ -439,12 +442,23 @@ fn replay<S: Shard>(
     skipped: &mut Vec<(Offset, String)>,
 ) -> Result<Option<Offset>, BatchError> {
     let mut next = None;
-    for batch in batches(bytes) {
+    for batch in whole_batches(bytes) {
         let batch = batch?;
         next = Some(batch.next_offset());
         shard.replay_batch(&batch, skipped)?;
     }
     Ok(next)
+}
+
+/// The batches that were read. A read ends at the end of a batch, so one that reaches further has a damaged length.
+fn whole_batches(bytes: Bytes) -> impl Iterator<Item = Result<RecordBatch, BatchError>> {
+    let mut all = batches(bytes);
+    std::iter::from_fn(move || {
+        all.next().or_else(|| {
+            let rest = std::mem::replace(&mut all, batches(Bytes::new())).rest().clone();
+            (!rest.is_empty()).then(|| RecordBatch::parse(rest))
+        })
+    })
 }
 
 /// Where a batch claims to end, if that is behind the end of its log: its offsets are damaged. No read returns it.
@@ -468,5 +482,20 @@ mod tests {
         // A bit of the distance to its last offset.
         bytes[25] ^= 1;
         assert_eq!(ends_behind(&bytes, Offset(1)), Some(Offset(257)));
+    }
+
+    #[test]
+    fn a_batch_that_is_longer_than_what_was_read_is_noticed() {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(0), None, Some(b"value"), &[]);
+        let batch = builder.build();
+        let mut bytes = batch.repeat(3);
+        let read =
+            |bytes: &[u8]| -> Vec<_> { whole_batches(bytes.to_vec().into()).map(Result::err).collect() };
+        assert_eq!(read(&bytes), [None, None, None]);
+        // A bit of the second one's length.
+        bytes[batch.len() + 10] ^= 1;
+        let cut = BatchError::Truncated { have: 2 * batch.len(), need: batch.len() + 256 };
+        assert_eq!(read(&bytes), [None, Some(cut)]);
     }
 }

@@ -9,10 +9,11 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tribunal_engine::client::{Admin, ClusterConfig, Consumer, Outcome, Producer, ProducerRecord};
+use tribunal_engine::client::{Admin, ClusterConfig, Consumer, Outcome, Position, Producer, ProducerRecord};
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::driver::real::{FileDisk, LocalSpawner, RealPlatform, TcpNetwork};
 use tribunal_engine::driver::{Clock as _, Platform as _};
+use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{Endpoint, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::{NewTopic, RecordsToDelete};
 use tribunal_engine::offset::Offset;
@@ -862,6 +863,50 @@ fn a_log_whose_records_were_all_deleted_leads_again_though_another_was_lost() {
     assert_eq!(read, values("two"));
 }
 
+fn spoil_the_eleventh_batch(file: &Path) {
+    let mut log = fs::read(file).expect("the log");
+    // The length of a batch follows on its offset, and its magic byte is the seventeenth.
+    let mut damaged = 0;
+    for _ in 0..10 {
+        let length = log[damaged + 8..damaged + 12].try_into().expect("four bytes");
+        damaged += 12 + usize::try_from(u32::from_be_bytes(length)).expect("short");
+    }
+    log[damaged + 16] = 9;
+    fs::write(file, log).expect("written");
+}
+
+#[test]
+fn a_coordinator_says_that_damage_has_cost_it_committed_offsets() {
+    let data = folder("damaged-offsets").join("data");
+    let one = "offsets.topic.num.partitions=1";
+    let arguments =
+        ["--port", "0", "--brokers", "1", "--config", one, "--data", data.to_str().expect("UTF-8")];
+    let orders = || TopicPartition::new("orders", 0);
+    let member = |platform: RealPlatform, served: &Served| {
+        let given: Properties = [("group.id".to_owned(), "billing".to_owned())].into();
+        let config = ConsumerConfig::from_properties(&given).expect("settings");
+        Consumer::start(platform, served.bootstrap.clone(), "test", config, Rng::from_seed(3))
+    };
+    let served = Served::start(&arguments);
+    client(async |platform| {
+        create_one(&platform, &served.bootstrap, "orders").await;
+        let consumer = member(platform, &served);
+        // So many that the next start does not read the whole log, and cut it at the damage.
+        for offset in 1..=400 {
+            let position = Position { offset: Offset(offset), leader_epoch: LeaderEpoch::NONE };
+            assert_eq!(consumer.commit_sync(Some([(orders(), position)].into())).await, Outcome::Ok(()));
+        }
+    });
+    served.stop();
+    spoil_the_eleventh_batch(&data.join("broker-1/__consumer_offsets-0/00000000000000000000.log"));
+    let served = Served::start(&arguments);
+    let found = client(async |platform| member(platform, &served).committed(vec![orders()]).await);
+    assert_eq!(found.map(|all| all[&orders()].map(|it| it.offset)), Outcome::Ok(Some(Offset(10))));
+    let (_, said) = served.stop();
+    let expected = "the log of __consumer_offsets/0 is damaged at offset 10 or later";
+    assert_eq!(said.matches(expected).count(), 1, "{said}");
+}
+
 #[test]
 fn damage_in_the_middle_of_a_log_is_told_with_its_place() {
     let data = folder("damage").join("data");
@@ -875,15 +920,7 @@ fn damage_in_the_middle_of_a_log_is_told_with_its_place() {
     });
     served.stop();
     let file = data.join("broker-1/orders-0/00000000000000000000.log");
-    let mut log = fs::read(&file).expect("the log");
-    // Each record is a batch: its length follows on the offset, and its magic byte is the seventeenth.
-    let mut damaged = 0;
-    for _ in 0..10 {
-        let length = log[damaged + 8..damaged + 12].try_into().expect("four bytes");
-        damaged += 12 + usize::try_from(u32::from_be_bytes(length)).expect("short");
-    }
-    log[damaged + 16] = 9;
-    fs::write(&file, log).expect("written");
+    spoil_the_eleventh_batch(&file);
     let served = Served::start(&arguments);
     let read = client(async |platform| consume(&platform, &served.bootstrap, "orders", 10).await);
     assert_eq!(read, written[..10]);
