@@ -224,7 +224,19 @@ def widen(draw, cluster, tables, clients):
         tables["fault"][f"r{index}"] = rare_fault(draw, readers, clients) | {"optional": True}
 
 
-def scenario(number, load, duration, wide):
+def calm_down(draw, cluster, tables):
+    """Ends the faults early, perhaps with rot, and lets the preferred leaders come back long after: what stands still may move again."""
+    for one in tables["fault"].values():
+        if "every" in one:
+            one["until"] = "10s"
+    rot = {"at": "1s..9s", "action": "disk-corrupt", "target": f"disk({draw.choice([LEADER, 'all-brokers'])})", "files": "log"}
+    tables["fault"] |= draw.choice([{}, {"rot": rot | {"optional": True}}])
+    cluster["config"]["leader.imbalance.check.interval.seconds"] = 80
+    for writer in tables["producer"].values():
+        writer["rate"] = f"{int(writer['rate'].removesuffix('/s')) // 5}/s"
+
+
+def scenario(number, load, duration, wide, calm):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -249,6 +261,8 @@ def scenario(number, load, duration, wide):
     tables = {"topic": topics, "producer": writers, "consumer": readers, "fault": faults}
     if wide:
         widen(draw, cluster, tables, clients)
+    if calm:
+        calm_down(draw, cluster, tables)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -276,14 +290,16 @@ def main():
     parser.add_argument("last", type=int, help="number of the last one")
     parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
     parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
-    parser.add_argument("--duration", default="10s", help="time under load (default: %(default)s)")
+    parser.add_argument("--duration", help="time under load (default: 10s, with --calm 90s)")
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
+    parser.add_argument("--calm", action="store_true", help="end the faults after 10s, and go on under a light load")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
     for program in filter(None, [asked.tribunal, asked.same_as]):
         if not shutil.which(program):
             parser.error(f"there is no program {program}")
+    duration = asked.duration or ("90s" if asked.calm else "10s")
     asked.out.mkdir(parents=True, exist_ok=True)
 
     def run(program, file, out):
@@ -296,7 +312,7 @@ def main():
 
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
-        file.write_text(scenario(number, asked.load, asked.duration, asked.wide))
+        file.write_text(scenario(number, asked.load, duration, asked.wide, asked.calm))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"
