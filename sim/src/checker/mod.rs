@@ -27,6 +27,7 @@ pub mod no_skipped_records;
 pub mod offset_means_one_record;
 pub mod order_per_partition;
 pub mod recovers;
+mod recovery;
 pub mod replicas_identical_below_hw;
 pub mod rule;
 #[cfg(test)]
@@ -34,6 +35,7 @@ pub(crate) mod sample;
 pub mod single_leader_per_epoch;
 pub mod transaction;
 
+pub use recovery::{Pending, Recovery};
 pub(crate) use rule::TOO_SOON;
 pub use rule::{Excuse, Known};
 
@@ -82,6 +84,10 @@ pub enum Case {
     Zombie(usize),
     /// Not exactly one result of a record counts.
     Miscounted(transaction::exactly_once_processing::Miscounted),
+    /// The transaction of this `transactional.id` stays in this state.
+    Unfinished(String, String),
+    /// The cluster has not recovered.
+    Pending(Pending),
 }
 
 /// What a checker found in one run.
@@ -106,20 +112,6 @@ impl Finding {
         self.violations.len() as u64
     }
 }
-
-/// How the cluster came back.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Recovery {
-    /// After this time, counted from the end of the faults.
-    After(std::time::Duration),
-    /// It did not; each entry says what is pending: "orders/0: replica 2 ends at 40, leader at 57".
-    Pending(Vec<String>),
-    /// The cluster did, and clients still wait for it: "16 sends have no outcome".
-    Unanswered(String),
-}
-
-/// What is pending while the operator's last writes have no answer.
-pub(crate) const PROBE_PENDING: &str = "not every partition has acknowledged a write";
 
 /// A run that is over.
 #[derive(Clone, Debug)]

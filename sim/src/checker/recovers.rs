@@ -18,14 +18,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::Flushes;
 
 use super::found::Found;
-use super::group::groups_progress::restarts_for_refused_writes;
-use super::{Checker, Excuse, Finding, FinishedRun, PROBE_PENDING, Recovery, Violation, rule};
+use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation, rule};
 use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::{Phase, What};
+use crate::evidence::view::{GroupView, Phase, What, holds};
 use crate::scenario::Guarantee;
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
@@ -44,15 +44,15 @@ impl Checker for Recovers {
         let mut found = Found::default();
         let partitions = run.view.partitions.len() as u64;
         let pending = match run.recovery {
-            Recovery::After(_) => &[][..],
-            Recovery::Pending(pending) => pending.as_slice(),
+            Recovery::After(_) => Vec::new(),
+            Recovery::Pending(pending) => pending.clone(),
             // Whoever sends more than its quota waits for longer and longer, in a cluster that is well.
-            Recovery::Unanswered(_) if over_quota(run) => &[][..],
-            Recovery::Unanswered(_) if writes(run, &[]) == Some(Writes::KeepUp) => &[][..],
-            Recovery::Unanswered(sends) => std::slice::from_ref(sends),
+            Recovery::Unanswered(_) if over_quota(run) => Vec::new(),
+            Recovery::Unanswered(_) if writes(run, &[]) == Some(Writes::KeepUp) => Vec::new(),
+            Recovery::Unanswered(sends) => vec![Pending::Sends(*sends)],
         };
         let (given, needed) = (run.plan.settle_max(), run.plan.recovery_time() + time_for_syncs(run));
-        if let Some(first) = pending.first().filter(|_| given < needed || writes(run, pending).is_some()) {
+        if let Some(first) = pending.first().filter(|_| given < needed || writes(run, &pending).is_some()) {
             let why = match given < needed {
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
                 false => "writes have heaped up and are still being worked off".to_owned(),
@@ -65,10 +65,14 @@ impl Checker for Recovers {
         }
         for what in pending {
             found.add(|| {
-                let mut partitions = run.view.partitions.keys().chain(run.view.internal_without_leader());
-                let partition = partitions.find(|partition| is_about(what, partition));
                 let text = format!("still pending when the run ended: {what}");
-                Violation { at: Some(run.end), partition: partition.cloned(), ..Violation::saying(text) }
+                let partition = what.partition().cloned();
+                Violation {
+                    at: Some(run.end),
+                    partition,
+                    case: Case::Pending(what),
+                    ..Violation::saying(text)
+                }
             });
         }
         found.finding(self.guarantee(), partitions, "partitions")
@@ -76,36 +80,34 @@ impl Checker for Recovers {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Every fault has been healed and every process runs again: only rot and what was lost stay.
-        let about = violation.partition.as_ref();
-        let group = run.plan.consumers.iter().find_map(|table| {
-            let view = run.view.group_of(&table.name)?;
-            violation.text.ends_with(&view.unrest_in_words()).then_some((table, view))
-        });
+        let Case::Pending(pending) = &violation.case else { return None };
+        let about = pending.partition();
+        let group = match pending {
+            Pending::Rebalance(name) => run.plan.consumers.iter().find(|table| table.name == *name),
+            _ => None,
+        };
         run.quorum_lost()
             .or_else(|| run.fenced_again_and_again(run.end))
             .or_else(|| run.controllers_out_of_reach())
-            .or_else(|| run.rot_in_the_way(violation))
-            .or_else(|| run.voter_cannot_start(violation))
+            .or_else(|| run.rot_in_the_way(pending))
+            .or_else(|| run.voter_cannot_start(pending))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
             .or_else(|| {
                 run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
             })
             .or_else(|| {
                 // A member that waits for the offsets of its group does not join it again.
-                let (table, _) = group.filter(|(_, view)| view.unrest().is_some())?;
+                let table =
+                    group.filter(|it| run.view.group_of(&it.name).is_some_and(GroupView::is_rebalancing))?;
                 rule::group::waits_for_a_lost_end(run, table, run.end)
             })
-            .or_else(|| restarts_for_refused_writes(run, group?.0, settled(run)?))
+            .or_else(|| run.restarts_for_refused_writes(group?, settled(run)?))
+            .or_else(|| run.writes_with_an_old_epoch(group?, settled(run)?))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
         "the scenario has no partition".to_owned()
     }
-}
-
-/// Whether something that is pending is said of this partition.
-fn is_about(what: &str, partition: &TopicPartition) -> bool {
-    what.strip_prefix(&partition.to_string()).is_some_and(|rest| rest.starts_with(':'))
 }
 
 /// When the time to settle was over.
@@ -130,7 +132,7 @@ enum Writes {
 
 /// `None` if something is pending that writes under way do not explain, or if any of them were stuck: nothing had moved
 /// for them in the last quarter of the time that recovery may take.
-fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
+fn writes(run: &FinishedRun<'_>, pending: &[Pending]) -> Option<Writes> {
     let over = settled(run)?;
     let stretch = run.plan.recovery_time() / 4;
     let is_recent = |at: Instant| at <= over && over.since(at) <= stretch;
@@ -139,12 +141,22 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
         let mut probes = run.history.sends.iter().flatten().filter(|send| !run.history.is_load(send.record));
         probes.next().is_some_and(|first| is_recent(first.invoked))
     };
-    let is_under_way = |what: &String| {
-        let is_lag = what.contains(" ends at ") || what.contains(": high watermark ");
-        let mut partitions = run.view.partitions.iter().filter(|(name, _)| is_lag && is_about(what, name));
-        what.ends_with("sends have no outcome")
-            || what == PROBE_PENDING && probe_is_new()
-            || partitions.any(|(_, state)| state.readable.iter().any(|(at, _)| is_recent(*at)))
+    // A lag is no standstill if the high watermark has moved, or if the first batch that waits has only just been written.
+    let moves = |name: &TopicPartition, first: Offset| {
+        let Some(state) = run.partition(name) else { return false };
+        let leader = state.legitimate_leader().map(|(leader, _)| leader);
+        let written =
+            state.appends.iter().rfind(|it| Some(it.broker) == leader && holds(&it.batch, first, None));
+        state.readable.iter().any(|(at, _)| is_recent(*at)) || written.is_some_and(|it| is_recent(it.at))
+    };
+    let is_under_way = |what: &Pending| match what {
+        Pending::Sends(_) => true,
+        Pending::Probe => probe_is_new(),
+        Pending::Behind { partition, follower: (_, first), .. }
+        | Pending::Uncommitted { partition, high_watermark: first, .. } => moves(partition, *first),
+        Pending::NoLeader(_) | Pending::OutOfSync(..) | Pending::Rebalance(_) | Pending::Operation(_) => {
+            false
+        }
     };
     if !pending.iter().all(is_under_way) {
         return None;
@@ -179,8 +191,7 @@ fn writes(run: &FinishedRun<'_>, pending: &[String]) -> Option<Writes> {
         }
     }
     // Without a backlog it is the cluster that took so long.
-    let is_probing = pending.iter().any(|what| what == PROBE_PENDING);
-    (state == Writes::HeapedUp || !is_probing).then_some(state)
+    (state == Writes::HeapedUp || !pending.contains(&Pending::Probe)).then_some(state)
 }
 
 /// How long the syncs take that `flush.messages` and `segment.ms` have heaped up on the busiest disk when the load is over.
@@ -229,6 +240,20 @@ mod tests {
     use crate::checker::sample::Sample;
     use crate::evidence::view::Happening;
 
+    fn orders() -> TopicPartition {
+        TopicPartition::new("orders", 0)
+    }
+
+    /// The logs of broker 2 and of its leader end there.
+    fn behind(own: i64, end: i64) -> Pending {
+        let (follower, leader) = ((NodeId(2), Offset(own)), (NodeId(1), Offset(end)));
+        Pending::Behind { partition: orders(), follower, leader }
+    }
+
+    fn uncommitted(high_watermark: i64, end: i64) -> Pending {
+        Pending::Uncommitted { partition: orders(), high_watermark: Offset(high_watermark), end: Offset(end) }
+    }
+
     #[test]
     fn a_cluster_that_came_back_is_held() {
         let mut sample = Sample::new();
@@ -240,8 +265,7 @@ mod tests {
     #[test]
     fn each_thing_that_is_pending_is_found() {
         let mut sample = Sample::new();
-        let pending = ["orders/0: replica 2 ends at 40, leader at 57", "no write was accepted"];
-        sample.recovery = Recovery::Pending(pending.map(str::to_owned).into());
+        sample.recovery = Recovery::Pending(vec![behind(40, 57), Pending::Probe]);
         let hasty = sample.finish(Recovers);
         assert_eq!(hasty.violated(), 0);
         assert!(
@@ -282,7 +306,7 @@ mod tests {
     #[test]
     fn a_probe_that_had_to_wait_for_a_backlog_is_not_stuck() {
         let violated = |sent: u64, probed: u64| {
-            let mut sample = open_send(Recovery::Pending(vec![PROBE_PENDING.to_owned()]), 48, sent, 0);
+            let mut sample = open_send(Recovery::Pending(vec![Pending::Probe]), 48, sent, 0);
             let probe = sample.producer(Acks::All);
             sample.unknown(probe);
             sample.history.producers[1].table = None;
@@ -297,7 +321,7 @@ mod tests {
     #[test]
     fn a_send_may_wait_behind_a_backlog_for_the_same_broker() {
         let violated = |leader: i32, is_backlog: bool| {
-            let mut sample = open_send(Recovery::Unanswered("1 sends have no outcome".to_owned()), 48, 5, 1);
+            let mut sample = open_send(Recovery::Unanswered(1), 48, 5, 1);
             let served = &mut sample.history.sends[0][0];
             if !is_backlog {
                 served.invoked = served.completed.expect("it was answered");
@@ -318,7 +342,7 @@ mod tests {
     #[test]
     fn a_client_over_its_quota_does_not_make_a_moment_of_lag_a_standstill() {
         let violated = |quota: u64, served: u64| {
-            let lag = vec!["orders/0: broker 2 ends at 1, leader 1 at 2".to_owned()];
+            let lag = vec![behind(1, 2)];
             let mut sample = open_send(Recovery::Pending(lag), served, 5, 1);
             sample.plan.producers[0].quota = Some(quota);
             sample.finish(Recovers).violated()
@@ -332,7 +356,7 @@ mod tests {
     fn a_send_that_ends_only_during_the_final_read_was_stuck() {
         let mut sample = Sample::new();
         sample.plan.run.settle = sample.plan.recovery_time();
-        sample.recovery = Recovery::Unanswered("1 sends have no outcome".to_owned());
+        sample.recovery = Recovery::Unanswered(1);
         let producer = sample.producer(Acks::All);
         sample.unknown(producer);
         let at = sample.tick();
@@ -344,18 +368,37 @@ mod tests {
     #[test]
     fn writes_that_still_get_through_are_not_stuck() {
         let (held, undecided, broken) = ((0, false), (0, true), (1, false));
-        let sends = || Recovery::Unanswered("1 sends have no outcome".to_owned());
+        let sends = || Recovery::Unanswered(1);
         assert_eq!(with_an_open_send(sends(), 48, 49, 1), held, "it was only just made");
         assert_eq!(with_an_open_send(sends(), 48, 5, 0), undecided, "it waits for its turn");
         assert_eq!(with_an_open_send(sends(), 48, 5, 1), broken, "only another partition is served");
         assert_eq!(with_an_open_send(sends(), 20, 5, 0), broken, "nothing has moved for long");
         assert_eq!(with_an_open_send(sends(), 20, 49, 0), broken, "its client tries in vain");
-        let pending = |what: &str| Recovery::Pending(vec![format!("orders/0: {what}")]);
-        for lag in ["broker 2 ends at 1, leader 1 at 2", "high watermark 1 below the log end 2"] {
+        let pending = |what: &Pending| Recovery::Pending(vec![what.clone()]);
+        for lag in &[behind(1, 2), uncommitted(1, 2)] {
             assert_eq!(with_an_open_send(pending(lag), 48, 5, 0), undecided);
             assert_eq!(with_an_open_send(pending(lag), 20, 55, 0), broken, "the partition stands still");
         }
-        assert_eq!(with_an_open_send(pending("broker 2 is not in the ISR"), 48, 5, 0), broken);
+        assert_eq!(with_an_open_send(pending(&Pending::OutOfSync(orders(), NodeId(2))), 48, 5, 0), broken);
+    }
+
+    #[test]
+    fn a_lag_is_as_old_as_the_first_batch_that_waits() {
+        // Nothing was committed since second 20, and no send waits. The batches at 1 and 2 were written then.
+        let violated = |lag: &Pending, written: [u64; 2]| {
+            let mut sample = open_send(Recovery::Pending(vec![lag.clone()]), 20, 55, 0);
+            sample.elect(1, 0, &[1, 2]);
+            (1..3).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            let appends = &mut sample.view.partitions.get_mut(&orders()).expect("the sample's").appends;
+            for (append, second) in appends.iter_mut().zip(written) {
+                append.at = Instant::START.after(Duration::from_secs(second));
+            }
+            sample.finish(Recovers).violated()
+        };
+        for lag in &[behind(1, 3), uncommitted(1, 3)] {
+            assert_eq!(violated(lag, [48, 49]), 0);
+            assert_eq!(violated(lag, [21, 49]), 1, "only what heaps up behind it is new");
+        }
     }
 
     #[test]
@@ -414,7 +457,8 @@ mod tests {
             sample.plan.run.settle = sample.plan.recovery_time() + Duration::from_secs(more);
             sample.elect(1, 0, &[1]);
             (0..batches).for_each(|offset| sample.append(1, offset, offset, 0, true));
-            sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
+            sample.recovery =
+                Recovery::Pending(vec![Pending::OutOfSync(sample.partition.clone(), NodeId(2))]);
             sample.finish(Recovers).violated()
         };
         assert_eq!((violated(1, 3000, 49), violated(1, 3000, 50)), (0, 1), "60 s of syncs, 10 s of load");

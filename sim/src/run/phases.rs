@@ -8,8 +8,8 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{FaultRecord, RunOptions, RunOutcome};
-use crate::checker::{self, FinishedRun, Known, Recovery};
-use crate::evidence::view::{ClusterView, GroupView, PartitionView, Phase, What};
+use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
+use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
 use crate::run::workload::{self, Load};
@@ -126,7 +126,7 @@ impl<'a> Run<'a> {
         let deadline = healed.after(self.plan.settle_max());
         let unfinished = schedule.unfinished();
         if !unfinished.is_empty() {
-            return Recovery::Pending(unfinished);
+            return Recovery::Pending(unfinished.into_iter().map(Pending::Operation).collect());
         }
         let converged = self.cluster.run_while(deadline, |cluster| !has_converged(cluster));
         if !converged {
@@ -135,7 +135,7 @@ impl<'a> Run<'a> {
         let probing = workload::probe(&self.load, &mut self.cluster, self.plan);
         if !self.cluster.run_while(deadline, |_| !probing.is_done()) {
             let mut reasons = pending(&self.cluster);
-            reasons.push(checker::PROBE_PENDING.to_owned());
+            reasons.push(Pending::Probe);
             return Recovery::Pending(reasons);
         }
         let counts = self.load.clone();
@@ -145,11 +145,10 @@ impl<'a> Run<'a> {
         if !drained {
             let mut reasons = pending(&self.cluster);
             let open = self.load.counts().pending();
-            let sends = format!("{open} sends have no outcome");
             if reasons.is_empty() {
-                return Recovery::Unanswered(sends);
+                return Recovery::Unanswered(open);
             }
-            reasons.extend((open > 0).then_some(sends));
+            reasons.extend((open > 0).then_some(Pending::Sends(open)));
             return Recovery::Pending(reasons);
         }
         let recovered = self.cluster.now().since(healed);
@@ -250,47 +249,12 @@ fn members_return(cluster: &Cluster, load: &Load) -> bool {
     load.has_member(is_empty)
 }
 
-/// What keeps the cluster from having converged: every partition led, every replica alive, in sync and level,
-/// no group rebalancing.
-fn unrest(view: &ClusterView) -> impl Iterator<Item = String> {
-    let partitions = view.partitions.iter().flat_map(|(name, partition)| pending_of(name, partition));
-    let internal = view.internal_without_leader().map(|name| format!("{name}: no leader"));
-    partitions.chain(internal).chain(view.groups.values().filter_map(GroupView::unrest))
-}
-
-fn pending(cluster: &Cluster) -> Vec<String> {
-    unrest(&cluster.recorder().view()).collect()
+fn pending(cluster: &Cluster) -> Vec<Pending> {
+    Pending::in_cluster(&cluster.recorder().view()).collect()
 }
 
 fn has_converged(cluster: &Cluster) -> bool {
-    unrest(&cluster.recorder().view()).next().is_none()
-}
-
-fn pending_of(name: &TopicPartition, partition: &PartitionView) -> Vec<String> {
-    let Some((leader, state)) = partition.legitimate_leader() else {
-        return vec![format!("{name}: no leader")];
-    };
-    let isr = partition.committed.as_ref().map(|committed| committed.isr.as_slice()).unwrap_or_default();
-    let mut reasons = Vec::new();
-    for (broker, replica) in &partition.replicas {
-        if !isr.contains(broker) {
-            reasons.push(format!("{name}: broker {broker} is not in the ISR"));
-        } else if replica.end() != state.end() {
-            reasons.push(format!(
-                "{name}: broker {broker} ends at {}, leader {leader} at {}",
-                replica.end(),
-                state.end()
-            ));
-        }
-    }
-    if state.high_watermark != state.end() {
-        reasons.push(format!(
-            "{name}: high watermark {} below the log end {}",
-            state.high_watermark,
-            state.end()
-        ));
-    }
-    reasons
+    Pending::in_cluster(&cluster.recorder().view()).next().is_none()
 }
 
 #[cfg(test)]

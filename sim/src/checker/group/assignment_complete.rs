@@ -218,6 +218,7 @@ mod tests {
 
     use super::super::sample::GroupSample;
     use super::*;
+    use crate::evidence::view::{Phase, What};
 
     fn of_two() -> GroupSample {
         let mut sample = GroupSample::new();
@@ -313,6 +314,7 @@ mod tests {
              \"session.timeout.ms\" = 45000"
         );
         let mut sample = GroupSample::with(&[("\"session.timeout.ms\" = 10000", config.as_str())]);
+        sample.becomes_coordinator(0, 1);
         let life = sample.life("billing-0", "a");
         sample.joined(1, "a", None);
         sample.joined(2, "b", None);
@@ -346,6 +348,25 @@ mod tests {
             sample.finish(AssignmentComplete).violated()
         };
         assert_eq!((violated(45_020), violated(55_000)), (0, 1));
+    }
+
+    #[test]
+    fn lost_controllers_excuse_a_second_round_only_if_the_coordinator_went_down_before_it_was_due() {
+        let verdict = |assignor: &str, down: Option<u64>, lost: u64| {
+            let mut sample = held_back(assignor, 10, Some(20));
+            if let Some(down) = down {
+                sample.happens(down, 1, What::Crashed);
+            }
+            sample.happens(20_000, 1, What::Phase(Phase::Settle));
+            sample.loses_its_only_controller(lost);
+            sample.sample.judged(Guarantee::AssignmentComplete)
+        };
+        let cooperative = "CooperativeStickyAssignor";
+        assert_eq!(verdict(cooperative, Some(30), 1_000), "controllers=1");
+        assert_eq!(verdict(cooperative, None, 1_000), "Broken", "its coordinator was there");
+        assert_eq!(verdict(cooperative, Some(15_000), 1_000), "Broken", "it was overdue by then");
+        assert_eq!(verdict(cooperative, Some(30), 59_000), "Broken", "there was time after the faults");
+        assert_eq!(verdict("RangeAssignor", Some(30), 1_000), "Broken", "it needs one round");
     }
 
     #[test]

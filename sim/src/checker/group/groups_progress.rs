@@ -16,7 +16,8 @@
 //! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left.
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
-//! fast it has to catch up. That is measured as its lag.
+//! fast it has to catch up. That is measured as its lag. Only the time after the last fault counts. Rules look at the state
+//! at the end of the run, and a later fault may have removed the evidence for an earlier standstill.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,9 +32,7 @@ use super::lag::Lag;
 use super::rebalance_ends::{Absence, absences};
 use super::{Group, groups};
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::history::{
-    CommitOutcome, MemberLife, ProducerInfo, Progress, SendOutcome, TransactionEnd,
-};
+use crate::evidence::history::{CommitOutcome, MemberLife, Progress, TransactionEnd};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::{Action, Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
@@ -93,6 +92,7 @@ impl Checker for GroupsProgress {
                 .or_else(|| run.fenced_again_and_again(standstill.until))
                 .or_else(|| run.controllers_out_of_reach())
                 .or_else(|| run.waits_for_a_second_round(table, standstill.until))
+                .or_else(|| run.writes_with_an_old_epoch(table, standstill.until))
         })
     }
 
@@ -342,7 +342,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
         return None;
     }
     let timeout = open_transaction(group.table, run, (from, until), calm - recovery);
-    let refused = refused(group, run, (from, until), None);
+    let refused = run.refused_writes(group, (from, until), None);
     let silent = || joined_in_vain(group, run, (from, until)).then_some(Reason::SilentCoordinator);
     let aborted =
         || outlived(group.table, run, (from, until)).map(|timeout| Reason::LongTransaction { timeout });
@@ -399,51 +399,6 @@ pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Inst
                 found.iter().filter(|(_, record)| record.is_some_and(|one| run.history.is_load(one)));
             own.all(|(offset, _)| *offset < position)
         })
-}
-
-/// Excuses that a group does not come to rest: shortly before `until`, members ended because the brokers refused their writes. Each
-/// that starts again begins a rebalance.
-pub(in crate::checker) fn restarts_for_refused_writes(
-    run: &FinishedRun<'_>,
-    table: &ConsumerPlan,
-    until: Instant,
-) -> Option<Excuse> {
-    let group = groups(run.plan, run.history, run.view).find(|group| group.table.name == table.name)?;
-    let is_recent = |at: &Instant| *at <= until && until.since(*at) <= run.plan.recovery_time();
-    let reason = group.lives.iter().find_map(|life| {
-        let failed = life.restarting_since.filter(is_recent)?;
-        let before = group.lives.iter().rfind(|one| one.name == life.name && one.began < failed)?;
-        refused(&group, run, (before.began, failed), Some(&life.name))
-    });
-    reason?.excuse(run, table)
-}
-
-/// Whether the brokers refused what one member, or any, wrote between the two.
-fn refused(
-    group: &Group<'_>,
-    run: &FinishedRun<'_>,
-    (from, until): (Instant, Instant),
-    member: Option<&str>,
-) -> Option<Reason> {
-    let own = |info: &ProducerInfo| {
-        info.table.as_ref() == Some(&group.table.name) && member.is_none_or(|name| info.name == name)
-    };
-    let sends = run.history.load_sends().filter(|(info, _)| own(info));
-    let mut within = sends.filter(|(_, send)| from <= send.invoked && send.invoked <= until);
-    // A member has nothing to send before it has processed its first record.
-    let was_idle = |name: &str, at: Instant| {
-        let life = group.lives.iter().rfind(|life| life.name == name && life.began <= at);
-        let first = life.and_then(|life| Some(life.deliveries.first()?.processed?.since(life.began)));
-        first.is_some_and(|idle| idle >= run.plan.cluster.config.transaction.id_expiration)
-    };
-    within.find_map(|(info, send)| match &send.outcome {
-        SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_ID_MAPPING") => {
-            was_idle(&info.name, send.invoked).then_some(Reason::IdExpires)
-        }
-        SendOutcome::Failed(why) if why.contains("INVALID_RECORD") => Some(Reason::NoKey),
-        SendOutcome::Failed(why) if why.contains("MESSAGE_TOO_LARGE") => Some(Reason::TooLarge),
-        _ => None,
-    })
 }
 
 /// The timeout of a transaction that held up a reader of committed records for at least so long between the two.

@@ -162,12 +162,9 @@ fn violation(
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::QuorumRole;
 
     use super::super::sample::GroupSample;
     use super::*;
-    use crate::checker::sample::plan;
-    use crate::evidence::fault::FaultRecord;
 
     // The sample's members are waited for 3 s, a dead coordinator 9 s, and their requests 5 s.
     const LIMIT: u64 = 17_000;
@@ -200,25 +197,10 @@ mod tests {
     #[test]
     fn lost_controllers_excuse_no_rebalance_that_was_overdue_before() {
         let verdict = |lost: u64| {
-            let fault =
-                "fault.new = { at = \"1s\", action = \"replace-disk\", target = \"broker 1\" }\n[run]";
             let mut sample = GroupSample::new();
-            sample.sample.plan.faults = plan(&[("[run]", fault)]).faults;
             sample.joined(1, "a", None);
             sample.rebalances(2, None);
-            let (role, epoch) = (QuorumRole::Leader, LeaderEpoch(1));
-            sample.happens(3, 100, What::Event(Event::QuorumRoleChanged { role, epoch, leader: None }));
-            let began = Some(Instant::START.after(Duration::from_millis(lost)));
-            let (name, targets) = ("new".to_owned(), vec!["controller 100".to_owned()]);
-            sample.sample.faults.push(FaultRecord {
-                name,
-                firing: None,
-                strike: 0,
-                began,
-                ended: began,
-                targets,
-                struck: None,
-            });
+            sample.loses_its_only_controller(lost);
             sample.sample.judged(Guarantee::RebalanceEnds)
         };
         assert_eq!(verdict(LIMIT), "controllers=1");

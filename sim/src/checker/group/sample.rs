@@ -1,7 +1,7 @@
 //! Tiny groups made by hand, for tests: `billing` reads `orders`, two partitions. Times are milliseconds.
 
 use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::event::{ElectionReason, Event, LeaveReason, RebalanceReason};
+use tribunal_engine::event::{ElectionReason, Event, LeaveReason, QuorumRole, RebalanceReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
@@ -190,6 +190,16 @@ impl GroupSample {
         self.sample.view.groups.entry(GROUP.to_owned()).or_default().home = Some(home);
         let partition = TopicPartition::new("__consumer_offsets", home.0);
         self.sample.view.leaderless.push(Leaderless { partition, from: at(from), until: Some(at(until)) });
+    }
+
+    /// The disk of the only controller is replaced.
+    pub(crate) fn loses_its_only_controller(&mut self, when: u64) {
+        let (role, epoch) = (QuorumRole::Leader, LeaderEpoch(1));
+        self.happens(when, 100, What::Event(Event::QuorumRoleChanged { role, epoch, leader: None }));
+        self.sample.fault("action = \"replace-disk\", target = \"broker 1\"", &[], None);
+        let fault = self.sample.faults.last_mut().expect("it has just struck");
+        (fault.began, fault.ended) = (Some(at(when)), Some(at(when)));
+        fault.targets.push("controller 100".to_owned());
     }
 
     // ---- what coordinators said ----

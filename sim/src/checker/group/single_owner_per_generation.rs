@@ -5,7 +5,8 @@
 //!
 //! Why not stricter: a member that has not noticed yet that its session has ended goes on processing, and the
 //! coordinator cannot stop it. That overlap is allowed by every protocol and shows as records processed twice. A static
-//! member that is late does the same while it is still counted: a rule allows it.
+//! member that is late does the same while it is still counted: a rule allows it. So do rules for a coordinator that has
+//! lost the first assignment, and for one that an unclean election has deposed without its knowing.
 
 use super::super::found::Found;
 use super::super::rule::group;

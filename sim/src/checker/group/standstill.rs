@@ -73,7 +73,7 @@ impl Reason {
     }
 
     /// The setting that allows it; `None` if nothing does.
-    pub(super) fn excuse(self, run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
+    pub(in crate::checker) fn excuse(self, run: &FinishedRun<'_>, table: &ConsumerPlan) -> Option<Excuse> {
         let broker = &run.plan.cluster.config;
         match self {
             Reason::NoCoordinator => Some(Excuse::new(

@@ -13,7 +13,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
-use super::super::{FinishedRun, Violation};
+use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, compaction, record, transaction};
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
@@ -80,7 +80,11 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         run.aborted_instead(record, &one.partition, one.offset)
     };
     let out_of_range = || went_on_at_the_end(run, table, &one.partition, jump?);
-    run.given_up(&one.partition, one.offset).or_else(never_written).or_else(aborted).or_else(out_of_range)
+    run.given_up(&one.partition, one.offset)
+        .or_else(never_written)
+        .or_else(aborted)
+        .or_else(out_of_range)
+        .or_else(|| run.passed_by_a_moved_record(one))
 }
 
 /// Whether a member may have gone on at the end of the log, because the log did not have its position any more.
@@ -230,7 +234,7 @@ pub(super) fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<T
 pub(super) fn transactions_of<'a>(
     run: &'a FinishedRun<'_>,
     table: &'a ConsumerPlan,
-) -> impl Iterator<Item = &'a Transaction> {
+) -> impl DoubleEndedIterator<Item = &'a Transaction> + Clone {
     let writes =
         |one: &&Transaction| run.producer(one.producer).is_some_and(|writer| writer.name == table.name);
     run.history.transactions.iter().filter(writes)
@@ -263,12 +267,9 @@ pub(in crate::checker) fn waits_for_an_operator(
         // The only copy may be on a node that does not start before somebody has mended its files.
         let own = run.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
         let leaderless = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
-        leaderless.filter(|name| is_needed(name)).find_map(|name| {
-            run.voter_cannot_start(&Violation {
-                partition: Some(name.clone()),
-                ..Violation::saying(String::new())
-            })
-        })
+        leaderless
+            .filter(|name| is_needed(name))
+            .find_map(|name| run.voter_cannot_start(&Pending::NoLeader(name.clone())))
     })
 }
 

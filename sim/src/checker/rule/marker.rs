@@ -170,9 +170,12 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         // There are several if a leader was deposed before it had committed its marker.
         let markers = self.markers(transaction, wanted, offset);
-        markers.take_while(|marker| !self.stayed(wanted, marker)).find_map(|marker| {
+        let cut = markers.take_while(|marker| !self.stayed(wanted, marker)).find_map(|marker| {
             let lost = self.too_many_copies_lost(wanted, marker.batch.base, Some(marker.batch.epoch));
             lost.or_else(|| self.unclean_since(wanted, marker.at))
+        });
+        cut.or_else(|| {
+            self.moved_marker(wanted, self.markers(transaction, wanted, offset).next()?.batch.base)
         })
     }
 

@@ -28,6 +28,7 @@ mod operator;
 mod quorum;
 mod readership;
 pub(super) mod record;
+mod refused_writes;
 mod restart;
 mod retention;
 mod rot;

@@ -109,8 +109,8 @@ mod tests {
     use tribunal_engine::event::ElectionReason;
 
     use super::*;
-    use crate::checker::Recovery;
     use crate::checker::sample::Sample;
+    use crate::checker::{Pending, Recovery};
     use crate::scenario::Guarantee;
 
     /// Broker 1 was in sync and broker 2 eligible. They lose their power and come back with logs that end there; the controller
@@ -119,7 +119,7 @@ mod tests {
         let mut sample = Sample::new();
         sample.plan.protocol.last_resort = last_resort;
         sample.plan.run.settle = sample.plan.recovery_time();
-        sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+        sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
         let partition = || TopicPartition::new("orders", 0);
         sample.elect(1, 0, &[1]);
         sample.event(100, Event::EligibleLeadersChanged { partition: partition(), elr: vec![NodeId(2)] });
@@ -140,7 +140,7 @@ mod tests {
             let mut sample = Sample::new();
             sample.plan.protocol.last_resort = LastResort::LongestLog;
             sample.plan.run.settle = sample.plan.recovery_time();
-            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
             let partition = || TopicPartition::new("orders", 0);
             sample.elect(1, 0, &[1]);
             let (epoch, reason) = (LeaderEpoch(1), ElectionReason::LeaderLost);
@@ -164,7 +164,7 @@ mod tests {
         let judged = |replicas: &str, elr: &[i32]| {
             let mut sample = Sample::new();
             sample.plan.run.settle = sample.plan.recovery_time();
-            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
             let partition = || TopicPartition::new("orders", 0);
             sample.elect(1, 0, &[1]);
             sample.fault(

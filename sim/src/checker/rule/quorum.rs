@@ -9,10 +9,10 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
 
-use super::super::{Finding, FinishedRun, Violation};
+use super::super::{Case, Finding, FinishedRun, Pending, Violation};
 use super::coordinator::brokers_struck;
 use super::{Excuse, ROT, blame_disk};
-use crate::evidence::view::What;
+use crate::evidence::view::{Happening, What};
 use crate::scenario::Guarantee;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
@@ -22,7 +22,7 @@ use crate::scenario::plan::Action;
 const MANY_ELECTIONS: usize = 10;
 
 impl FinishedRun<'_> {
-    /// Excuses that the cluster stands still for good: most controllers have new disks, and nobody leads them; or the only
+    /// Excuses that the cluster stands still for good: most controllers have new disks or damaged logs, and nobody leads them; or the only
     /// one has, and leads without the metadata; or none leads for long enough to let a broker in; or the others cannot copy
     /// the leader's log.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
@@ -32,6 +32,7 @@ impl FinishedRun<'_> {
     /// The same, by the faults that had begun at a time.
     pub(in crate::checker) fn quorum_lost_by(&self, at: Instant) -> Option<Excuse> {
         self.disks_lost_by(at)
+            .or_else(|| self.too_few_whole_logs(at))
             .or_else(|| self.broker_locked_out(at))
             .or_else(|| self.voters_wait_at_damage(at))
     }
@@ -164,6 +165,64 @@ impl FinishedRun<'_> {
         })
     }
 
+    /// Most voters have a damaged log, or a new disk with which they do not vote yet. The vote of a damaged one counts only if all
+    /// agree: they cannot while one does not vote, nor for a whole log that lacks what the others know to be committed.
+    fn too_few_whole_logs(&self, at: Instant) -> Option<Excuse> {
+        let voters = &self.view.voters;
+        let (new, old): (Vec<NodeId>, Vec<NodeId>) =
+            voters.keys().partition(|id| self.does_not_vote_yet(**id, at));
+        let damaged: BTreeMap<NodeId, DiskFaultKind> =
+            old.iter().filter_map(|id| Some((*id, self.still_lacks_metadata(*id, at)?))).collect();
+        let is_behind = |voter: &NodeId| {
+            self.since_the_last_decision(*voter, at).any(|it| {
+                matches!(&it.what, What::Event(Event::MetadataAwaited { ahead, .. }) if !ahead.is_empty())
+            })
+        };
+        let is_led = voters.values().any(|voter| voter.up && voter.role == QuorumRole::Leader);
+        let is_stuck = !is_led
+            && new.len() + damaged.len() > voters.len() / 2
+            && (!new.is_empty() || old.iter().all(|id| damaged.contains_key(id) || is_behind(id)));
+        Some(blame_disk(
+            *damaged.values().next().filter(|_| is_stuck)?,
+            "Most controllers have lost metadata that was committed, to damage or with their disks. None can prove to have all of it, so none is elected.",
+        ))
+    }
+
+    /// The fault that has cost a voter committed metadata by a time, if the quorum has decided nothing since.
+    fn still_lacks_metadata(&self, voter: NodeId, at: Instant) -> Option<DiskFaultKind> {
+        let mut own = self.since_the_last_decision(voter, at);
+        let lost = own.find(|it| matches!(it.what, What::Event(Event::MetadataLost { .. })))?;
+        self.spoiled(voter, ".log", &(Instant::START..=lost.at))
+    }
+
+    /// What a voter has told by a time since the quorum last decided something, the latest first.
+    fn since_the_last_decision(&self, voter: NodeId, at: Instant) -> impl Iterator<Item = &Happening> {
+        let earlier = self.view.happenings.iter().rev().filter(move |it| it.at <= at);
+        let undecided =
+            earlier.take_while(|it| !matches!(&it.what, What::Event(event) if event.tells_of_metadata()));
+        undecided.filter(move |it| it.node == Some(voter))
+    }
+
+    /// Whether a voter's disk was replaced by a time, and the quorum has not taken the new one in since.
+    fn does_not_vote_yet(&self, voter: NodeId, at: Instant) -> bool {
+        let names = ["broker", "controller"].map(|role| format!("{role} {voter}"));
+        let own = self.faults.iter().filter(|fault| names.iter().any(|name| fault.targets.contains(name)));
+        let replacements = own.filter_map(|fault| match &fault.planned(self.plan)?.1.action {
+            Action::LoseFiles(loss) if loss.kind == FileLossKind::Disk => {
+                fault.began.filter(|began| *began <= at)
+            }
+            _ => None,
+        });
+        replacements.max().is_some_and(|replaced| {
+            let mut later = self
+                .view
+                .happenings
+                .iter()
+                .filter(|it| it.node == Some(voter) && (replaced..=at).contains(&it.at));
+            !later.any(|it| matches!(it.what, What::Event(Event::QuorumVoters { votes: true, .. })))
+        })
+    }
+
     /// The fault of its disk that may have spoiled a voter's files by the end of this time: bits rotted and it started within the
     /// time, or flushes lied or failed and it lost its power. Disks of controllers that are no brokers have no faults.
     /// Rot counts only in files that have `kind` in their name.
@@ -218,10 +277,19 @@ impl FinishedRun<'_> {
         let forgotten = first.and_then(|first| Some((first.at?, self.voter_forgot(first)?)));
         move |violation: &Violation| {
             let (since, excuse) = forgotten.as_ref()?;
-            let is_later = violation.at.is_none_or(|at| at >= *since);
+            // What lasts too long is dated by its start.
+            let until = match &violation.case {
+                Case::Standstill(standstill) => Some(standstill.until),
+                Case::Overdue(_, due) => Some(*due),
+                _ => violation.at,
+            };
+            let is_later = until.is_none_or(|at| at >= *since);
             let is_reached = match guarantee {
                 // These are dated by the acknowledgement, and the record may have gone at any later time.
                 Guarantee::NoAckedRecordLost | Guarantee::OffsetMeansOneRecord => true,
+                Guarantee::TransactionsAtomic => {
+                    is_later || matches!(&violation.case, Case::Torn(torn) if torn.is_missing)
+                }
                 // The coordinator took what it knew to be stale, whatever the metadata says.
                 Guarantee::ZombieCommitFenced => false,
                 // Votes are no metadata: a second leader of an epoch needs evidence of its own.
@@ -233,7 +301,7 @@ impl FinishedRun<'_> {
     }
 
     /// Excuses what is pending at the end for want of a node whose controller cannot read its spoiled files.
-    pub(in crate::checker) fn voter_cannot_start(&self, pending: &Violation) -> Option<Excuse> {
+    pub(in crate::checker) fn voter_cannot_start(&self, pending: &Pending) -> Option<Excuse> {
         let fails_to_start = |voter: &NodeId| {
             let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(*voter));
             let ran = own.find(|it| matches!(it.what, What::Event(Event::QuorumRoleChanged { .. })))?.at;
@@ -247,13 +315,10 @@ impl FinishedRun<'_> {
             Some((*voter, self.spoiled(*voter, "", &(ran..=self.end)).filter(|_| again)?))
         };
         let down: Vec<(NodeId, DiskFaultKind)> = self.view.voters.keys().filter_map(fails_to_start).collect();
-        let state = pending.partition.as_ref().and_then(|partition| self.view.partitions.get(partition));
-        let is_missed = |voter: NodeId| {
-            if pending.text.contains(": broker ") {
-                pending.text.contains(&format!(": broker {voter} "))
-            } else {
-                state.is_none_or(|state| state.replicas.contains_key(&voter))
-            }
+        let state = pending.partition().and_then(|partition| self.view.partitions.get(partition));
+        let is_missed = |voter: NodeId| match pending.follower() {
+            Some(follower) => follower == voter,
+            None => state.is_none_or(|state| state.replicas.contains_key(&voter)),
         };
         let is_majority = down.len() > self.view.voters.len() / 2;
         let (_, fault) = down.iter().find(|(voter, _)| is_majority || is_missed(*voter))?;
@@ -267,6 +332,7 @@ impl FinishedRun<'_> {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::{BrokerEpoch, LeaderEpoch};
+    use tribunal_engine::id::DirectoryId;
     use tribunal_engine::offset::Offset;
     use tribunal_engine::time::Duration;
 
@@ -274,6 +340,7 @@ mod tests {
     use crate::checker::Recovery;
     use crate::checker::metadata_quorum_safe::MetadataQuorumSafe;
     use crate::checker::sample::Sample;
+    use crate::checker::transaction::Torn;
     use crate::judge::promise::{Verdict, judge};
 
     const LIES: &str = "fsync-lies (illegal hardware)";
@@ -370,6 +437,49 @@ mod tests {
     }
 
     #[test]
+    fn nobody_need_be_elected_while_one_voter_has_a_new_disk_and_another_a_rotten_log() {
+        let setting = |action: &str, replaced: i32, then: Option<Event>| {
+            let lost = What::Event(Event::MetadataLost { from: Offset(5), to: Offset(0) });
+            let mut sample = struck(action, &[What::Crashed, What::Started, lost]);
+            // The plan has room for one fault. The rot stays in the view.
+            sample.faults.clear();
+            sample.fault("action = \"replace-disk\", target = \"broker 2\"", &[replaced], None);
+            if let Some(event) = then {
+                sample.event(2, event);
+            }
+            sample.finished().quorum_lost().map(|excuse| excuse.setting)
+        };
+        let (rot, decision) =
+            ("disk-corrupt", Event::BrokerRegistered { broker: NodeId(2), broker_epoch: BrokerEpoch(9) });
+        assert_eq!(setting(rot, 2, None).as_deref(), Some("disk-corrupt (rare hardware)"));
+        assert_eq!(setting(rot, 1, None), None, "two voters have all");
+        assert_eq!(setting("disk-full", 2, None), None, "nothing explains the loss");
+        assert_eq!(setting(rot, 2, Some(decision)), None, "there was a leader to copy from");
+        let votes = Event::QuorumVoters {
+            directories: BTreeMap::new(),
+            directory: DirectoryId::default(),
+            votes: true,
+        };
+        assert_eq!(setting(rot, 2, Some(votes)), None, "the new disk has caught up");
+    }
+
+    #[test]
+    fn two_damaged_voters_must_elect_the_third_unless_it_is_behind() {
+        let is_allowed = |ahead: &[NodeId]| {
+            let lost = || What::Event(Event::MetadataLost { from: Offset(5), to: Offset(0) });
+            let mut sample = struck("disk-corrupt", &[What::Crashed, What::Started, lost()]);
+            sample.rots(2, "__cluster_metadata-0/0.log");
+            [What::Crashed, What::Started, lost()].into_iter().for_each(|what| sample.process(2, what));
+            sample.event(
+                3,
+                Event::MetadataAwaited { damaged: Vec::new(), ahead: ahead.to_vec(), silent: Vec::new() },
+            );
+            sample.finished().quorum_lost().is_some()
+        };
+        assert_eq!((is_allowed(&[NodeId(1)]), is_allowed(&[])), (true, false));
+    }
+
+    #[test]
     fn the_quorum_may_stand_still_while_most_voters_wait_at_rot_in_the_log_of_the_leader() {
         let is_allowed = |leader: i32, waiting: &[i32], then: Option<Event>| {
             let mut sample = struck("disk-corrupt", &[]);
@@ -433,7 +543,7 @@ mod tests {
             let mut sample = struck("fsync-lies", &[What::PowerLost, What::Started]);
             sample.event(3, role(QuorumRole::Leader));
             // This is found at second 60.
-            sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+            sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
             let mut run = sample.outcome();
             let quorum = run.findings.iter_mut().find(|it| it.guarantee == Guarantee::MetadataQuorumSafe);
             quorum.expect("a finding").violations.extend(lost_at.map(|second| Violation {
@@ -454,16 +564,30 @@ mod tests {
             ..Violation::saying(String::new())
         };
         // The quorum contradicts itself at second 10.
-        let is_allowed = |action: &str, guarantee: Guarantee, second: u64, offset: Option<i64>| {
+        let is_excused = |action: &str, guarantee: Guarantee, found: &Violation| {
             let mut sample = struck(action, &[What::Crashed, What::Started]);
             sample.event(3, role(QuorumRole::Leader));
             let mut findings = sample.outcome().findings;
             let quorum = findings.iter_mut().find(|it| it.guarantee == Guarantee::MetadataQuorumSafe);
             quorum.expect("a finding").violations.push(violation(10, Some(5)));
             let aftermath = sample.finished().after_contradiction(&findings, guarantee);
-            aftermath(&violation(second, offset)).is_some()
+            aftermath(found).is_some()
         };
+        let is_allowed =
+            |action, guarantee, second, offset| is_excused(action, guarantee, &violation(second, offset));
         let rot = "disk-corrupt";
+        let overdue = |due: u64| {
+            let case = Case::Overdue("billing".to_owned(), Instant::START.after(Duration::from_secs(due)));
+            is_excused(rot, Guarantee::RebalanceEnds, &Violation { case, ..violation(1, None) })
+        };
+        assert_eq!((overdue(11), overdue(9)), (true, false), "it counts when it was due, not when it began");
+        let torn = |is_missing: bool| {
+            let place = (TopicPartition::new("orders", 0), Offset(7));
+            let case =
+                Case::Torn(Torn { place, reads_all: false, is_missing, transaction: 0, counted: None });
+            is_excused(rot, Guarantee::TransactionsAtomic, &Violation { case, ..violation(9, Some(7)) })
+        };
+        assert_eq!((torn(true), torn(false)), (true, false), "an earlier commit may have been lost since");
         assert!(is_allowed(rot, Guarantee::SingleLeaderPerEpoch, 11, None));
         assert!(!is_allowed(rot, Guarantee::SingleLeaderPerEpoch, 9, None), "it came first");
         assert!(is_allowed(rot, Guarantee::NoAckedRecordLost, 9, Some(7)), "it was acknowledged then");
@@ -475,18 +599,19 @@ mod tests {
 
     #[test]
     fn a_node_that_cannot_read_its_spoiled_files_excuses_only_its_own_absence() {
-        let judged = |stop: What, last: What, pending: &str| {
+        let judged = |stop: What, last: What, pending: &Pending| {
             let halts =
                 [stop, What::Started, What::DiskFailed, What::Started, What::DiskFailed, What::Started, last];
             let mut sample = struck("fsync-lies", &halts);
-            sample.recovery = Recovery::Pending(vec![pending.to_owned()]);
+            sample.recovery = Recovery::Pending(vec![pending.clone()]);
             sample.judged(Guarantee::Recovers)
         };
-        let own = "orders/0: broker 1 is not in the ISR";
+        let orders = || TopicPartition::new("orders", 0);
+        let own = &Pending::OutOfSync(orders(), NodeId(1));
         assert_eq!(judged(What::PowerLost, What::DiskFailed, own), LIES);
-        assert_eq!(judged(What::PowerLost, What::DiskFailed, "orders/0: no leader"), LIES);
+        assert_eq!(judged(What::PowerLost, What::DiskFailed, &Pending::NoLeader(orders())), LIES);
         assert_eq!(
-            judged(What::PowerLost, What::DiskFailed, "orders/0: broker 2 is not in the ISR"),
+            judged(What::PowerLost, What::DiskFailed, &Pending::OutOfSync(orders(), NodeId(2))),
             "Broken"
         );
         assert_eq!(judged(What::Crashed, What::DiskFailed, own), "Broken", "the lies took nothing");

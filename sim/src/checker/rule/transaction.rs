@@ -182,11 +182,12 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         return Some(excuse);
     }
     let time = first.zip(sends.clone().map(|send| send.invoked).max()).filter(|_| one.results > 1);
-    let expired = time.and_then(|(first, last)| {
+    let began_again = time.and_then(|(first, last)| {
         super::group::began_again_after_expiry(run, &group.id, (partition, offset), &(first..=last))
+            .or_else(|| run.began_again_behind_a_moved_batch(table, (partition, offset), &(first..=last)))
     });
-    if expired.is_some() {
-        return expired;
+    if began_again.is_some() {
+        return began_again;
     }
     match (group.commit, one.results) {
         (Commit::AfterProcessing, 2..) => {

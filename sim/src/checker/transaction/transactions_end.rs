@@ -7,7 +7,7 @@
 
 use super::super::found::Found;
 use super::super::rule::transaction;
-use super::super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Recovery;
 use crate::scenario::Guarantee;
 
@@ -34,19 +34,18 @@ impl Checker for TransactionsEnd {
             });
         }
         for (id, state) in read.into_iter().flat_map(|read| &read.unfinished) {
-            found.add(|| Violation::saying(stays_in(id, state)));
+            let case = Case::Unfinished(id.clone(), state.clone());
+            found.add(|| Violation { case, ..Violation::saying(stays_in(id, state)) });
         }
         let checked = read.map_or(0, |_| run.history.transactions.len() as u64);
         found.finding(self.guarantee(), checked, "transactions")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let Some((partition, offset)) = violation.partition.as_ref().zip(violation.offset) else {
-            let mut unfinished = run.history.committed_read.as_ref()?.unfinished.iter();
-            let (id, state) = unfinished.find(|(id, state)| violation.text == stays_in(id, state))?;
-            return transaction::stays_unfinished(run, id, state);
-        };
-        transaction::hangs(run, partition, offset)
+        match &violation.case {
+            Case::Unfinished(id, state) => transaction::stays_unfinished(run, id, state),
+            _ => transaction::hangs(run, violation.partition.as_ref()?, violation.offset?),
+        }
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

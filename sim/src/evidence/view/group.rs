@@ -201,14 +201,9 @@ impl GroupView {
         self.partitions.iter().filter_map(of).sum()
     }
 
-    /// What keeps the group from being at rest: a rebalance, or partitions that nobody has.
-    pub(crate) fn unrest(&self) -> Option<String> {
-        (!self.members.is_empty() && !self.is_stable()).then(|| self.unrest_in_words())
-    }
-
-    /// What is said of it while it is not at rest.
-    pub(crate) fn unrest_in_words(&self) -> String {
-        format!("the consumer group {} is rebalancing", self.table)
+    /// Whether it has members, and they have no assignment that stands.
+    pub(crate) fn is_rebalancing(&self) -> bool {
+        !self.members.is_empty() && !self.is_stable()
     }
 
     /// Whether an assignment stands and no rebalance is under way.

@@ -10,7 +10,7 @@ use tribunal_engine::time::{Instant, Timestamp};
 
 use super::*;
 use crate::checker::sample::{Sample, plan};
-use crate::checker::{Recovery, Violation};
+use crate::checker::{Pending, Recovery, Violation};
 use crate::evidence::history::SendOutcome;
 use crate::evidence::view::What;
 
@@ -369,9 +369,11 @@ fn rot_excuses_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
     for (action, allowed) in [("disk-corrupt", true), ("disk-full", false)] {
         let mut sample = Sample::new();
         disk_fault(&mut sample, action, 1);
-        for guarantee in [Guarantee::ReplicasIdenticalBelowHighWatermark, Guarantee::Recovers] {
-            let verdict = event_verdict(&sample, guarantee, false, 0);
-            assert_eq!(matches!(verdict, Verdict::Allowed { .. }), allowed, "{action} {guarantee}");
+        let differ = event_verdict(&sample, Guarantee::ReplicasIdenticalBelowHighWatermark, false, 0);
+        sample.plan.run.settle = sample.plan.recovery_time();
+        sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
+        for verdict in [differ, verdict(&sample, Guarantee::Recovers)] {
+            assert_eq!(matches!(verdict, Verdict::Allowed { .. }), allowed, "{action} {verdict:?}");
         }
     }
 }
@@ -831,7 +833,7 @@ fn one_copy_that_was_not_flushed_is_the_reason_whatever_acks_says() {
 #[test]
 fn a_cluster_that_does_not_recover_is_broken() {
     let mut sample = after_unclean_election();
-    sample.recovery = Recovery::Pending(vec!["orders/0: no leader".to_owned()]);
+    sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
     assert!(matches!(verdict(&sample, Guarantee::Recovers), Verdict::Undecided { .. }), "it had ten seconds");
     sample.plan.run.settle = sample.plan.recovery_time();
     assert_eq!(verdict(&sample, Guarantee::Recovers), Verdict::Broken);
@@ -847,7 +849,7 @@ fn a_client_that_sends_more_than_its_quota_may_still_wait() {
         let record = sample.acked(producer, 0);
         let place = usize::try_from(record.sequence).expect("small");
         sample.history.sends[0][place].outcome = SendOutcome::Pending;
-        sample.recovery = Recovery::Unanswered("1 sends have no outcome".to_owned());
+        sample.recovery = Recovery::Unanswered(1);
         verdict(&sample, Guarantee::Recovers)
     };
     assert_eq!(recovers(Some(10)), Verdict::Held, "the cluster is well");

@@ -8,7 +8,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::log::directory_of;
 use tribunal_engine::time::Instant;
 
-use super::super::{FinishedRun, Violation};
+use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, ROT, blame_disk, broken_disk};
 use crate::evidence::view::{Rot, What};
 
@@ -58,10 +58,9 @@ impl FinishedRun<'_> {
 
     /// Excuses that a partition, or anything else, does not come back by itself: bits rotted in records that others have to
     /// read. Groups and transactions of any partition depend on the logs of their coordinators. Its leader and its ISR do not.
-    pub(in crate::checker) fn rot_in_the_way(&self, pending: &Violation) -> Option<Excuse> {
-        let of = pending.partition.as_ref();
-        let is_of_replicas =
-            [": no leader", " is not in the ISR"].iter().any(|end| pending.text.ends_with(end));
+    pub(in crate::checker) fn rot_in_the_way(&self, pending: &Pending) -> Option<Excuse> {
+        let of = pending.partition();
+        let is_of_replicas = matches!(pending, Pending::NoLeader(_) | Pending::OutOfSync(..));
         let is_own = |name: &TopicPartition| of.is_none_or(|of| of == name);
         let all = self.view.partitions.keys().chain(self.view.internal_leaders.keys());
         let mut needed = all.filter(|log| is_own(log) || log.topic.is_internal() && !is_of_replicas);
@@ -71,6 +70,7 @@ impl FinishedRun<'_> {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
     use crate::checker::Recovery;
     use crate::checker::sample::Sample;
     use crate::scenario::Guarantee;
@@ -80,11 +80,12 @@ mod tests {
         let judged = |file: &str| {
             let mut sample = Sample::new();
             let other = sample.view.partitions[&sample.partition].clone();
-            sample.view.partitions.insert(super::TopicPartition::new("orders", 1), other);
-            let offsets = super::TopicPartition::new("__consumer_offsets", 0);
-            sample.view.internal_leaders.insert(offsets, Some(super::NodeId(1)));
+            sample.view.partitions.insert(TopicPartition::new("orders", 1), other);
+            let offsets = TopicPartition::new("__consumer_offsets", 0);
+            sample.view.internal_leaders.insert(offsets, Some(NodeId(1)));
             sample.plan.run.settle = sample.plan.recovery_time();
-            sample.recovery = Recovery::Pending(vec!["orders/0: broker 2 is not in the ISR".to_owned()]);
+            sample.recovery =
+                Recovery::Pending(vec![Pending::OutOfSync(sample.partition.clone(), NodeId(2))]);
             sample.rots(1, file);
             sample.judged(Guarantee::Recovers)
         };

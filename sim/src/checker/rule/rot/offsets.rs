@@ -12,23 +12,38 @@ use tribunal_engine::time::Instant;
 
 use super::super::{Excuse, Got, ROT, Shifted, blame_disk};
 use crate::checker::group::Stored;
+use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::{FinishedRun, Violation};
-use crate::evidence::history::{Read, RecordId};
+use crate::evidence::history::{Delivery, Read, RecordId};
 use crate::evidence::view::{Append, What, holds};
+use crate::scenario::plan::ConsumerPlan;
 
 impl FinishedRun<'_> {
     /// Excuses that readers miss the record at an offset, or get another there: the offset of a leader's batch has rotted.
     pub(in crate::checker) fn misplaced(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
-        let all = self.known.shifted.get_or_init(|| {
-            let logs = self.replica_logs.iter();
-            logs.map(|((name, broker), log)| (name.clone(), self.shifted(name, *broker, log))).collect()
-        });
-        let mut here = all.iter().filter(|(name, _)| name == wanted).flat_map(|(_, shifted)| shifted);
-        here.any(|offsets| offsets.contains(&offset)).then(|| {
+        self.shifted_in(wanted).any(|offsets| offsets.contains(&offset)).then(|| {
             blame_disk(ROT,
                 "Bits rotted in the offset of a batch, which no checksum covers: a consumer takes its records at the wrong place, and drops what then seems to lie behind it.",
             )
         })
+    }
+
+    /// Excuses that the marker which was written at an offset does not end its transaction: a leader has it at another offset.
+    pub(in crate::checker) fn moved_marker(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+        self.shifted_in(wanted).any(|batch| *batch.start() == offset).then(|| {
+            blame_disk(ROT,
+                "Bits rotted in the offset of the marker that ends a transaction, which no checksum covers. Readers and replicas that miss it end the transaction as the next one of its producer.",
+            )
+        })
+    }
+
+    /// What [`Self::shifted`] finds in all replicas of a partition.
+    fn shifted_in(&self, wanted: &TopicPartition) -> impl Iterator<Item = &RangeInclusive<Offset>> {
+        let all = self.known.shifted.get_or_init(|| {
+            let logs = self.replica_logs.iter();
+            logs.map(|((name, broker), log)| (name.clone(), self.shifted(name, *broker, log))).collect()
+        });
+        all.iter().filter(move |(name, _)| name == wanted).flat_map(|(_, shifted)| shifted)
     }
 
     /// The batches that a broker, which led with a rotten disk, has there at another offset than it wrote them at: from their
@@ -105,6 +120,58 @@ impl FinishedRun<'_> {
         let before = given.filter(|it| it.at <= higher.since && undone.contains(&it.offset));
         let last = before.max_by_key(|it| it.offset)?;
         self.moved_by_rot(lower, last.offset..=last.offset, |_, at| at == Some(last.at))
+    }
+
+    /// Excuses that a group has passed a record which nobody was given: it did so by processing another, which rot had moved behind it.
+    pub(in crate::checker) fn passed_by_a_moved_record(&self, skipped: &Unprocessed) -> Option<Excuse> {
+        let wanted = &skipped.partition;
+        let by_leaders =
+            self.rot_in(wanted, ".log").filter(|rot| self.led_until(wanted, rot.node) >= Some(rot.at));
+        let rotted = by_leaders.map(|rot| rot.at).min().filter(|_| !skipped.was_given)?;
+        let has_leapt = |it: &Delivery| {
+            let own = it.record.and_then(|record| self.history.send(record)?.acknowledged()?.1);
+            let is_the_step = skipped.passed.map(|passed| it.processed == Some(passed));
+            match own {
+                Some(own) => own <= skipped.offset && is_the_step != Some(false),
+                None => is_the_step == Some(true),
+            }
+        };
+        let mut lives = self.history.members.iter().filter(|life| life.group == skipped.group);
+        let is_moved = lives.any(|life| {
+            let behind = life.deliveries.iter().filter(|it| rotted <= it.at && skipped.offset < it.offset);
+            let mut here = behind.filter(|it| life.partition(it.partition) == Some(wanted));
+            here.any(|it| has_leapt(it) && self.is_moved(wanted, it.offset, it.record, Some(it.at)))
+        });
+        is_moved.then(handed_out_elsewhere)
+    }
+
+    /// Excuses that a group went back to a record within a time: a member had followed a moved batch to a position that no log
+    /// had, and went on where `auto.offset.reset` says.
+    pub(in crate::checker) fn began_again_behind_a_moved_batch(
+        &self,
+        table: &ConsumerPlan,
+        (wanted, offset): (&TopicPartition, Offset),
+        time: &RangeInclusive<Instant>,
+    ) -> Option<Excuse> {
+        let (group, state) = (table.group.as_ref()?, self.partition(wanted)?);
+        let lives = self.history.members.iter().filter(|life| life.group == group.id);
+        let resets = lives.flat_map(|life| life.resets_in(wanted));
+        let mut back = resets.filter(|reset| reset.to <= offset && time.contains(&reset.at));
+        let was_sent_back = back.any(|reset| {
+            let was_written = |last: Offset| {
+                let mut reaching =
+                    state.appends.iter().filter(|it| it.at <= reset.at && last <= it.batch.last);
+                reaching.any(|it| self.followed(wanted, it.broker, it.at).is_none())
+            };
+            let mut ends = self.shifted_in(wanted).map(|batch| *batch.end());
+            ends.any(|last| reset.from == Some(last.next()) && !was_written(last))
+                && self.rot_in(wanted, ".log").any(|rot| rot.at <= reset.at)
+        });
+        was_sent_back.then(|| {
+            blame_disk(ROT,
+                "Bits rotted in the offset of a batch, which no checksum covers. A member followed it beyond the end of the log, began again, and processed old records.",
+            )
+        })
     }
 
     /// Excuses a moved record whose true offset no acknowledgement tells (acks=0): a reader leapt over a batch of a leader with a
@@ -210,14 +277,62 @@ mod tests {
     use crate::checker::sample::Sample;
     use crate::scenario::Guarantee;
 
+    /// Batches have the same checksum if they have the same `time`.
+    fn batch(time: i64, base: i64) -> Vec<u8> {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(Timestamp(time), None, Some([7_u8; 5].as_slice()), &[]);
+        let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
+        batch.with_position(Offset(base), LeaderEpoch(0)).to_bytes().to_vec()
+    }
+
+    /// The leader wrote 0 to 4. Bits rotted in its log, and it has the batch of offset 2 at `stored`.
+    fn with_the_third_batch_at(stored: i64) -> GroupSample {
+        let mut group = GroupSample::new();
+        let run = &mut group.sample;
+        run.elect(1, 0, &[1, 2]);
+        for base in 0..5 {
+            let batch = RecordBatch::parse(batch(base, base).into()).expect("a sound batch").id();
+            run.event(1, Event::Appended { partition: run.partition.clone(), batch, as_leader: true });
+        }
+        run.rots(1, "orders-0/0.log");
+        let log = (0..).zip([0, 1, stored, 3, 4]).flat_map(|(time, base)| batch(time, base)).collect();
+        run.replica_logs.insert((run.partition.clone(), NodeId(1)), log);
+        group
+    }
+
+    #[test]
+    fn only_the_marker_whose_own_offset_has_rotted_counts_as_moved() {
+        let is_moved = |stored: i64, marker: i64| {
+            let run = with_the_third_batch_at(stored).sample;
+            run.finished().moved_marker(&run.partition, Offset(marker)).is_some()
+        };
+        assert!(is_moved(0, 2) && is_moved(66, 2));
+        assert!(!is_moved(2, 2), "it is at its place");
+        assert!(!is_moved(66, 3), "another batch has moved past it");
+    }
+
+    #[test]
+    fn a_group_may_begin_again_only_from_a_position_that_a_moved_batch_gave_it() {
+        // Offset 1 is processed at 40 ms and at 60 ms.
+        let is_excused = |stored: i64, when: u64, reset: (i64, i64)| {
+            let mut group = with_the_third_batch_at(stored);
+            let life = group.life("billing-0", "a");
+            group.is_moved(life, 0, when, reset);
+            let (run, time) =
+                (&group.sample, Instant::from_nanos(40_000_000)..=Instant::from_nanos(60_000_000));
+            let place = (&run.partition, Offset(1));
+            run.finished().began_again_behind_a_moved_batch(&run.plan.consumers[0], place, &time).is_some()
+        };
+        assert!(is_excused(66, 50, (67, 0)));
+        assert!(!is_excused(2, 50, (67, 0)), "every batch is at its place");
+        assert!(!is_excused(66, 50, (40, 0)), "the batch does not lead there");
+        assert!(!is_excused(3, 50, (4, 0)), "the log had that position");
+        assert!(!is_excused(66, 50, (67, 2)), "it went on behind the record");
+        assert!(!is_excused(66, 70, (67, 0)), "the second result came before");
+    }
+
     #[test]
     fn a_compacted_batch_with_a_rotten_offset_hides_what_follows_and_what_made_way_for_that() {
-        let batch = |base: i64| {
-            let mut builder = BatchBuilder::new(Compression::None);
-            builder.push(Timestamp(0), None, Some([7_u8; 5].as_slice()), &[]);
-            let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
-            batch.with_position(Offset(base), LeaderEpoch(0)).to_bytes().to_vec()
-        };
         // The records at 0 and 3 are missed. The first has key 1.
         let verdict = |rotten: i32, second: i64, later_key: u64| {
             let mut sample = Sample::new();
@@ -229,7 +344,7 @@ mod tests {
             }
             sample.compacts(1, 4);
             sample.rots(rotten, "orders-0/0.log");
-            let log: Bytes = [1, second, 3].into_iter().flat_map(batch).collect();
+            let log: Bytes = [1, second, 3].into_iter().flat_map(|base| batch(0, base)).collect();
             sample.replica_logs.insert((sample.partition.clone(), NodeId(1)), log);
             sample.log_is(&[]);
             sample.judged(Guarantee::NoAckedRecordLost)
@@ -278,6 +393,36 @@ mod tests {
         assert!(!is_excused("orders-0/0.log", 6), "the record was at its place");
         assert!(!is_excused("orders-0/0.log", 134), "the commit does not follow from it");
         assert!(!is_excused("orders-1/0.log", 70), "the log is sound");
+    }
+
+    #[test]
+    fn a_group_may_pass_a_record_by_processing_one_that_rot_has_moved_behind_it() {
+        // At 41 ms a member processes the record that was acknowledged at `own`, at offset `processed`. The group has passed offset 3
+        // since `passed`.
+        let is_excused = |rotten: i32, (own, processed): (i64, i64), passed: u64| {
+            let mut group = GroupSample::new();
+            let life = group.life("billing-0", "a");
+            group.sample.elect(1, 0, &[1, 2]);
+            (0..7).for_each(|offset| group.sample.append(1, offset, offset, 0, true));
+            group.sample.rots(rotten, "orders-0/0.log");
+            group.processes(life, 0, processed..processed + 1);
+            let producer = group.sample.producer(Acks::All);
+            group.sample.history.members[life].deliveries[0].record = Some(group.sample.acked(producer, own));
+            let skipped = Unprocessed {
+                group: "billing".to_owned(),
+                partition: group.sample.partition.clone(),
+                offset: Offset(3),
+                record: None,
+                was_given: false,
+                passed: Some(Instant::from_nanos(passed * 1_000_000)),
+            };
+            group.sample.finished().passed_by_a_moved_record(&skipped).is_some()
+        };
+        assert!(is_excused(1, (2, 66), 41));
+        assert!(!is_excused(1, (6, 6), 41), "the record was at its place");
+        assert!(!is_excused(1, (6, 70), 41), "its place was behind the other one, too");
+        assert!(!is_excused(1, (2, 66), 30), "the group had passed it before");
+        assert!(!is_excused(2, (2, 66), 41), "the leader's disk is sound");
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Rot that stops a consumer group for good. Nothing repairs a damaged batch: consumers and followers ask for it again and again.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::event::Event;
@@ -7,7 +9,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{RecordBatch, batches};
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::super::group::logs_of;
 use super::super::{Excuse, ROT, broken_disk};
@@ -35,19 +37,24 @@ struct Place {
 
 impl FinishedRun<'_> {
     /// Excuses that a group stands still until then: wherever records wait, it has come to a damaged batch; or a log that it needs
-    /// commits nothing more.
+    /// commits nothing more. Or that was so shortly before: a group needs a while to go on once a sound copy has taken over.
     pub(in crate::checker) fn stopped_by_rot(&self, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
         let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
-        // The step that ends a standstill is no part of it.
-        let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
-        let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(&group, one, at));
-        let cannot_read = waiting.next() == Some(true) && waiting.all(|at_damage| at_damage);
-
         let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
         let is_written = |one: &&TopicPartition| output.is_some_and(|output| output.topic == one.topic);
         let logs = logs_of(self, table);
-        let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
-        (cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))).then(|| broken_disk(ROT))
+        let is_stopped = |before: Duration| {
+            let at = Instant::START.after(until.since(Instant::START).saturating_sub(before));
+            let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(&group, one, at));
+            let cannot_read = waiting.next() == Some(true) && waiting.all(|at_damage| at_damage);
+            let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
+            cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))
+        };
+        // The step that ends a standstill is no part of it.
+        [Duration::from_nanos(1), self.plan.recovery_time()]
+            .into_iter()
+            .any(is_stopped)
+            .then(|| broken_disk(ROT))
     }
 
     /// Excuses that a log takes no write with `acks=all` at the end of the run.
@@ -79,11 +86,19 @@ impl FinishedRun<'_> {
         };
         let leader = state.legitimate_leader().map(|(leader, _)| leader);
         // A consumer that names its rack may be sent to a follower.
-        let is_asked = |broker: &NodeId| leader == Some(*broker) || !config.client_rack.is_empty();
+        let led_by = self.leader_at(name, at);
+        let is_asked = |broker: &NodeId| led_by == Some(*broker) || !config.client_rack.is_empty();
         let mut asked = state.replicas.keys().copied().filter(is_asked);
         let at_damage =
             asked.any(|broker| self.rotted(name, broker, at) && next(broker) == Some(Next::Damage));
         (leader.and_then(next) != Some(Next::End)).then_some(at_damage)
+    }
+
+    fn leader_at(&self, name: &TopicPartition, at: Instant) -> Option<NodeId> {
+        self.happenings_of(name).iter().rev().filter(|it| it.at <= at).find_map(|it| match &it.what {
+            What::Event(Event::LeaderElected { leader, .. }) => Some(*leader),
+            _ => None,
+        })?
     }
 
     /// Whether a consumer may not even get what lies below the high watermark while that stands still: it waits for the marker of a
@@ -106,15 +121,30 @@ impl FinishedRun<'_> {
 
     /// Whether a log has too few replicas in sync at a time, and followers cannot copy what has rotted at its leader.
     fn followers_wait_at_damage(&self, log: &TopicPartition, at: Instant) -> bool {
-        let (mut led_by, mut in_sync, mut is_told) = (None, 0, false);
+        let (mut led_by, mut in_sync, mut is_told) = (None, &[][..], false);
+        // Under the last leader: the followers that came to damage, and those of them that have left the ISR lately.
+        let (mut told, mut dropped) = (BTreeSet::new(), BTreeSet::<NodeId>::new());
         let all = if log.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
         for happening in all.iter().take_while(|happening| happening.at <= at) {
             let What::Event(event) = &happening.what else { continue };
             match event {
                 _ if partition_of(event) != Some(log) => {}
-                Event::BatchDamaged { file: None, .. } => is_told = true,
-                Event::LeaderElected { leader, isr, .. } => (led_by, in_sync) = (*leader, isr.len()),
-                Event::IsrChanged { isr, .. } => in_sync = isr.len(),
+                Event::BatchDamaged { file: None, .. } => {
+                    is_told = true;
+                    told.extend(happening.node);
+                }
+                Event::LeaderElected { leader, isr, .. } => {
+                    (led_by, in_sync) = (*leader, isr);
+                    told.clear();
+                    dropped.clear();
+                }
+                Event::IsrChanged { isr, .. } => {
+                    // A follower that has all below the high watermark gets in again and again, and never helps to move it.
+                    if at.since(happening.at) <= self.plan.recovery_time() {
+                        dropped.extend(in_sync.iter().filter(|it| told.contains(*it) && !isr.contains(it)));
+                    }
+                    in_sync = isr;
+                }
                 _ => {}
             }
         }
@@ -132,7 +162,8 @@ impl FinishedRun<'_> {
         let is_stuck = is_told
             || ends
                 .any(|end| self.misplaced(log, end).or_else(|| self.misplaced(log, end.plus(-1))).is_some());
-        is_stuck && in_sync < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
+        let copies = in_sync.iter().filter(|broker| !dropped.contains(broker)).count();
+        is_stuck && copies < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
     }
 }
 
@@ -171,7 +202,7 @@ impl Place {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::epoch::{LeaderEpoch, PartitionEpoch};
     use tribunal_engine::event::ElectionReason;
     use tribunal_engine::record::{BatchBuilder, Compression};
     use tribunal_engine::time::Timestamp;
@@ -225,6 +256,54 @@ mod tests {
         }
         assert_eq!(verdict(1, &[]), "Broken", "another file has rotted");
         assert_eq!(verdict(2, &[(5, 100)]), "Broken", "no fault explains the damage");
+    }
+
+    #[test]
+    fn a_group_may_still_stand_at_rot_just_after_a_sound_copy_has_taken_over() {
+        // The run ends at second 60.
+        let verdict = |elected: u64| {
+            let mut sample = stands_still(1, &[(5, 100)]);
+            let partition = sample.sample.partition.clone();
+            sample.sample.append(2, 0, 9, 0, false);
+            sample.sample.replica_logs.insert((partition.clone(), NodeId(2)), disk(&[]));
+            let (leader, isr) = (Some(NodeId(2)), vec![NodeId(2), NodeId(1)]);
+            let (epoch, reason) = (LeaderEpoch(1), ElectionReason::Preferred);
+            sample.happens(
+                elected,
+                100,
+                What::Event(Event::LeaderElected { partition, leader, epoch, isr, reason }),
+            );
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(59_000), ROT);
+        assert_eq!(verdict(1_000), "Broken", "it has had time to read that copy");
+    }
+
+    #[test]
+    fn a_follower_that_waits_at_damage_and_keeps_leaving_the_isr_does_not_count() {
+        // Broker 1 leads. Broker 2 leaves the ISR and is back at once. The run ends at second 60.
+        let is_blocked = |told_by: i32, left: u64| {
+            let mut sample = stands_still(1, &[]);
+            sample.sample.plan.cluster.config.topic_defaults.min_insync_replicas = 2;
+            let partition = || TopicPartition::new("__consumer_offsets", 0);
+            sample.sample.rots(1, "__consumer_offsets-0/0.log");
+            let (one, both) = (vec![NodeId(1)], vec![NodeId(1), NodeId(2)]);
+            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(0), ElectionReason::Created);
+            let elected =
+                Event::LeaderElected { partition: partition(), leader, epoch, isr: both.clone(), reason };
+            sample.happens(30, 100, What::Event(elected));
+            let damaged = Event::BatchDamaged { partition: partition(), at: Offset(3), file: None };
+            sample.happens(40, told_by, What::Event(damaged));
+            for isr in [one, both] {
+                let changed =
+                    Event::IsrChanged { partition: partition(), isr, partition_epoch: PartitionEpoch(1) };
+                sample.happens(left, 100, What::Event(changed));
+            }
+            sample.sample.finished().blocked_by_rot(&partition()).is_some()
+        };
+        assert!(is_blocked(2, 59_000));
+        assert!(!is_blocked(2, 1_000), "it has stayed in sync since");
+        assert!(!is_blocked(3, 59_000), "another one has come to the damage");
     }
 
     #[test]

@@ -1,0 +1,194 @@
+//! Members of a group whose results the brokers refuse. Such a member ends and starts again, and each start begins a rebalance.
+
+use tribunal_engine::time::Instant;
+
+use super::Excuse;
+use super::group::transactions_of;
+use crate::checker::FinishedRun;
+use crate::checker::group::groups_progress::Reason;
+use crate::checker::group::{Group, groups};
+use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome, Transaction, TransactionEnd};
+use crate::scenario::plan::ConsumerPlan;
+
+impl FinishedRun<'_> {
+    /// Excuses that a group does not come to rest: shortly before `until`, members ended because their writes were refused.
+    pub(in crate::checker) fn restarts_for_refused_writes(
+        &self,
+        table: &ConsumerPlan,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
+        let reason = group.lives.iter().find_map(|life| {
+            let failed = life.restarting_since.filter(|at| self.is_shortly_before(*at, until))?;
+            let before = group.lives.iter().rfind(|one| one.name == life.name && one.began < failed)?;
+            self.refused_writes(&group, (before.began, failed), Some(&life.name))
+        });
+        reason?.excuse(self, table)
+    }
+
+    /// Whether a setting made the brokers refuse what one member, or any, wrote between the two.
+    pub(in crate::checker) fn refused_writes(
+        &self,
+        group: &Group<'_>,
+        (from, until): (Instant, Instant),
+        member: Option<&str>,
+    ) -> Option<Reason> {
+        let own = |info: &ProducerInfo| {
+            info.table.as_ref() == Some(&group.table.name) && member.is_none_or(|name| info.name == name)
+        };
+        let sends = self.history.load_sends().filter(|(info, _)| own(info));
+        let mut within = sends.filter(|(_, send)| from <= send.invoked && send.invoked <= until);
+        // A member has nothing to send before it has processed its first record.
+        let was_idle = |name: &str, at: Instant| {
+            let life = group.lives.iter().rfind(|life| life.name == name && life.began <= at);
+            let first = life.and_then(|life| Some(life.deliveries.first()?.processed?.since(life.began)));
+            first.is_some_and(|idle| idle >= self.plan.cluster.config.transaction.id_expiration)
+        };
+        within.find_map(|(info, send)| match &send.outcome {
+            SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_ID_MAPPING") => {
+                was_idle(&info.name, send.invoked).then_some(Reason::IdExpires)
+            }
+            SendOutcome::Failed(why) if why.contains("INVALID_RECORD") => Some(Reason::NoKey),
+            SendOutcome::Failed(why) if why.contains("MESSAGE_TOO_LARGE") => Some(Reason::TooLarge),
+            _ => None,
+        })
+    }
+
+    /// Excuses that a group gets nowhere until then: shortly before, a leader refused a member's epoch, because the coordinator had
+    /// lost the later ones that it had given that member. The epoch rises by one with each start of the member.
+    pub(in crate::checker) fn writes_with_an_old_epoch(
+        &self,
+        table: &ConsumerPlan,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let is_refused = |one: &&Transaction| {
+            let records = one.records.clone().map(|sequence| RecordId { producer: one.producer, sequence });
+            let mut sends = records.filter_map(|record| self.history.send(record));
+            sends.any(|it| matches!(&it.outcome, SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_EPOCH")))
+        };
+        let recent = transactions_of(self, table).filter(|one| self.is_shortly_before(one.began, until));
+        let lost = recent.filter(is_refused).find_map(|old| {
+            let before = transactions_of(self, table)
+                .filter(|one| one.producer == old.producer && one.began < old.began);
+            let mut later = before.filter(|one| one.owner.0 == old.owner.0 && one.owner.1 > old.owner.1);
+            // A producer begins without asking anybody. Only a commit shows that the coordinator still knew its epoch.
+            let known = later.clone().rfind(|one| one.end == TransactionEnd::Committed);
+            let log = self.log_of_transactions(&old.id);
+            self.coordinator_lost(
+                &log,
+                self.copied_by(&log, known.or_else(|| later.next())?.began),
+                old.began,
+            )
+        })?;
+        let so = "The coordinator went back to an older epoch of a member's transactional.id. Leaders refuse its results until it has started again often enough to reach the epoch that they know.";
+        Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+    }
+
+    /// Whether a group may not have recovered by `until` from what happened `at`.
+    fn is_shortly_before(&self, at: Instant, until: Instant) -> bool {
+        at <= until && until.since(at) <= self.plan.recovery_time()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::id::{NodeId, ProducerId, TopicPartition};
+    use tribunal_engine::message::Acks;
+    use tribunal_engine::time::Duration;
+
+    use super::*;
+    use crate::checker::group::sample::GroupSample;
+    use crate::evidence::view::What;
+
+    fn second(second: u64) -> Instant {
+        Instant::START.after(Duration::from_secs(second))
+    }
+
+    /// The members of `billing` write results in transactions. Producer 0 is that of `writer`.
+    fn with_results(writer: &str) -> GroupSample {
+        let writes = "members = 2\ncommit = \"transaction\"\nto = \"results\"";
+        let topic = "[topic.results]\npartitions = 1\nreplication = 3\n[consumer.billing]";
+        let mut sample = GroupSample::with(&[("members = 2", writes), ("[consumer.billing]", topic)]);
+        sample.sample.producer(Acks::All);
+        let info = &mut sample.sample.history.producers[0];
+        (info.name, info.table) = (writer.to_owned(), Some("billing".to_owned()));
+        sample
+    }
+
+    #[test]
+    fn a_start_is_excused_only_by_a_write_of_that_member_that_was_refused_just_before() {
+        // `billing-0` runs from second 10 to 20, and starts again.
+        let setting = |writer: &str, error: &str, sent: u64, by_itself: bool, until: u64| {
+            let mut sample = with_results(writer);
+            let (first, next) = (sample.life("billing-0", "a"), sample.life("billing-0", "b"));
+            let run = &mut sample.sample;
+            run.unknown(0);
+            let send = &mut run.history.sends[0][0];
+            (send.invoked, send.outcome) = (second(sent), SendOutcome::Failed(error.into()));
+            run.history.members[first].began = second(10);
+            let life = &mut run.history.members[next];
+            (life.began, life.restarting_since) = (second(21), by_itself.then(|| second(20)));
+            let excuse = run.finished().restarts_for_refused_writes(&run.plan.consumers[0], second(until));
+            excuse.map(|excuse| excuse.setting)
+        };
+        let large = "MESSAGE_TOO_LARGE";
+        assert_eq!(setting("billing-0", large, 19, true, 25).as_deref(), Some("max.message.bytes"));
+        assert_eq!(setting("billing-1", large, 19, true, 25), None, "another member wrote it");
+        assert_eq!(setting("billing-0", large, 5, true, 25), None, "an earlier process wrote it");
+        assert_eq!(setting("billing-0", large, 19, false, 25), None, "a fault had ended the member");
+        assert_eq!(
+            setting("billing-0", large, 19, true, 900),
+            None,
+            "the group has had time to come to rest"
+        );
+        assert_eq!(setting("billing-0", "NOT_ENOUGH_REPLICAS", 19, true, 25), None, "no setting forbids it");
+        assert_eq!(
+            setting("billing-0", "INVALID_PRODUCER_ID_MAPPING", 19, true, 25),
+            None,
+            "it was not idle"
+        );
+    }
+
+    #[test]
+    fn a_group_may_stand_still_while_a_member_has_an_epoch_that_its_coordinator_gave_out_before() {
+        // A commit with epoch 17 of producer id 7 at second 10, and a transaction of the next process at second 30, whose record fails.
+        let setting_if = |error: &str, owner: (i64, i16), elected: (u64, ElectionReason), until: u64| {
+            let mut sample = with_results("billing-0");
+            sample.sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
+            sample.sample.unknown(0);
+            sample.sample.history.sends[0][0].outcome = SendOutcome::Failed(error.into());
+            let transaction = |(id, epoch): (i64, i16), began: u64, end| Transaction {
+                id: "billing-0".to_owned(),
+                owner: (ProducerId(id), epoch),
+                producer: 0,
+                records: 0..1,
+                began: second(began),
+                asked: None,
+                ended: Some(second(began)),
+                end,
+            };
+            sample.sample.history.transactions = vec![
+                transaction((7, 17), 10, TransactionEnd::Committed),
+                transaction(owner, 30, TransactionEnd::Aborted(None)),
+            ];
+            let partition = TopicPartition::new("__transaction_state", 0);
+            let (leader, isr, reason) = (Some(NodeId(2)), vec![NodeId(2)], elected.1);
+            let event = Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason };
+            sample.happens(elected.0 * 1_000, 100, What::Event(event));
+            let run = &sample.sample;
+            let excuse = run.finished().writes_with_an_old_epoch(&run.plan.consumers[0], second(until));
+            excuse.map(|excuse| excuse.setting)
+        };
+        let setting = |owner, elected, until| setting_if("INVALID_PRODUCER_EPOCH", owner, elected, until);
+        let unclean = (20, ElectionReason::Unclean);
+        assert_eq!(setting_if("NOT_ENOUGH_REPLICAS", (7, 5), unclean, 35), None, "its epoch was not refused");
+        assert_eq!(setting((7, 5), unclean, 35).as_deref(), Some("unclean.leader.election.enable=true"));
+        assert_eq!(setting((7, 17), unclean, 35), None, "its epoch has not gone back");
+        assert_eq!(setting((8, 0), unclean, 35), None, "it has a new producer id");
+        assert_eq!(setting((7, 5), unclean, 900), None, "nothing was refused for long");
+        assert_eq!(setting((7, 5), (20, ElectionReason::LeaderLost), 35), None, "nothing allows the loss");
+        assert_eq!(setting((7, 5), (5, ElectionReason::Unclean), 35), None, "the epoch was stored later");
+    }
+}
