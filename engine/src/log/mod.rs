@@ -61,6 +61,7 @@ pub use owner::FILE as OWNER_FILE;
 pub use partition_log::{AppendError, PartitionLog, directory_of};
 pub use producer_state::{Checked, ProducerBatch, ProducerStates, SequenceError};
 pub use read::{OutOfRange, ReadPlan, ReadTrim};
+#[cfg(feature = "driver")]
 pub(crate) use recovery::Found;
 pub use recovery::{RecoveryCut, Shutdown};
 pub use recovery_point::RecoveryPoints;

@@ -863,24 +863,38 @@ fn a_log_whose_records_were_all_deleted_leads_again_though_another_was_lost() {
     assert_eq!(read, values("two"));
 }
 
-fn spoil_the_eleventh_batch(file: &Path) {
+/// Bytes of a batch that no checksum covers.
+const MAGIC_BYTE: usize = 16;
+const HIGH_BYTE_OF_THE_OFFSET: usize = 3;
+
+fn spoil_the_eleventh_batch(file: &Path, byte: usize) {
     let mut log = fs::read(file).expect("the log");
-    // The length of a batch follows on its offset, and its magic byte is the seventeenth.
+    // The length of a batch follows on its offset.
     let mut damaged = 0;
     for _ in 0..10 {
         let length = log[damaged + 8..damaged + 12].try_into().expect("four bytes");
         damaged += 12 + usize::try_from(u32::from_be_bytes(length)).expect("short");
     }
-    log[damaged + 16] = 9;
+    log[damaged + byte] = 9;
     fs::write(file, log).expect("written");
 }
 
 #[test]
 fn a_coordinator_says_that_damage_has_cost_it_committed_offsets() {
-    let data = folder("damaged-offsets").join("data");
-    let one = "offsets.topic.num.partitions=1";
-    let arguments =
-        ["--port", "0", "--brokers", "1", "--config", one, "--data", data.to_str().expect("UTF-8")];
+    assert_eq!(committed_after_damage("damaged-offsets", MAGIC_BYTE, 5_242_880), Offset(10));
+}
+
+#[test]
+fn a_coordinator_says_that_a_damaged_offset_has_sent_it_behind_its_log() {
+    assert_eq!(committed_after_damage("moved-offsets", HIGH_BYTE_OF_THE_OFFSET, 1), Offset(10));
+}
+
+/// What is left of 400 commits if the eleventh is damaged and the coordinator reads so many bytes at a time. It must tell of that.
+fn committed_after_damage(name: &str, byte: usize, buffer: usize) -> Offset {
+    let data = folder(name).join("data");
+    let (one, buffer) = ("offsets.topic.num.partitions=1", format!("offsets.load.buffer.size={buffer}"));
+    let path = data.to_str().expect("UTF-8");
+    let arguments = ["--port", "0", "--brokers", "1", "--config", one, "--config", &buffer, "--data", path];
     let orders = || TopicPartition::new("orders", 0);
     let member = |platform: RealPlatform, served: &Served| {
         let given: Properties = [("group.id".to_owned(), "billing".to_owned())].into();
@@ -898,13 +912,14 @@ fn a_coordinator_says_that_damage_has_cost_it_committed_offsets() {
         }
     });
     served.stop();
-    spoil_the_eleventh_batch(&data.join("broker-1/__consumer_offsets-0/00000000000000000000.log"));
+    spoil_the_eleventh_batch(&data.join("broker-1/__consumer_offsets-0/00000000000000000000.log"), byte);
     let served = Served::start(&arguments);
     let found = client(async |platform| member(platform, &served).committed(vec![orders()]).await);
-    assert_eq!(found.map(|all| all[&orders()].map(|it| it.offset)), Outcome::Ok(Some(Offset(10))));
+    let Outcome::Ok(found) = found else { panic!("{found:?}") };
     let (_, said) = served.stop();
     let expected = "the log of __consumer_offsets/0 is damaged at offset 10 or later";
     assert_eq!(said.matches(expected).count(), 1, "{said}");
+    found[&orders()].expect("a committed offset").offset
 }
 
 #[test]
@@ -920,7 +935,7 @@ fn damage_in_the_middle_of_a_log_is_told_with_its_place() {
     });
     served.stop();
     let file = data.join("broker-1/orders-0/00000000000000000000.log");
-    spoil_the_eleventh_batch(&file);
+    spoil_the_eleventh_batch(&file, MAGIC_BYTE);
     let served = Served::start(&arguments);
     let read = client(async |platform| consume(&platform, &served.bootstrap, "orders", 10).await);
     assert_eq!(read, written[..10]);
