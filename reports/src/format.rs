@@ -114,8 +114,8 @@ pub fn share(part: u64, whole: u64) -> String {
 /// With no case in `seeds` independent seeds, the rate is below `3 / seeds` at 95 % confidence (rule of three).
 #[must_use]
 pub fn rule_of_three(seeds: u64) -> String {
-    // Where the rule does not hold yet: 1 - 0.05^(1/n).
-    if let Some(exact) = [100, 95, 78, 64].get(usize::try_from(seeds).unwrap_or(usize::MAX)) {
+    // Where the rule does not hold yet: 1 - 0.05^(1/n). Four seeds keep the bound of three, which 3 / 4 would exceed.
+    if let Some(exact) = [100, 95, 78, 64, 64].get(usize::try_from(seeds).unwrap_or(usize::MAX)) {
         return format!("<{THIN_SPACE}{exact}{THIN_SPACE}%");
     }
     format!("<{THIN_SPACE}{}{THIN_SPACE}%", three_digits(300, seeds))
@@ -220,6 +220,13 @@ mod tests {
         assert_eq!(plain(&rule_of_three(200)), "< 1.50 %");
         assert_eq!(plain(&rule_of_three(40)), "< 7.50 %");
         assert_eq!(plain(&rule_of_three(2)), "< 78 %");
+        let percent = |seeds| {
+            rule_of_three(seeds).trim_matches(['<', '%', '\u{202f}']).parse::<f64>().expect("a number")
+        };
+        assert!(
+            (0..50).all(|seeds| percent(seeds + 1) <= percent(seeds)),
+            "another seed never widens the bound"
+        );
     }
 
     #[test]

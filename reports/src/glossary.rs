@@ -270,7 +270,8 @@ pub const WORDS: &[Word] = &[
         word: "lag",
         also: &["consumer lag"],
         meaning: "What a consumer group has still to do: the records between its committed offset and the high \
-                  watermark, over all partitions. Its age is how long the oldest of them has waited.",
+                  watermark, over all partitions. Its age is how long the oldest of them has waited. The records with which \
+                  Tribunal tests recovery at the end do not count.",
         kafka: "`records-lag`",
     },
     Word {
@@ -378,7 +379,8 @@ pub const WORDS: &[Word] = &[
         word: "outage",
         also: &["longest outage"],
         meaning: "Time in which no write succeeded: from the first record that was to be sent after the last \
-                  acknowledgement until the next acknowledgement. A record without a key goes to another partition \
+                  acknowledgement until the next acknowledgement. If sends fail, and the next one comes much later and gets \
+                  through, it ends with the last failure. A record without a key goes to another partition \
                   while one has no leader; that one still has an outage.",
         kafka: "",
     },
@@ -536,7 +538,7 @@ pub const WORDS: &[Word] = &[
         also: &["recovery time"],
         meaning: "Recovery time: from the start of a fault until every partition it hit has acknowledged a \
                   record that was to be sent after that start. If writes stop later and for longer while the fault lasts, \
-                  it is that time.",
+                  it is that time. A record that comes long after the election counts only with its own wait.",
         kafka: "",
     },
     Word {

@@ -70,7 +70,9 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
     });
     let orphaned = groups().filter(|group| group.takeover.samples > 0).map(|group| {
         let nanos = group.takeover.max_ns;
-        let setting = group.session.as_deref().filter(|session| lasted(session, nanos));
+        // A shorter session does not help while no member is there to take over.
+        let had_members = group.without_members_ns.is_none_or(|none| none < nanos / 10 * 9);
+        let setting = group.session.as_deref().filter(|session| had_members && lasted(session, nanos));
         let why = setting.map_or_else(String::new, |session| format!(": {session} decides when it is missed"));
         let sentence = format!(
             "Partitions of a member of group {} that had stopped, hung or been cut off had no other owner for up to {}{with}{why}.",

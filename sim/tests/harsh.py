@@ -236,6 +236,15 @@ def calm_down(draw, cluster, tables):
         writer["rate"] = f"{int(writer['rate'].removesuffix('/s')) // 5}/s"
 
 
+def interrupt(draw, tables, clients):
+    """Adds faults at the end of the calm. They may end a standstill, and remove what shows why there was one."""
+    brokers = [LEADER, "all-brokers", "all-controllers"] + ["coordinator(billing)"] * ("billing" in tables["consumer"])
+    for index in range(draw.randint(0, 2)):
+        stops = {"action": draw.choice(["crash", "power-loss", "restart"]), "target": draw.choice(brokers + clients)}
+        loses = {"action": draw.choice(["replace-disk", "delete-files"]), "target": draw.choice([LEADER, "all-brokers"])}
+        tables["fault"][f"late{index}"] = {"at": "70s..78s", "for": "2s", "optional": True} | draw.choice([stops, stops, loses])
+
+
 def scenario(number, load, duration, wide, calm):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
@@ -263,6 +272,7 @@ def scenario(number, load, duration, wide, calm):
         widen(draw, cluster, tables, clients)
     if calm:
         calm_down(draw, cluster, tables)
+        interrupt(draw, tables, clients)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -292,7 +302,7 @@ def main():
     parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
     parser.add_argument("--duration", help="time under load (default: 10s, with --calm 90s)")
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
-    parser.add_argument("--calm", action="store_true", help="end the faults after 10s, and go on under a light load")
+    parser.add_argument("--calm", action="store_true", help="end the faults after 10s, go on under a light load, and perhaps add some after 70s")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()

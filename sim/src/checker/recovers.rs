@@ -90,10 +90,13 @@ impl Checker for Recovers {
             .or_else(|| run.fenced_again_and_again(run.end))
             .or_else(|| run.controllers_out_of_reach())
             .or_else(|| run.rot_in_the_way(pending))
-            .or_else(|| run.voter_cannot_start(pending))
+            .or_else(|| run.voter_cannot_start(pending, run.end))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
             .or_else(|| {
-                run.awaits_operator(|partition| about.is_none_or(|about| about == partition), run.end)
+                run.awaits_operator(
+                    |partition| about.is_none_or(|about| about == partition),
+                    (run.end, run.end),
+                )
             })
             .or_else(|| {
                 // A member that waits for the offsets of its group does not join it again.

@@ -775,3 +775,101 @@ fn a_reader_does_not_wait_until_a_stopping_broker_has_closed_its_logs() {
     let outage = artifact.variants[0].figures.longest_read_outage.as_ref();
     assert!(outage.is_none_or(|outage| outage.end_ns - outage.start_ns < 6_000_000_000), "{outage:?}");
 }
+
+/// `quiet.toml` with more keys of the producer and of the group, and more settings of its members.
+fn quiet(partitions: u32, [producer, group, settings]: [&str; 3], seeds: &[u64]) -> RunArtifact {
+    let changes = [
+        ("partitions = 1", format!("partitions = {partitions}")),
+        ("[producer.shop]", format!("[producer.shop]\n{producer}")),
+        ("[consumer.billing]", format!("[consumer.billing]\n{group}")),
+        ("\"earliest\"", format!("\"earliest\", {settings}")),
+    ];
+    judged("quiet.toml", &changes.each_ref().map(|(from, to)| (*from, to.as_str())), seeds)
+}
+
+const READ_COMMITTED: &str = r#""isolation.level" = "read_committed""#;
+
+#[test]
+fn probes_are_no_work_and_no_lag() {
+    let slow = quiet(30, ["", "work = \"500ms\"", r#""max.poll.interval.ms" = 20000"#], &[1]);
+    assert_eq!(verdict(&slow.variants[0], "groups-progress").outcome, Outcome::Held);
+    let group = &slow.variants[0].figures.groups[0];
+    assert!(group.lag_at_end == Some(0) && group.max_lag < Some(10), "{group:?}");
+}
+
+#[test]
+fn a_group_that_waits_for_its_next_commit_or_for_brokers_is_not_too_slow() {
+    for keys in [
+        ["", "commit = \"auto\"", r#""auto.commit.interval.ms" = 250000"#],
+        ["", "", r#""fetch.min.bytes" = 100000, "fetch.max.wait.ms" = 28000"#],
+        ["count = 2\ntransaction = { records = \"5..10\" }", "", READ_COMMITTED],
+    ] {
+        let artifact = quiet(1, keys, &[1, 2, 3]);
+        assert_eq!(artifact.variants[0].figures.groups[0].too_slow_for, Some(0), "{keys:?}");
+        let cause = headline(&artifact).cause;
+        assert!(!cause.contains("transaction.timeout.ms"), "no transaction has timed out: {cause}");
+    }
+}
+
+#[test]
+fn a_session_is_not_blamed_while_a_group_has_no_member() {
+    let fault = r#"fault.k = { at = "25s", for = "60s", action = "crash", target = "consumer billing" }"#;
+    let cause = headline(&quiet_but_for(fault, &[("5m", "2m")])).cause;
+    assert_says(&cause, "had no other owner");
+    assert!(!cause.contains("session.timeout.ms"), "{cause}");
+}
+
+#[test]
+fn a_write_that_waits_for_the_isr_after_the_election_counts_from_the_fault() {
+    let fault = r#"fault.k = { at = "30s", for = "40s", action = "restart", target = "leader(orders/0)" }"#;
+    let fault = format!("expect = [{{ that = \"rto(k) > 40s\" }}]\n{fault}\n[topic.orders]");
+    let changes = [("[topic.orders]", fault.as_str()), ("replication = 3", "replication = 2"), ("5m", "90s")];
+    let artifact = judged("quiet.toml", &changes, &[1, 2, 3]);
+    assert!(
+        artifact.expectations.iter().all(|one| one.status == ExpectationStatus::Met),
+        "{:?}",
+        artifact.expectations
+    );
+}
+
+/// `quiet.toml` with faults or expectations, and other changes.
+fn quiet_but_for(keys: &str, changes: &[(&str, &str)]) -> RunArtifact {
+    let keys = format!("{keys}\n[topic.orders]");
+    judged("quiet.toml", &[changes, &[("[topic.orders]", &keys)]].concat(), &[1])
+}
+
+#[test]
+fn an_overloaded_group_is_too_slow_for_committed_records_also_if_the_load_ends_in_a_restart() {
+    let restart = r#"fault.k = { at = "25s", action = "restart", target = "consumer billing" }"#;
+    let changes = [
+        ("5m", "30s"),
+        ("\"20/m\"", "\"20/s\"\ntransaction = { records = 1, abort = \"60%\" }"),
+        ("members = 1", "members = 1\nwork = \"400ms\""),
+        ("\"earliest\"", "\"earliest\", \"isolation.level\" = \"read_committed\""),
+    ];
+    let artifact = quiet_but_for(restart, &changes);
+    let group = &artifact.variants[0].figures.groups[0];
+    assert!(group.too_slow_for > Some(0), "{group:?}");
+    let whole = quiet_but_for("", &changes);
+    assert_says(
+        whole.variants[0].figures.groups[0].overload.as_deref().unwrap_or_default(),
+        "at least 4 members",
+    );
+}
+
+#[test]
+fn a_partition_without_a_leader_has_an_outage_though_its_producer_dies() {
+    let faults = r#"fault.k = { at = "10s", for = "15s", action = "crash", target = "leader(orders/0)" }
+fault.p = { at = "12s", for = "20s", action = "crash", target = "producer shop" }"#;
+    let artifact = quiet_but_for(faults, &[("5m", "40s"), ("20/m", "20/s")]);
+    assert_says(&setting_of_outage(&artifact), "broker.session.timeout.ms=9000");
+}
+
+#[test]
+fn a_broker_that_is_fenced_at_the_end_of_long_work_is_not_what_the_group_waited_for() {
+    let fault = r#"fault.k = { at = "95s", for = "15s", action = "crash", target = "coordinator(billing)" }"#;
+    let changes = [("5m", "110s"), ("members = 1", "members = 1\nwork = \"100s\"")];
+    let artifact = quiet_but_for(fault, &changes);
+    let group = &artifact.variants[0].figures.groups[0];
+    assert!(group.standstill_ns >= Some(100_000_000_000) && group.standstill_setting.is_none(), "{group:?}");
+}

@@ -118,19 +118,19 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
             if group.table.config.read_committed {
                 deleted.retain(|(_, record)| record.is_none_or(|record| !uncommitted.contains_key(&record)));
             }
-            let mut reached: Option<Progress> = None;
+            let mut reached = None;
             for (offset, record) in deleted.iter().chain(&log).filter(is_passed) {
                 checked += 1;
                 let key = (*offset, *record);
                 if !passed.processed.contains(&key) && !passed.in_work.contains(&key) {
-                    let reached = reached.get_or_insert_with(|| progress(&group, partition));
+                    let [lasting, any] = reached.get_or_insert_with(|| progress(run, &group, partition));
                     missed.push(Unprocessed {
                         group: group.id.to_owned(),
                         partition: partition.clone(),
                         offset: *offset,
                         record: *record,
                         was_given: passed.given.contains(&(*offset, *record)),
-                        passed: reached.passed(*offset),
+                        passed: lasting.passed(*offset).or(any.passed(*offset)),
                     });
                 }
             }
@@ -241,7 +241,7 @@ impl Passed {
             is_kept && delivery.processed.is_none()
         });
         let done = || deliveries().filter(|delivery| delivery.processed.is_some());
-        let end = steps(group, partition).into_iter().map(|(_, offset)| offset).max().unwrap_or(Offset::ZERO);
+        let end = steps(group, partition).into_iter().map(|step| step.to).max().unwrap_or(Offset::ZERO);
         Passed {
             start: first.unwrap_or(end),
             placed,
@@ -269,8 +269,16 @@ impl Passed {
     }
 }
 
-/// Where a group came in a partition, and when: by what it finished, by what it committed, and by where it began anew.
-fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
+/// A group came to a position in a partition.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Step {
+    at: Instant,
+    to: Offset,
+    is_commit: bool,
+}
+
+/// The steps of a group: by what it finished, by what it committed, and by where it began anew.
+fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<Step> {
     let owners = &Succession::of(group, partition);
     let given = group.deliveries_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
     let done = given.filter_map(|(_, one)| Some((one.processed?, one.offset.next())));
@@ -279,14 +287,30 @@ fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)
         .iter()
         .flat_map(|life| life.resets_in(partition).filter(move |one| !owners.has_lost(life, one.at)));
     let commits = group.view.into_iter().flat_map(|view| &view.commits);
-    let commits = commits.filter(|one| one.partition == *partition).map(|one| (one.at, one.offset));
-    done.chain(resets.map(|one| (one.at, one.to))).chain(commits).collect()
+    let commits = commits.filter(|one| one.partition == *partition);
+    let own =
+        done.chain(resets.map(|one| (one.at, one.to))).map(|(at, to)| Step { at, to, is_commit: false });
+    own.chain(commits.map(|one| Step { at: one.at, to: one.offset, is_commit: true })).collect()
 }
 
-fn progress(group: &Group<'_>, partition: &TopicPartition) -> Progress {
+/// How far a group came: first without the leaps that it took back, then with them. A group leaps to a record that rot has moved, and
+/// may begin again further back. What it skips after that has another reason.
+fn progress(run: &FinishedRun<'_>, group: &Group<'_>, partition: &TopicPartition) -> [Progress; 2] {
     let mut all = steps(group, partition);
     all.sort_unstable();
-    Progress::of(all)
+    let behind_moved: BTreeSet<Offset> =
+        run.moved_for(group.id, partition).iter().map(|one| one.offset.next()).collect();
+    let mut lowest = Offset(i64::MAX);
+    let mut lasting = all.clone();
+    for step in lasting.iter_mut().rev() {
+        if behind_moved.contains(&step.to) {
+            step.to = lowest.min(step.to);
+        } else if !step.is_commit {
+            // A lower commit may just have been slow.
+            lowest = lowest.min(step.to);
+        }
+    }
+    [lasting, all].map(|steps| Progress::of(steps.iter().map(|step| (step.at, step.to))))
 }
 
 /// When a member got the partition that died before it knew where to begin, and where the log ended then: what was written until

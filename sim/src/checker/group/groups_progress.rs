@@ -9,16 +9,16 @@
 //! - a member worked longer on what one poll gave it than `max.poll.interval.ms`: it loses its partitions, its commit is
 //!   refused, and the next owner begins where it began. Time in which a fault held it up is no work;
 //! - its members write results in transactions that are open longer than `transaction.timeout.ms`;
-//! - it reads committed records only, and a producer left a transaction open for longer than a group may take to recover;
+//! - it reads committed records only, and a producer kept a transaction open for longer than a group may take to recover;
 //! - it has no committed offset, and `auto.offset.reset=none` says not where to begin;
 //! - the brokers refuse what its members write or their `transaction.timeout.ms`, or forget their `transactional.id` before it is used;
 //! - the coordinator has refused its last member for good, and the member has ended;
 //! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left.
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
-//! fast it has to catch up. That is measured as its lag. Only the time after the last fault counts. Rules look at the state
-//! at the end of the run, and a later fault may have removed the evidence for an earlier standstill.
+//! fast it has to catch up. That is measured as its lag. So a standstill is judged at its end, and before each fault that follows a long calm.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::config::OffsetReset;
@@ -32,7 +32,7 @@ use super::lag::Lag;
 use super::rebalance_ends::{Absence, absences};
 use super::{Group, groups};
 use crate::evidence::fault::FaultRecord;
-use crate::evidence::history::{CommitOutcome, MemberLife, Progress, TransactionEnd};
+use crate::evidence::history::{CommitOutcome, MemberLife, Progress, Transaction, TransactionEnd};
 use crate::evidence::view::ClusterView;
 use crate::scenario::plan::{Action, Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
@@ -93,6 +93,7 @@ impl Checker for GroupsProgress {
                 .or_else(|| run.controllers_out_of_reach())
                 .or_else(|| run.waits_for_a_second_round(table, standstill.until))
                 .or_else(|| run.writes_with_an_old_epoch(table, standstill.until))
+                .or_else(|| run.transaction_hung_before_a_later_fault(table, standstill.until))
         })
     }
 
@@ -176,12 +177,60 @@ fn lasting_work(group: &Group<'_>) -> Vec<Instant> {
 
 /// The times in which a group stood still although nothing on purpose held it up.
 fn standstills(group: &Group<'_>, run: &FinishedRun<'_>) -> Vec<Standstill> {
-    let found = |gap: Gap| {
-        let Gap { from, until, waiting } = gap;
-        let reason = reason(group, run, from, until)?;
-        Some(Standstill { group: group.table.name.clone(), from, until, waiting, reason })
-    };
-    gaps(group, run.view, run.end, false).into_iter().filter_map(found).collect()
+    let lag = LazyCell::new(|| Lag::waiting(group, run.view, false));
+    let mut all = Vec::new();
+    for gap in gaps(group, run.view, run.end, false) {
+        let mut found: Vec<Standstill> = Vec::new();
+        // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
+        for until in ends_of_long_calms(group, run, &gap).into_iter().chain([gap.until]) {
+            let Some(reason) = reason(group, run, gap.from, until) else { continue };
+            // Without a known reason each part needs an excuse of its own.
+            found.pop_if(|earlier| earlier.reason == reason && reason != Reason::Unknown);
+            let waiting = if until == gap.until { gap.waiting } else { lag.at(until) };
+            found.push(Standstill {
+                group: group.table.name.clone(),
+                from: gap.from,
+                until,
+                waiting,
+                reason,
+            });
+        }
+        all.append(&mut found);
+    }
+    all
+}
+
+/// The last moment before each fault that came after more calm within a gap than recovery may take, by time.
+fn ends_of_long_calms(group: &Group<'_>, run: &FinishedRun<'_>, gap: &Gap) -> BTreeSet<Instant> {
+    let recovery = run.plan.recovery_time();
+    let starts = run.faults.iter().filter_map(|fault| fault.began);
+    let within = starts.filter(|began| gap.from.after(recovery) < *began && *began < gap.until);
+    let ends = within.map(|began| Instant::from_nanos(began.as_nanos() - 1));
+    ends.filter(|until| calm(group, run, gap.from, *until) > recovery).collect()
+}
+
+/// For how long no fault had been at work at the end of a time.
+fn calm(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Duration {
+    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < until));
+    let healed = faults.map(|fault| {
+        let ended = fault.ended.unwrap_or(until);
+        let slows_work =
+            fault.planned(run.plan).is_some_and(|(_, it)| matches!(it.action, Action::SlowWork { .. }));
+        let hit = group.lives.iter().filter(|life| slows_work && is_hit(life, fault));
+        hit.filter_map(|life| busy_until(life, ended)).fold(ended, Instant::max)
+    });
+    until.since(healed.fold(from, Instant::max))
+}
+
+fn is_hit(life: &MemberLife, fault: &FaultRecord) -> bool {
+    fault.targets.iter().any(|target| target.split(' ').next_back() == Some(&life.name))
+}
+
+/// When a member was done with the record on which it worked at a time: work that began slowly stays slow.
+fn busy_until(life: &MemberLife, at: Instant) -> Option<Instant> {
+    let next_done = life.deliveries.iter().find(|one| one.processed > Some(at));
+    let current = next_done.or(life.deliveries.last()).filter(|one| one.at <= at)?;
+    current.processed.or(life.ended).or(Some(Instant::from_nanos(u64::MAX)))
 }
 
 /// A group whose members never got a record, because they were all refused, or the topic of committed offsets cannot be created.
@@ -190,7 +239,7 @@ fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
     if !group.lives.iter().all(|life| life.deliveries.is_empty()) {
         return None;
     }
-    let lag = Lag::of(group, run.view).at(run.end);
+    let lag = Lag::waiting(group, run.view, false).at(run.end);
     // It was to begin at the end of the log, and never found out where that is: what came since then waits.
     let written = group.partitions.iter().filter_map(|partition| run.partition(partition));
     let written: i64 =
@@ -215,7 +264,7 @@ fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
 fn given_up(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
     let last = group.lives.iter().max_by_key(|life| life.ended.unwrap_or(run.end))?;
     let (from, reason) = (last.ended?, Reason::Refused(last.refused?));
-    let waiting = Lag::of(group, run.view).at(run.end);
+    let waiting = Lag::waiting(group, run.view, false).at(run.end);
     let is_left = waiting > 0 && !(group.table.config.read_committed && only_aborted(group, run, run.end));
     is_left.then(|| Standstill { group: group.table.name.clone(), from, until: run.end, waiting, reason })
 }
@@ -232,7 +281,7 @@ pub(crate) struct Gap {
 /// All of them, whatever the reason and however short. With `by_work` work that lasts is a step, too: who
 /// works between two commits does not stand still.
 pub(crate) fn gaps(group: &Group<'_>, view: &ClusterView, end_of_run: Instant, by_work: bool) -> Vec<Gap> {
-    let lag = if by_work { Lag::of_work(group, view) } else { Lag::of(group, view) };
+    let lag = Lag::waiting(group, view, by_work);
     let lives = running(group, end_of_run);
     // Who has nothing left to read does not stand still: it may have been set to the end without a commit.
     let mut steps = steps(group);
@@ -246,7 +295,7 @@ pub(crate) fn gaps(group: &Group<'_>, view: &ClusterView, end_of_run: Instant, b
     let ends = steps.iter().copied().chain([end_of_run]);
     let mut found = Vec::new();
     for (begin, end) in begins.zip(ends) {
-        let Some(waits) = lag.waits_from(begin).filter(|waits| *waits < end) else { continue };
+        let Some(waits) = lag.waits_from(begin, end) else { continue };
         for (began, ended) in &lives {
             let (from, until) = ((*began).max(waits), (*ended).min(end));
             if from < until {
@@ -327,9 +376,10 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
     {
         return Some(Reason::SlowPoll);
     }
-    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < until));
-    let healed = faults.map(|fault| fault.ended.unwrap_or(until)).max();
-    let calm = until.since(healed.unwrap_or(from).max(from));
+    if until.since(from) <= run.plan.recovery_time() {
+        return None;
+    }
+    let calm = calm(group, run, from, until);
     // Who commits now and then gets further now and then.
     let commits = match group.table.group.as_ref().map(|group| group.commit) {
         Some(Commit::Auto | Commit::AutoAsync) => {
@@ -341,7 +391,9 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
     if calm <= recovery {
         return None;
     }
-    let timeout = open_transaction(group.table, run, (from, until), calm - recovery);
+    let timeout = open_transactions(group.table, run, (from, until), calm - recovery)
+        .next()
+        .map(|(_, timeout)| timeout);
     let refused = run.refused_writes(group, (from, until), None);
     let silent = || joined_in_vain(group, run, (from, until)).then_some(Reason::SilentCoordinator);
     let aborted =
@@ -374,7 +426,7 @@ fn joined_in_vain(group: &Group<'_>, run: &FinishedRun<'_>, (from, until): (Inst
                 .all(|(member, _)| has_ended(member) && is_left_waiting(at))
     };
     let explains = |absence: &Absence| {
-        (from <= absence.from || from < absence.until && joining_since(absence.from))
+        ((from..until).contains(&absence.from) || from < absence.until && joining_since(absence.from))
             && until <= absence.until.after(recovery)
     };
     absences(view, run.view, group.join_timeout()).iter().any(explains)
@@ -401,23 +453,22 @@ pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Inst
         })
 }
 
-/// The timeout of a transaction that held up a reader of committed records for at least so long between the two.
-pub(crate) fn open_transaction(
-    table: &ConsumerPlan,
-    run: &FinishedRun<'_>,
+/// The transactions that held up a reader of committed records for at least so long between the two, with their timeouts.
+pub(crate) fn open_transactions<'a>(
+    table: &'a ConsumerPlan,
+    run: &'a FinishedRun<'_>,
     (from, until): (Instant, Instant),
     least: Duration,
-) -> Option<Duration> {
+) -> impl Iterator<Item = (&'a Transaction, Duration)> {
     let transactions = run.history.transactions.iter().filter(|_| table.config.read_committed);
-    let mut timeouts = transactions.filter_map(|one| {
+    transactions.filter_map(move |one| {
         let writer = run.producer(one.producer).filter(|writer| table.topics.contains(writer.topic))?;
         let timeout = writer.config.transaction_timeout;
         let ended = one.ended.unwrap_or_else(|| {
             one.began.after(timeout + run.plan.cluster.config.transaction.abort_timed_out_interval)
         });
-        (ended.min(until).since(one.began.max(from)) >= least).then_some(timeout)
-    });
-    timeouts.next()
+        (ended.min(until).since(one.began.max(from)) >= least).then_some((one, timeout))
+    })
 }
 
 /// The timeout that a transaction of the group's own members exceeded between the two: its records begin anew.
@@ -719,6 +770,71 @@ mod tests {
         assert_eq!(violated(&[(10, 0, true), (11, 0, true), (11, 1, false)]), 1, "a record in its place");
         assert_eq!(violated(&[(10, 0, true), (11, 1, false), (11, 0, true)]), 1, "a deposed leader's marker");
         assert_eq!(violated(&[(10, 0, true), (11, 1, true), (11, 0, false)]), 0, "a deposed leader's record");
+    }
+
+    #[test]
+    fn aborted_records_are_nothing_to_read_for_who_reads_committed_ones() {
+        // Offset 0 is there from the first second, offset 1 from second 58. The group commits both at second 59.
+        let violated = |read_committed: bool, first: TransactionEnd| {
+            let mut sample = GroupSample::new();
+            sample.drop_timeouts();
+            sample.life("billing-0", "a");
+            sample.sample.plan.consumers[0].config.read_committed = read_committed;
+            sample.log_of(0, 2);
+            sample.sample.history.transactions.push(Transaction {
+                id: "checkout".to_owned(),
+                owner: (ProducerId(7), 0),
+                producer: 0,
+                records: 0..1,
+                began: Instant::START,
+                asked: None,
+                ended: Some(Instant::START),
+                end: first,
+            });
+            sample.high_watermark(1_000, 0, 1);
+            sample.high_watermark(58_000, 0, 2);
+            sample.committed(59_000, 0, 2, ("a", 1, 1));
+            sample.finish(GroupsProgress).violated()
+        };
+        assert_eq!(violated(true, TransactionEnd::Aborted(None)), 0);
+        assert_eq!(violated(false, TransactionEnd::Aborted(None)), 1, "it reads everything");
+        assert_eq!(violated(true, TransactionEnd::Committed), 1, "the record counts");
+        assert_eq!(violated(true, TransactionEnd::Unknown), 1, "nothing shows that it does not");
+    }
+
+    #[test]
+    fn a_fault_that_ends_a_standstill_does_not_hide_it() {
+        let standstills = |faults: &[(u64, u64)]| {
+            let mut sample = sample();
+            sample.drop_timeouts();
+            sample.life("billing-0", "a");
+            faults.iter().for_each(|time| sample.has_a_fault(*time));
+            sample.committed(59_500, 0, 30_000, ("a", 1, 1));
+            let found = sample.finish(GroupsProgress).violations.into_iter();
+            found.map(|it| it.text.replace("group billing got no further for ", "")).collect::<Vec<_>>()
+        };
+        let unexplained = ["56 s while 30000 records were waiting: nothing explains it"];
+        assert_eq!(standstills(&[(57_500, 58_000)]), unexplained);
+        assert_eq!(standstills(&[(2_000, 3_000), (57_500, 58_000), (59_000, 59_100)]), unexplained);
+        assert!(standstills(&[(30_000, 31_000), (57_500, 58_000)]).is_empty(), "no calm was long enough");
+        assert!(standstills(&[(2_000, 58_000), (57_500, 58_000)]).is_empty(), "another fault was at work");
+    }
+
+    #[test]
+    fn a_later_reason_does_not_excuse_the_calm_before_it() {
+        let mut sample = sample();
+        sample.drop_timeouts();
+        sample.life("billing-0", "a");
+        sample.sample.plan.cluster.config.group.offsets_topic_replication_factor = 1;
+        sample.becomes_coordinator(10, 1);
+        sample.has_a_fault((57_500, 59_000));
+        sample.happens(57_500, 1, What::Crashed);
+        sample.has_no_coordinator(57_600, 59_000);
+        sample.becomes_coordinator(59_000, 1);
+        let found = sample.finish(GroupsProgress).violations;
+        let allowed: Vec<_> =
+            found.iter().map(|it| sample.sample.allows(&GroupsProgress, it).is_some()).collect();
+        assert_eq!(allowed, [false, true]);
     }
 
     #[test]

@@ -5,6 +5,9 @@
 //! it was given, or at the log's start with `auto.offset.reset=earliest`.
 //!
 //! Who has nothing but markers of transactions ahead is not behind: no poll returns them, so no application has to commit them.
+//! The same goes for aborted records and a group that reads committed ones. They count as lag, as in Kafka's tools, but nothing
+//! waits for that group. The probes that test recovery are the other way round: a group must get to them, but they are no lag of the
+//! scenario's load.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -44,10 +47,18 @@ pub struct LagStep {
 struct Track {
     end: Offset,
     committed: Offset,
-    /// When the end passed which offset, from the committed offset on.
+    /// When the end passed which offset, from `next` on.
     rises: std::collections::VecDeque<(Instant, Offset)>,
-    markers: Markers,
+    /// With only these offsets ahead there is no lag: markers, aborted records, probes.
+    hidden: BTreeSet<Offset>,
+    /// The first offset that is not hidden, from the committed one on.
+    next: Offset,
+    /// These do not count among other records either.
+    probes: BTreeSet<Offset>,
 }
+
+/// Some offsets of each partition.
+pub(super) type Offsets = BTreeMap<TopicPartition, BTreeSet<Offset>>;
 
 /// Where a log has markers of transactions, and of which leader epoch.
 type Markers = BTreeMap<Offset, LeaderEpoch>;
@@ -69,20 +80,30 @@ impl Track {
                 self.rises.push_back((since, *to));
                 self.end = *to;
             }
-            Change::Committed(to) => {
-                self.committed = *to;
-                while self.rises.front().is_some_and(|(_, until)| until <= to) {
-                    self.rises.pop_front();
-                }
-            }
+            Change::Committed(to) => self.stand_at(*to),
+        }
+        while self.rises.front().is_some_and(|(_, until)| *until <= self.next) {
+            self.rises.pop_front();
+        }
+    }
+
+    fn stand_at(&mut self, position: Offset) {
+        // A long run of hidden offsets is walked once, not at every commit.
+        if !(self.committed..=self.next).contains(&position) {
+            self.next = position;
+        }
+        self.committed = position;
+        while self.hidden.contains(&self.next) {
+            self.next = self.next.next();
         }
     }
 
     fn records(&self) -> u64 {
-        if (self.committed.0..self.end.0).all(|offset| self.markers.contains_key(&Offset(offset))) {
+        if self.end <= self.next {
             return 0;
         }
-        u64::try_from(self.end.since(self.committed)).unwrap_or(0)
+        let probes = self.probes.range(self.committed..self.end).count() as u64;
+        u64::try_from(self.end.since(self.committed)).unwrap_or(0) - probes
     }
 
     fn oldest(&self) -> Option<Instant> {
@@ -93,19 +114,27 @@ impl Track {
 impl Lag {
     /// The lag of a group: it stands where it has committed, or where `auto.offset.reset` has set its position since.
     pub(crate) fn of(group: &Group<'_>, view: &ClusterView) -> Lag {
-        if group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never) {
-            return Lag::of_work(group, view);
-        }
-        let commits = group.view.into_iter().flat_map(|view| &view.commits);
-        let positions = commits.map(|commit| (commit.at, &commit.partition, commit.offset));
-        let starts = group.partitions.iter().map(|one| (one, start(group, one)));
-        Lag::behind(view, starts, positions.chain(resets(group)))
+        Lag::of_group(group, view, false, [&Offsets::new(), &probes(group)])
     }
 
     /// The same by what it has processed, committed or not.
     pub(crate) fn of_work(group: &Group<'_>, view: &ClusterView) -> Lag {
+        Lag::of_group(group, view, true, [&Offsets::new(), &probes(group)])
+    }
+
+    /// What it has to get to, by its commits or by its work: probes too, and nothing while all that lies ahead is aborted.
+    pub(crate) fn waiting(group: &Group<'_>, view: &ClusterView, by_work: bool) -> Lag {
+        Lag::of_group(group, view, by_work, [group.aborted.get_or_init(|| aborted(group)), &Offsets::new()])
+    }
+
+    fn of_group(group: &Group<'_>, view: &ClusterView, by_work: bool, left_out: [&Offsets; 2]) -> Lag {
         let starts = group.partitions.iter().map(|one| (one, start(group, one)));
-        Lag::behind(view, starts, resets(group).chain(worked_off(group)))
+        if by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never) {
+            return Lag::behind(view, left_out, starts, resets(group).chain(worked_off(group)));
+        }
+        let commits = group.view.into_iter().flat_map(|view| &view.commits);
+        let positions = commits.map(|commit| (commit.at, &commit.partition, commit.offset));
+        Lag::behind(view, left_out, starts, positions.chain(resets(group)))
     }
 
     /// The lag of a consumer without a group: it stands behind the last record it was given.
@@ -121,12 +150,13 @@ impl Lag {
         let positions = polls.filter_map(<[_]>::last).filter_map(|read| {
             Some((read.at, reader.partitions.get(read.partition as usize)?, read.offset.next()))
         });
-        Lag::behind(view, starts, positions)
+        Lag::behind(view, [&Offsets::new(); 2], starts, positions)
     }
 
     /// How far somebody is behind who begins at `starts` and moves to `positions`.
     fn behind<'a>(
         view: &'a ClusterView,
+        [aborted, probes]: [&Offsets; 2],
         starts: impl Iterator<Item = (&'a TopicPartition, Offset)>,
         positions: impl Iterator<Item = (Instant, &'a TopicPartition, Offset)>,
     ) -> Lag {
@@ -134,9 +164,13 @@ impl Lag {
         let mut changes: Vec<(Instant, &TopicPartition, Change)> = Vec::new();
         let mut markers = markers(view);
         for (partition, committed) in starts {
-            let markers = markers.remove(partition).unwrap_or_default();
-            let track =
-                Track { end: Offset::ZERO, committed, rises: std::collections::VecDeque::new(), markers };
+            let markers = markers.remove(partition).unwrap_or_default().into_keys();
+            let [aborted, probes] =
+                [aborted, probes].map(|all| all.get(partition).cloned().unwrap_or_default());
+            let hidden = markers.chain(aborted).chain(probes.iter().copied()).collect();
+            let rises = std::collections::VecDeque::new();
+            let mut track = Track { end: Offset::ZERO, committed, rises, hidden, next: committed, probes };
+            track.stand_at(committed);
             tracks.insert(partition, track);
             let moves = view.partitions.get(partition).map_or(&[][..], |state| &state.readable);
             changes.extend(moves.iter().map(|(at, to)| (*at, partition, Change::End(*to))));
@@ -167,17 +201,9 @@ impl Lag {
         Lag { steps }
     }
 
-    /// The lag of a group in one of its partitions.
+    /// What waits for a group in one of its partitions.
     pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition, view: &ClusterView) -> Lag {
-        Lag::of(
-            &Group {
-                partitions: vec![partition.clone()],
-                lives: group.lives.clone(),
-                deliveries: group.deliveries.clone(),
-                ..*group
-            },
-            view,
-        )
+        Lag::waiting(&Group { partitions: vec![partition.clone()], ..group.clone() }, view, false)
     }
 
     /// Records that waited at a time.
@@ -186,13 +212,14 @@ impl Lag {
         count.checked_sub(1).and_then(|last| self.steps.get(last)).map_or(0, |step| step.records)
     }
 
-    /// The first moment from `begin` on at which a record waited.
-    pub(crate) fn waits_from(&self, begin: Instant) -> Option<Instant> {
+    /// The first moment between the two at which a record waited.
+    pub(crate) fn waits_from(&self, begin: Instant, end: Instant) -> Option<Instant> {
         if self.at(begin) > 0 {
-            return Some(begin);
+            return (begin < end).then_some(begin);
         }
         let later = self.steps.partition_point(|step| step.at <= begin);
-        self.steps.get(later..)?.iter().find(|step| step.records > 0).map(|step| step.at)
+        let mut within = self.steps.get(later..)?.iter().take_while(|step| step.at < end);
+        within.find(|step| step.records > 0).map(|step| step.at)
     }
 
     /// The most records, and the oldest record, that ever waited; `None` if nothing was ever there to read.
@@ -225,6 +252,50 @@ fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
             for at in replaced {
                 markers.remove(&at);
             }
+        }
+    }
+    all
+}
+
+/// Where the probes were written.
+fn probes(group: &Group<'_>) -> Offsets {
+    let history = group.history;
+    let own = history.producers.iter().zip(&history.sends).filter(|(info, _)| info.table.is_none());
+    let mut all = Offsets::new();
+    for (name, offset) in own.flat_map(|(_, sends)| sends).filter_map(|send| send.acknowledged()) {
+        all.entry(name.clone()).or_default().extend(offset);
+    }
+    all
+}
+
+/// The aborted records that a group is not given: all if it reads only committed ones, or else those that compaction has removed. Where
+/// the final read found a record, that one counts: the offset may have been another's before.
+fn aborted(group: &Group<'_>) -> Offsets {
+    let mut all = Offsets::new();
+    let (history, read_committed) = (group.history, group.table.config.read_committed);
+    let is_read = |name: &TopicPartition| {
+        group.table.topics.contains(&name.topic) && (read_committed || history.compacted.contains(name))
+    };
+    if !group.partitions.iter().any(is_read) {
+        return all;
+    }
+    let uncommitted = history.uncommitted();
+    let certain = uncommitted.iter().filter(|(_, is_certain)| **is_certain);
+    for (name, offset) in certain.filter_map(|(record, _)| history.send(*record)?.acknowledged()) {
+        if is_read(name) {
+            all.entry(name.clone()).or_default().extend(offset);
+        }
+    }
+    for (name, log) in history.final_reads.iter().filter(|(name, _)| is_read(name)) {
+        let own = all.entry(name.clone()).or_default();
+        for (offset, record) in log {
+            let is_shown = || history.committed_read.as_ref()?.shows(name, *offset);
+            match record.and_then(|record| uncommitted.get(&record)) {
+                Some(is_certain) if read_committed && (*is_certain || is_shown() == Some(false)) => {
+                    own.insert(*offset)
+                }
+                _ => own.remove(offset),
+            };
         }
     }
     all

@@ -50,6 +50,7 @@ const JOIN_GROUP_TIMEOUT_LAPSE: Duration = Duration::from_secs(5);
 type Deliveries = BTreeMap<TopicPartition, Vec<(usize, usize)>>;
 
 /// A group with everything known of it.
+#[derive(Clone)]
 pub(crate) struct Group<'a> {
     /// Its id.
     pub(crate) id: &'a str,
@@ -63,6 +64,9 @@ pub(crate) struct Group<'a> {
     pub(crate) partitions: Vec<TopicPartition>,
     /// Worked out when it is first needed, and shared with views of single partitions.
     deliveries: Rc<OnceCell<Deliveries>>,
+    /// The same.
+    aborted: Rc<OnceCell<lag::Offsets>>,
+    history: &'a History,
 }
 
 impl<'a> Group<'a> {
@@ -138,6 +142,8 @@ pub(crate) fn groups<'a>(
             view: view.groups.get(&group.id),
             partitions: partitions.collect(),
             deliveries: Rc::default(),
+            aborted: Rc::default(),
+            history,
         })
     })
 }

@@ -9,6 +9,8 @@
 //! group. After the last fault the clock runs, whoever is down. A coordinator that lost its power says nothing to those
 //! who wait for its answer: they ask again when their request times out.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::event::Event;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
@@ -85,14 +87,15 @@ pub(crate) struct Absence {
     pub(crate) until: Instant,
 }
 
-/// When the group had no coordinator, by time: from the end of its process, or the time it stood still, until a broker
-/// had read the group's log, the process went on, or everything was healed. After a power loss, at least until its
+/// When the group had no coordinator, by time: from the end of its process, or the time it stood still or gave the group up
+/// to shut down, until a broker had read the group's log, the process went on, or everything was healed. After a power loss, at least until its
 /// members have given up their requests.
 pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Duration) -> Vec<Absence> {
     let mut absences = Vec::new();
     let mut coordinator: Option<NodeId> = None;
     let mut down: Option<Instant> = None;
     let mut given_up = Instant::START;
+    let mut stopping = BTreeSet::new();
     for happening in &cluster.happenings {
         let is_coordinator = happening.node.is_some() && happening.node == coordinator;
         let back = match &happening.what {
@@ -105,6 +108,23 @@ pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
                 if happening.what == What::PowerLost {
                     given_up = happening.at.after(join_timeout);
                 }
+                false
+            }
+            What::Event(Event::ShutdownBegan { broker }) => {
+                stopping.insert(Some(*broker));
+                false
+            }
+            What::Started => {
+                stopping.remove(&happening.node);
+                false
+            }
+            // Its process may wait long for a controller afterwards.
+            What::Event(Event::GroupsResigned { partition, .. })
+                if is_coordinator
+                    && Some(partition.partition) == view.home
+                    && stopping.contains(&coordinator) =>
+            {
+                down.get_or_insert(happening.at);
                 false
             }
             What::Resumed => is_coordinator,

@@ -202,6 +202,13 @@ impl GroupSample {
         fault.targets.push("controller 100".to_owned());
     }
 
+    /// A fault is at work between the two.
+    pub(crate) fn has_a_fault(&mut self, (from, until): (u64, u64)) {
+        self.sample.fault("action = \"pause\", target = \"broker 3\"", &[3], None);
+        let fault = self.sample.faults.last_mut().expect("it has just struck");
+        (fault.began, fault.ended) = (Some(at(from)), Some(at(until)));
+    }
+
     // ---- what coordinators said ----
 
     fn event(&mut self, when: u64, event: Event) {

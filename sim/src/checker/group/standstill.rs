@@ -96,12 +96,12 @@ impl Reason {
                             "transaction.abort.timed.out.transaction.cleanup.interval.ms={}",
                             looks.as_millis()
                         ),
-                        "Who reads committed records waits at the first open transaction: one whose producer died stays open until its coordinator looks for such.",
+                        "Who reads committed records waits at the first open transaction. Unless its producer ends it, it stays open until its coordinator looks for those that have timed out.",
                     )
                 } else {
                     Excuse::new(
                         format!("transaction.timeout.ms={}", timeout.as_millis()),
-                        "Who reads committed records waits at the first open transaction: one whose producer died stays open until its timeout has passed.",
+                        "Who reads committed records waits at the first open transaction. Unless its producer ends it, it stays open until its timeout has passed.",
                     )
                 })
             }

@@ -249,7 +249,7 @@ pub(in crate::checker) fn coordinator_stays_away(
     let log = run.log_of_group(group);
     run.quorum_lost_by(by)
         .or_else(|| run.fenced_again_and_again(by))
-        .or_else(|| run.awaits_operator(|partition| *partition == log, by))
+        .or_else(|| run.awaits_operator(|partition| *partition == log, (by, run.end)))
 }
 
 /// Whether a group may stand still until then, because a partition that it needs awaits an operator.
@@ -263,13 +263,13 @@ pub(in crate::checker) fn waits_for_an_operator(
     let is_needed = |one: &TopicPartition| {
         logs.contains(one) || table.topics.contains(&one.topic) || writes_to(&one.topic)
     };
-    run.awaits_operator(is_needed, until).or_else(|| {
-        // The only copy may be on a node that does not start before somebody has mended its files.
+    run.awaits_operator(is_needed, (until, until)).or_else(|| {
+        // The only copy may be on a node that does not start before somebody has mended its files. A new disk may have ended that.
         let own = run.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
-        let leaderless = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
-        leaderless
-            .filter(|name| is_needed(name))
-            .find_map(|name| run.voter_cannot_start(&Pending::NoLeader(name.clone())))
+        let at_end = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
+        let at_end = at_end.filter(|name| is_needed(name)).map(|name| (name, run.end));
+        let mut leaderless = at_end.chain(run.leaderless_at(is_needed, until).map(|name| (name, until)));
+        leaderless.find_map(|(name, at)| run.voter_cannot_start(&Pending::NoLeader(name.clone()), at))
     })
 }
 
@@ -282,14 +282,23 @@ pub(in crate::checker) fn waits_for_a_lost_end(
     until: Instant,
 ) -> Option<Excuse> {
     let group = table.group.as_ref().filter(|group| group.commit == CommitWhen::InTransaction)?;
+    if !run.history.committed_at_end.contains_key(&group.id) {
+        return lost_end(run, table, until);
+    }
     let since = transactions_of(run, table).next()?.began;
-    let lost = if run.history.committed_at_end.contains_key(&group.id) {
-        run.misread_until_lately(&run.log_of_group(&group.id), since, until)?
-    } else {
-        logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, until))?
-    };
+    run.misread_until_lately(&run.log_of_group(&group.id), since, until).map(stay_undecided)
+}
+
+/// Whether a log of the coordinators of a group that commits in transactions may have lost something by `until`.
+pub(super) fn lost_end(run: &FinishedRun<'_>, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
+    table.group.as_ref().filter(|group| group.commit == CommitWhen::InTransaction)?;
+    let since = transactions_of(run, table).next()?.began;
+    logs_of(run, table).iter().find_map(|log| run.coordinator_lost(log, since, until)).map(stay_undecided)
+}
+
+fn stay_undecided(lost: Excuse) -> Excuse {
     let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
-    Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
+    Excuse::new(lost.setting, format!("{} {so}", lost.sentence))
 }
 
 /// Whether a group that reads committed records may stand still until then: wherever records wait, it has come to a transaction
@@ -313,9 +322,13 @@ pub(in crate::checker) fn waits_at_a_hanging_transaction(
     };
     let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name, run.view).at(at) > 0);
     let excuses: Vec<Excuse> = waiting.map(held_up).collect::<Option<_>>()?;
-    let open = excuses.into_iter().next()?;
+    excuses.into_iter().next().map(not_past_an_open_transaction)
+}
+
+/// Adds what it means for a group to the excuse of a transaction that nobody ends.
+pub(super) fn not_past_an_open_transaction(open: Excuse) -> Excuse {
     let so = "A transaction stays open then, and who reads committed records does not get past it.";
-    Some(Excuse::new(open.setting, format!("{} {so}", open.sentence)))
+    Excuse::new(open.setting, format!("{} {so}", open.sentence))
 }
 
 /// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request

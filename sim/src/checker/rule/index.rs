@@ -107,6 +107,14 @@ impl<'a> FinishedRun<'a> {
         past.filter(move |it| it.node == Some(broker))
     }
 
+    /// Whom the controller had made the leader of a partition of the scenario by a time.
+    pub(super) fn leader_at(&self, name: &TopicPartition, at: Instant) -> Option<NodeId> {
+        self.happenings_of(name).iter().rev().filter(|it| it.at <= at).find_map(|it| match &it.what {
+            What::Event(Event::LeaderElected { leader, .. }) => Some(*leader),
+            _ => None,
+        })?
+    }
+
     /// Every append of a batch that holds an offset, on any replica, by time. With an epoch, only those of its batches.
     pub(super) fn appends_at(
         &self,

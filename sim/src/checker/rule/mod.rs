@@ -13,7 +13,7 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use crate::evidence::history::RecordId;
+use crate::evidence::history::{Delivery, RecordId};
 use crate::scenario::disk_fault::DiskFaultKind;
 
 mod absence;
@@ -23,6 +23,7 @@ mod copies;
 mod expiration;
 pub(super) mod group;
 mod index;
+mod later_fault;
 mod marker;
 mod operator;
 mod quorum;
@@ -106,6 +107,8 @@ pub struct Known<'a> {
     shifted: OnceCell<Vec<(TopicPartition, Shifted)>>,
     /// All that clients got of each partition, by offset.
     got: OnceCell<BTreeMap<&'a TopicPartition, Vec<Got>>>,
+    /// What each group was given of a partition at an offset that had rotted.
+    moved: OnceCell<BTreeMap<(&'a str, &'a TopicPartition), Vec<&'a Delivery>>>,
     /// The happenings of each partition.
     happenings: OnceCell<index::ByPartition<'a>>,
     /// The appends of the partitions that were asked about.

@@ -16,24 +16,22 @@ use crate::evidence::view::{What, partition_of};
 use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
-    /// Excuses that one of these partitions has no leader at the end, and lost its last one no later than `by`.
+    /// Excuses that one of these partitions has no leader at `until`, and lost its last one no later than `by`.
     pub(in crate::checker) fn awaits_operator(
         &self,
         matters: impl Fn(&TopicPartition) -> bool,
-        by: Instant,
+        (by, until): (Instant, Instant),
     ) -> Option<Excuse> {
-        let own = self.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
-        let leaderless = own.map(|(name, _)| name).chain(self.view.internal_without_leader());
-        let mut leaderless = leaderless.filter(|partition| matters(partition));
+        let mut leaderless = self.leaderless_at(matters, until);
         if self.plan.protocol.last_resort == LastResort::LastKnownLeader {
-            return leaderless.any(|partition| self.only_removed_are_eligible(partition, by)).then(|| {
+            return leaderless.any(|partition| self.only_removed_are_eligible(partition, (by, until))).then(|| {
                 Excuse::new(
                     "reassign (to fewer replicas in sync than min.insync.replicas)",
                     "Kafka keeps the removed replicas as eligible leaders then. When the others have stopped uncleanly, it waits for brokers that cannot lead the partition, until an operator holds an unclean election. Lower min.insync.replicas before such a move.",
                 )
             });
         }
-        leaderless.any(|partition| self.none_is_whole(partition, by)).then(|| {
+        leaderless.any(|partition| self.none_is_whole(partition, (by, until))).then(|| {
             Excuse::new(
                 "protocol=longest-log-leads",
                 "Every replica that was last in sync or eligible has lost its log. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
@@ -41,15 +39,33 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// Whether the partition has had no leader since `by`, and the last reassignment has removed every replica that is eligible.
-    fn only_removed_are_eligible(&self, wanted: &TopicPartition, by: Instant) -> bool {
+    /// Those of these partitions, the brokers' own among them, to which the controller had given no leader at a time.
+    pub(super) fn leaderless_at(
+        &self,
+        matters: impl Fn(&TopicPartition) -> bool,
+        at: Instant,
+    ) -> impl Iterator<Item = &TopicPartition> {
+        let gaps = self
+            .view
+            .leaderless
+            .iter()
+            .filter(move |gap| gap.from <= at && gap.until.is_none_or(|until| at < until));
+        let own = self.view.partitions.keys().map(|name| (name, true));
+        let all = own.chain(gaps.map(|gap| (&gap.partition, false)));
+        all.filter(move |(name, is_own)| matters(name) && !(*is_own && self.leader_at(name, at).is_some()))
+            .map(|(name, _)| name)
+    }
+
+    /// Whether the partition has no leader between the two, and the last reassignment has removed every replica that is eligible.
+    fn only_removed_are_eligible(&self, wanted: &TopicPartition, (by, until): (Instant, Instant)) -> bool {
         let moves = self.faults.iter().filter_map(|fault| match &fault.planned(self.plan)?.1.action {
             Action::Reassign { partition, replicas } if partition == wanted => Some((fault.ended?, replicas)),
             _ => None,
         });
-        let Some((_, replicas)) = moves.max_by_key(|(ended, _)| *ended) else { return false };
+        let done = moves.filter(|(ended, _)| *ended <= until);
+        let Some((_, replicas)) = done.max_by_key(|(ended, _)| *ended) else { return false };
         let (mut eligible, mut is_led) = (&[][..], true);
-        for happening in &self.view.happenings {
+        for happening in self.view.happenings.iter().take_while(|it| it.at <= until) {
             match &happening.what {
                 What::Event(Event::EligibleLeadersChanged { partition, elr }) if partition == wanted => {
                     eligible = elr;
@@ -64,13 +80,13 @@ impl FinishedRun<'_> {
     }
 
     /// Whether the controller asks for a decision, and faults have really taken the log of every replica that it could trust.
-    fn none_is_whole(&self, wanted: &TopicPartition, by: Instant) -> bool {
+    fn none_is_whole(&self, wanted: &TopicPartition, (by, until): (Instant, Instant)) -> bool {
         let (mut in_sync, mut eligible) = (&[][..], &[][..]);
         let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
         let mut ends: BTreeMap<NodeId, (Instant, Offset)> = BTreeMap::new();
         let (mut is_led, mut asks) = (true, false);
         let all = if wanted.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
-        for happening in all {
+        for happening in all.iter().take_while(|it| it.at <= until) {
             let What::Event(event) = &happening.what else { continue };
             match event {
                 _ if partition_of(event) != Some(wanted) => {}

@@ -22,17 +22,18 @@ use crate::scenario::plan::Action;
 const MANY_ELECTIONS: usize = 10;
 
 impl FinishedRun<'_> {
-    /// Excuses that the cluster stands still for good: most controllers have new disks or damaged logs, and nobody leads them; or the only
-    /// one has, and leads without the metadata; or none leads for long enough to let a broker in; or the others cannot copy
+    /// Excuses that the cluster stands still for good: most controllers have new disks or spoiled files, and nobody leads them; or the only
+    /// one has a new disk, and leads without the metadata; or none leads for long enough to let a broker in; or the others cannot copy
     /// the leader's log.
     pub(in crate::checker) fn quorum_lost(&self) -> Option<Excuse> {
         self.quorum_lost_by(self.end)
     }
 
-    /// The same, by the faults that had begun at a time.
+    /// The same at a time, by the faults that had begun then. A later one may have ended it.
     pub(in crate::checker) fn quorum_lost_by(&self, at: Instant) -> Option<Excuse> {
         self.disks_lost_by(at)
             .or_else(|| self.too_few_whole_logs(at))
+            .or_else(|| self.too_few_start(at))
             .or_else(|| self.broker_locked_out(at))
             .or_else(|| self.voters_wait_at_damage(at))
     }
@@ -60,7 +61,10 @@ impl FinishedRun<'_> {
         let since = since.after(self.plan.cluster.config.quorum.fetch_timeout);
         let mut later = self.view.happenings.iter().filter(|it| (since..=at).contains(&it.at));
         let decides = later.any(|it| matches!(&it.what, What::Event(event) if event.tells_of_metadata()));
-        let is_stuck = !decides && waiting.len() * 2 >= self.view.voters.len();
+        // A new disk counts for no majority before the others have decided to take it in.
+        let is_out = |voter: &&NodeId| waiting.contains(*voter) || self.does_not_vote_yet(**voter, at);
+        let out = self.view.voters.keys().filter(is_out).count();
+        let is_stuck = !decides && !waiting.is_empty() && out * 2 >= self.view.voters.len();
         (is_stuck && self.rotted(&log, leader?, at)).then(|| {
             blame_disk(
                 ROT,
@@ -139,25 +143,13 @@ impl FinishedRun<'_> {
 
     /// Most controllers, or the only one, have lost their disks.
     fn disks_lost_by(&self, at: Instant) -> Option<Excuse> {
-        let replacements = self.faults.iter().filter(|fault| {
-            let action = fault
-                .began
-                .filter(|began| *began <= at)
-                .and(fault.planned(self.plan))
-                .map(|(_, strike)| &strike.action);
-            matches!(action, Some(Action::LoseFiles(loss)) if loss.kind == FileLossKind::Disk)
-        });
-        let replaced: Vec<&String> = replacements.flat_map(|fault| &fault.targets).collect();
         let voters = &self.view.voters;
-        let lost = voters.keys().filter(|id| {
-            ["broker", "controller"].iter().any(|role| replaced.contains(&&format!("{role} {id}")))
-        });
+        let lost = voters.keys().filter(|id| self.disk_replaced(**id, at).is_some());
         if voters.len() == 1 {
             let why = "The only controller lost its disk, and with it all metadata: it begins anew, and knows no topic.";
             return (lost.count() == 1).then(|| Excuse::new("controllers=1", why));
         }
-        let is_led = voters.values().any(|voter| voter.up && voter.role == QuorumRole::Leader);
-        (lost.count() > voters.len() / 2 && !is_led).then(|| {
+        (lost.count() > voters.len() / 2 && self.lacks_a_leader(at)).then(|| {
             Excuse::new(
                 format!("controllers={}", voters.len()),
                 "Most controllers lost their disks, each before the others had copied the metadata again. None can prove to have all of it, so none is elected. Replace one disk at a time.",
@@ -178,14 +170,44 @@ impl FinishedRun<'_> {
                 matches!(&it.what, What::Event(Event::MetadataAwaited { ahead, .. }) if !ahead.is_empty())
             })
         };
-        let is_led = voters.values().any(|voter| voter.up && voter.role == QuorumRole::Leader);
-        let is_stuck = !is_led
+        let is_stuck = self.lacks_a_leader(at)
             && new.len() + damaged.len() > voters.len() / 2
             && (!new.is_empty() || old.iter().all(|id| damaged.contains_key(id) || is_behind(id)));
         Some(blame_disk(
             *damaged.values().next().filter(|_| is_stuck)?,
             "Most controllers have lost metadata that was committed, to damage or with their disks. None can prove to have all of it, so none is elected.",
         ))
+    }
+
+    /// A voter cannot start, and with those that have a new disk or a damaged log it is most of them.
+    fn too_few_start(&self, at: Instant) -> Option<Excuse> {
+        let voters = &self.view.voters;
+        let is_out = |voter: &&NodeId| {
+            self.does_not_vote_yet(**voter, at)
+                || self
+                    .fails_to_start(**voter, at)
+                    .or_else(|| self.still_lacks_metadata(**voter, at))
+                    .is_some()
+        };
+        let fault = voters.keys().find_map(|voter| self.fails_to_start(*voter, at));
+        fault
+            .map(does_not_start)
+            .filter(|_| voters.keys().filter(is_out).count() > voters.len() / 2 && self.lacks_a_leader(at))
+    }
+
+    /// Whether nobody leads the quorum at the end, or nobody did at a time: a later fault may have ended that.
+    fn lacks_a_leader(&self, at: Instant) -> bool {
+        let led = |voter: &NodeId| {
+            let mut own =
+                self.view.happenings.iter().rev().filter(|it| it.node == Some(*voter) && it.at <= at);
+            let last = own.find_map(|it| match it.what {
+                What::Event(Event::QuorumRoleChanged { role, .. }) => Some(role == QuorumRole::Leader),
+                What::Crashed | What::PowerLost | What::Stopped | What::Started => Some(false),
+                _ => None,
+            });
+            last == Some(true)
+        };
+        self.view.active_controller().is_none() || !self.view.voters.keys().any(led)
     }
 
     /// The fault that has cost a voter committed metadata by a time, if the quorum has decided nothing since.
@@ -203,8 +225,8 @@ impl FinishedRun<'_> {
         undecided.filter(move |it| it.node == Some(voter))
     }
 
-    /// Whether a voter's disk was replaced by a time, and the quorum has not taken the new one in since.
-    fn does_not_vote_yet(&self, voter: NodeId, at: Instant) -> bool {
+    /// When a voter's disk was last replaced by a time.
+    fn disk_replaced(&self, voter: NodeId, at: Instant) -> Option<Instant> {
         let names = ["broker", "controller"].map(|role| format!("{role} {voter}"));
         let own = self.faults.iter().filter(|fault| names.iter().any(|name| fault.targets.contains(name)));
         let replacements = own.filter_map(|fault| match &fault.planned(self.plan)?.1.action {
@@ -213,7 +235,12 @@ impl FinishedRun<'_> {
             }
             _ => None,
         });
-        replacements.max().is_some_and(|replaced| {
+        replacements.max()
+    }
+
+    /// Whether a voter's disk was replaced by a time, and the quorum has not taken the new one in since.
+    fn does_not_vote_yet(&self, voter: NodeId, at: Instant) -> bool {
+        self.disk_replaced(voter, at).is_some_and(|replaced| {
             let mut later = self
                 .view
                 .happenings
@@ -277,7 +304,7 @@ impl FinishedRun<'_> {
         let forgotten = first.and_then(|first| Some((first.at?, self.voter_forgot(first)?)));
         move |violation: &Violation| {
             let (since, excuse) = forgotten.as_ref()?;
-            // What lasts too long is dated by its start.
+            // What lasts too long is dated by its start, but it is its end that must come after the contradiction.
             let until = match &violation.case {
                 Case::Standstill(standstill) => Some(standstill.until),
                 Case::Overdue(_, due) => Some(*due),
@@ -300,20 +327,9 @@ impl FinishedRun<'_> {
         }
     }
 
-    /// Excuses what is pending at the end for want of a node whose controller cannot read its spoiled files.
-    pub(in crate::checker) fn voter_cannot_start(&self, pending: &Pending) -> Option<Excuse> {
-        let fails_to_start = |voter: &NodeId| {
-            let mut own = self.view.happenings.iter().rev().filter(|it| it.node == Some(*voter));
-            let ran = own.find(|it| matches!(it.what, What::Event(Event::QuorumRoleChanged { .. })))?.at;
-            let halts = self
-                .view
-                .happenings
-                .iter()
-                .filter(|it| it.node == Some(*voter) && it.at > ran && it.what == What::DiskFailed);
-            // A disk that fails ends a process once: it is started again when the disk is sound.
-            let again = halts.count() > 1;
-            Some((*voter, self.spoiled(*voter, "", &(ran..=self.end)).filter(|_| again)?))
-        };
+    /// Excuses what is pending at a time for want of a node whose controller cannot read its spoiled files.
+    pub(in crate::checker) fn voter_cannot_start(&self, pending: &Pending, at: Instant) -> Option<Excuse> {
+        let fails_to_start = |voter: &NodeId| Some((*voter, self.fails_to_start(*voter, at)?));
         let down: Vec<(NodeId, DiskFaultKind)> = self.view.voters.keys().filter_map(fails_to_start).collect();
         let state = pending.partition().and_then(|partition| self.view.partitions.get(partition));
         let is_missed = |voter: NodeId| match pending.follower() {
@@ -322,11 +338,24 @@ impl FinishedRun<'_> {
         };
         let is_majority = down.len() > self.view.voters.len() / 2;
         let (_, fault) = down.iter().find(|(voter, _)| is_majority || is_missed(*voter))?;
-        Some(blame_disk(
-            *fault,
-            "The disk has spoiled a controller's vote or its snapshot of the metadata. Kafka does not start then, and neither does the broker in the same process, until an operator mends the files.",
-        ))
+        Some(does_not_start(*fault))
     }
+
+    /// The fault because of which a voter ends at every start until a time.
+    fn fails_to_start(&self, voter: NodeId, at: Instant) -> Option<DiskFaultKind> {
+        let own = || self.view.happenings.iter().filter(|it| it.node == Some(voter) && it.at <= at);
+        let ran = own().rfind(|it| matches!(it.what, What::Event(Event::QuorumRoleChanged { .. })))?.at;
+        // A disk that fails ends a process once: it is started again when the disk is sound.
+        let again = own().filter(|it| it.at > ran && it.what == What::DiskFailed).count() > 1;
+        self.spoiled(voter, "", &(ran..=at)).filter(|_| again)
+    }
+}
+
+fn does_not_start(fault: DiskFaultKind) -> Excuse {
+    blame_disk(
+        fault,
+        "The disk has spoiled a controller's vote or its snapshot of the metadata. Kafka does not start then, and neither does the broker in the same process, until an operator mends the files.",
+    )
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
 //! When partitions and clients could not write, and when consumers could not read.
 //!
 //! An outage begins with the first send that was wanted after the last acknowledgement, and ends with the next
-//! acknowledgement, or with the load. So a client that rests has no outage, and one that waits has. A client does not wait
+//! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
+//! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
+//! send gets through, the outage ends with the failure: nothing shows how much longer it lasted. A client does not wait
 //! while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
 //! partition of its topic. One without a key goes elsewhere while a partition has no leader: that partition was wanted all the
 //! same, for as long as it has none. What a client keeps back is no partition's fault: records that linger for others, and those that wait
@@ -28,6 +30,9 @@ use crate::scenario::Plan;
 /// Outages shorter than this are not kept: they are latency.
 const KEPT_MIN: Duration = Duration::from_millis(100);
 
+/// So long without a send after a failure is a rest, and no usual pause between two records.
+const REST_MIN: Duration = Duration::from_secs(1);
+
 /// When somebody could not write.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Availability {
@@ -42,20 +47,58 @@ struct Observed {
     /// From when to when somebody wanted something, if nothing came.
     wanted: Vec<Span>,
     acked: Vec<Instant>,
+    /// When the sends that failed had their answer, by the start of their wish.
+    failed: BTreeMap<Instant, Instant>,
+    /// When all that was sent under load had its answer; the end of the run if some never had.
+    last_answer: Option<Instant>,
 }
 
 impl Observed {
+    /// The times in which one send was wanted.
+    fn note(&mut self, wanted: &[Span], send: &Send, run: &RunOutcome, load: Span) {
+        let failed = send.completed.filter(|_| send.acknowledged().is_none());
+        for span in wanted {
+            if span.start < load.end {
+                self.last_answer = self.last_answer.max(send.completed.or_else(|| Some(run.end())));
+            }
+            self.wanted.push(*span);
+            if let Some(failed) = failed {
+                let last = self.failed.entry(span.start).or_insert(failed);
+                *last = failed.max(*last);
+            }
+        }
+    }
+
+    /// For writers: the end of the load does not end the wait for what they have sent.
+    fn until_answered(mut self, load: Span) -> Availability {
+        let next = self.acked.iter().copied().filter(|ack| *ack >= load.end).min();
+        let end =
+            next.into_iter().fold(self.last_answer.map_or(load.end, |last| last.max(load.end)), Instant::min);
+        self.wanted.retain(|wish| wish.start < load.end);
+        self.availability(Span { end, ..load })
+    }
+
     fn availability(mut self, load: Span) -> Availability {
         self.wanted.sort_unstable();
         self.acked.sort_unstable();
         let mut found = Availability::default();
         let mut wanted = self.wanted.into_iter().peekable();
         let within = self.acked.into_iter().take_while(|ack| *ack <= load.end);
-        for next in within.chain([load.end]) {
+        for (next, is_answer) in within.map(|ack| (ack, true)).chain([(load.end, false)]) {
             let mut waited: Option<Span> = None;
+            // Until when somebody had no answer at all.
+            let mut unanswered = Instant::START;
             // What is wanted from an answer on waits for the next.
             while let Some(one) = wanted.next_if(|one| one.start < next) {
                 let own = Span { start: one.start, end: one.end.min(next) };
+                // A wish with an end of its own may begin with a send that fails, and is not that send.
+                let failed = self.failed.get(&own.start).filter(|_| one == lasting(one.start));
+                let rest = own.start.since(unanswered);
+                let gets_through = failed.is_none() && is_answer && next.since(own.start) < rest;
+                if let Some(known) = waited.as_mut().filter(|_| gets_through && rest >= REST_MIN) {
+                    known.end = known.end.min(unanswered.max(known.start));
+                }
+                unanswered = unanswered.max(failed.map_or(own.end, |failed| own.end.min(*failed)));
                 match &mut waited {
                     Some(known) if own.start <= known.end => known.end = known.end.max(own.end),
                     // Before this one nobody waited for a while.
@@ -123,7 +166,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                 read.is_none_or(|read| read > at).then(|| lasting(at))
             });
             let wanted = missing.collect();
-            let one = Observed { wanted, acked }.availability(load);
+            let one = Observed { wanted, acked, ..Observed::default() }.availability(load);
             let setting = table.zip(one.longest).and_then(|(table, span)| {
                 let timeout = table.config.request_timeout;
                 let of_transaction = || {
@@ -189,7 +232,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
     }
     let started = super::started(run);
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
-    let mut homeless: BTreeMap<&TopicName, Vec<Span>> = BTreeMap::new();
+    let mut homeless: BTreeMap<&TopicName, Vec<_>> = BTreeMap::new();
     let leaderless = without_leader(&run.view);
     // When records were wanted that may go to any partition.
     let mut free: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
@@ -234,7 +277,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
             }
             // A batch may be full before its time.
             wanted.retain(|span| acked.is_none_or(|(_, at)| span.start < at));
-            client.wanted.extend(&wanted);
+            client.note(&wanted, send, run, load);
             if send.key.is_none() {
                 free_of_it.extend(wanted.iter().map(|span| span.start));
                 // Before the client was called no partition was chosen: an answer to anybody shows that the topic takes records.
@@ -252,10 +295,10 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
             let partition = acked.map(|((partition, _), _)| partition).or(chosen.as_ref());
             match partition.and_then(|partition| partitions.get_mut(partition)) {
                 Some(partition) => {
-                    partition.wanted.extend(wanted);
+                    partition.note(&wanted, send, run, load);
                     partition.acked.extend(acked.map(|(_, at)| at));
                 }
-                None => homeless_of_it.extend(wanted),
+                None => homeless_of_it.push((wanted, send)),
             }
         }
         if let Some(table) = table {
@@ -272,11 +315,13 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
                 .wanted
                 .extend(first.filter(|at| **at < gap.end).map(|at| Span { start: *at, end: gap.end }));
         }
-        observed.wanted.extend(homeless.get(&partition.topic).into_iter().flatten());
+        for (wanted, send) in homeless.get(&partition.topic).into_iter().flatten() {
+            observed.note(wanted, send, run, load);
+        }
     }
-    let partitions = partitions.into_iter().map(|(name, found)| (name, found.availability(load))).collect();
+    let partitions = partitions.into_iter().map(|(name, found)| (name, found.until_answered(load))).collect();
     let clients =
-        clients.into_iter().map(|(name, found)| (name.to_owned(), found.availability(load))).collect();
+        clients.into_iter().map(|(name, found)| (name.to_owned(), found.until_answered(load))).collect();
     (partitions, clients)
 }
 
@@ -294,7 +339,7 @@ mod tests {
 
     fn longest_of(wanted: Vec<Span>, acked: &[u64]) -> Option<u64> {
         let load = Span { start: Instant::START, end: Instant::from_nanos(10_000_000_000) };
-        let observed = Observed { wanted, acked: millis(acked) };
+        let observed = Observed { wanted, acked: millis(acked), ..Observed::default() };
         observed.availability(load).longest.map(|span| span.length().as_millis() as u64)
     }
 
@@ -323,6 +368,21 @@ mod tests {
     #[test]
     fn an_outage_that_never_ends_lasts_until_the_load_ends() {
         assert_eq!(longest(&[0, 10, 4_000], &[1, 11]), Some(6_000));
+    }
+
+    #[test]
+    fn a_writer_waits_beyond_the_load_for_its_answer() {
+        let longest = |wanted: &[u64], acked: &[u64], last_answer: u64| {
+            let wanted = millis(wanted).into_iter().map(lasting).collect();
+            let ends = millis(&[10_000, last_answer]);
+            let observed =
+                Observed { wanted, acked: millis(acked), last_answer: Some(ends[1]), ..Observed::default() };
+            let load = Span { start: Instant::START, end: ends[0] };
+            observed.until_answered(load).longest.map(|span| span.length().as_millis())
+        };
+        assert_eq!(longest(&[0, 9_500], &[1, 18_000], 19_000), Some(8_500));
+        assert_eq!(longest(&[0, 9_500], &[1], 14_500), Some(5_000), "it fails in the end");
+        assert_eq!(longest(&[0, 11_000], &[1, 18_000], 1), Some(1), "that one was wanted after the load");
     }
 
     #[test]

@@ -52,7 +52,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
     let session = plan.cluster.config.broker_session_timeout;
     if stays_without_leader(run, partition, &steps, outage, session) {
-        return Some("the load ended then, and the partition never got a leader again".to_owned());
+        return Some("the partition never got a leader again".to_owned());
     }
     if let Some(leader) = stalled_leader(plan, run, &steps, outage) {
         return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
@@ -98,7 +98,9 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return of_transactions;
     }
     let lag = plan.cluster.config.replica_lag_time_max;
-    if awaited.waits_for_all && silent_follower(plan, run, &partition.topic, &steps, outage) {
+    // A leader looks at its followers twice in that time. What lasts much longer has another reason.
+    let fits = outage.length() <= lag * 2 + HEARD_WITHIN;
+    if awaited.waits_for_all && fits && silent_follower(plan, run, &partition.topic, &steps, outage) {
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
         return Some(format!(
@@ -106,8 +108,9 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         ));
     }
     if let Some(leader) = silent {
+        let each = if outage.length() > request + GIVES_UP_WITHIN { "each time " } else { "" };
         return Some(format!(
-            "clients waited for an answer from broker {leader}, for at most request.timeout.ms={}",
+            "clients waited for an answer from broker {leader}, {each}for at most request.timeout.ms={}",
             request.as_millis()
         ));
     }
@@ -158,7 +161,7 @@ fn stays_without_leader(
 ) -> bool {
     let all_run = run.view.partitions.get(partition).is_some_and(|it| it.replicas.values().all(|one| one.up));
     let is_for_good = steps.last().is_some_and(|last| last.leader.is_none() && last.at <= outage.end);
-    is_for_good && all_run && run.end().since(outage.end) > session + REJOINS_WITHIN
+    is_for_good && all_run && run.end().since(outage.end.min(run.load().1)) > session + REJOINS_WITHIN
 }
 
 /// The broker that led all the time, if the outage began and ended with a stall of its disk. Its followers may leave the ISR

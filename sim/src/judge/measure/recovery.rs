@@ -1,12 +1,14 @@
 //! What followed each fault: who noticed, who took over, when writes went on.
 //!
 //! The recovery time (RTO) of a fault: from its start until, on every partition it hit, a send that was *wanted after
-//! the fault began* is acknowledged. The last partition where one had to wait decides: producers without keys write to
-//! one partition for a while, so another can be back long before anybody finds out. If none had to wait, it is what the
+//! the fault began* is acknowledged. Only partitions where one had to wait count: producers without keys write to
+//! one partition for a while, so another can be back long before anybody finds out. For the same reason a send that is
+//! first wanted when its partition has a new leader counts only with its own wait, unless it waited for a change of the ISR, too.
+//! The longest of these times is the RTO. If none had to wait, it is what the
 //! first of these sends took. An outage that begins later may count instead ([`super::blame`]).
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
-//! other fault hits every partition.
+//! other fault hits every partition. If no send waited where it led, one may have waited for it as a follower: that counts then.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,6 +17,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
+use super::in_sync::steps;
 use super::pauses::Pauses;
 use super::sends::{Back, Sends};
 use super::strikes::{brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process};
@@ -53,10 +56,10 @@ pub struct FaultRecovery {
     pub detected: Option<Instant>,
     /// When the last partition that changed its leader got another one.
     pub new_leader: Option<Instant>,
-    /// When the last partition where somebody had to wait acknowledged a send that was wanted after the fault began.
+    /// When the partition that decides the recovery time acknowledged a send that was wanted after the fault began.
     pub first_ack: Option<Instant>,
     /// From when the recovery time counts: the start of the fault, or the moment writes stopped if that was later; if nobody had
-    /// to wait, the first send after it.
+    /// to wait, or only after the election, that send.
     pub counts_from: Instant,
     /// Whether somebody had to wait.
     pub stopped: bool,
@@ -212,10 +215,7 @@ fn of_fault(
         });
     }
     // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
-    let back = || first.values().flatten().filter_map(|back| Some((back.acked?, back.wanted)));
-    let held_up = back().filter(|(acked, wanted)| acked.since(*wanted) > usual);
-    let last_held_up = held_up.map(|(acked, _)| (acked, began)).max();
-    let first_ack = last_held_up.or_else(|| back().min());
+    let back = || first.iter().filter_map(|(name, back)| Some((*name, (*back)?.acked?, (*back)?.wanted)));
     let brokers = set_apart(run, fault);
     let after = || during(run, began, until);
     let detected = after().find_map(|happening| match &happening.what {
@@ -231,6 +231,16 @@ fn of_fault(
         }
     }
     let new_leader = changed.values().max().copied();
+    let held_up =
+        back().filter(|(_, acked, wanted)| acked.since(*wanted) > usual).map(|(name, acked, wanted)| {
+            let is_late = changed.get(name).is_some_and(|elected| *elected < wanted)
+                && !has_changed(run, name, Span { start: wanted, end: acked });
+            (acked, if is_late { wanted } else { began })
+        });
+    let last_held_up = held_up
+        .max_by_key(|(acked, from)| acked.since(*from))
+        .or_else(|| Some((held_up_by_a_follower(run, &brokers, (began, until), (usual, sends))?, began)));
+    let first_ack = last_held_up.or_else(|| back().map(|(_, acked, wanted)| (acked, wanted)).min());
     // A fault of clients takes no replica out of sync, and what others take out later is theirs.
     let of_clients = of_clients(fault);
     let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
@@ -260,6 +270,36 @@ fn of_fault(
         isr_full,
         wanted,
     }
+}
+
+/// Whether a partition got another leader or ISR within a time.
+fn has_changed(run: &RunOutcome, name: &TopicPartition, time: Span) -> bool {
+    during(run, time.start, time.end).any(|happening| {
+        matches!(&happening.what, What::Event(Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. }) if partition == name)
+    })
+}
+
+/// The last of the first acknowledgements that had to wait until one of these brokers had left an ISR, between the two.
+fn held_up_by_a_follower(
+    run: &RunOutcome,
+    brokers: &[NodeId],
+    (began, until): (Instant, Instant),
+    (usual, sends): (Duration, &Sends<'_>),
+) -> Option<Instant> {
+    let waited = sends.back.iter().filter_map(|(name, back)| {
+        Some((*name, Span { start: back.wanted, end: back.acked? })).filter(|(_, wait)| wait.length() > usual)
+    });
+    let waited: BTreeMap<&TopicPartition, Span> = waited.collect();
+    if waited.is_empty() {
+        return None;
+    }
+    let ended = steps(&run.view, |name| waited.contains_key(name)).into_iter().filter_map(|(name, steps)| {
+        let wait = waited.get(name)?;
+        let mut within =
+            steps.iter().filter(|step| (began.max(wait.start)..=until.min(wait.end)).contains(&step.at));
+        within.any(|step| step.gone.iter().any(|(broker, _)| brokers.contains(broker))).then_some(wait.end)
+    });
+    ended.max()
 }
 
 /// When the partitions had their whole ISR back, having lost a part of it between the two for the last time. What they lose

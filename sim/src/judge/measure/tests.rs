@@ -214,7 +214,7 @@ fn a_partition_that_is_first_written_long_after_a_fault_has_not_recovered_late()
 #[test]
 fn a_client_that_is_fenced_waits_for_nothing_and_one_whose_record_failed_does() {
     let mut run = outcome(1);
-    let other = send_elsewhere(&mut run, 250);
+    let other = send_elsewhere(&mut run, 55);
     let given_up = &mut run.history.sends[0][50];
     (given_up.placed, given_up.outcome) =
         (Some(other.partition), SendOutcome::Failed("PRODUCER_FENCED".to_owned()));
@@ -223,20 +223,38 @@ fn a_client_that_is_fenced_waits_for_nothing_and_one_whose_record_failed_does() 
     let longest = |run: &RunOutcome| measure(&plan, run).partitions[&other].longest.map(|span| span.length());
     assert_eq!(longest(&run), Some(Duration::from_millis(5)));
     run.history.sends[0][50].outcome = SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned());
-    assert_eq!(longest(&run), Some(Duration::from_millis(20_005)));
+    assert_eq!(longest(&run), Some(Duration::from_millis(505)));
+}
+
+#[test]
+fn a_rest_after_a_failure_is_no_outage_if_the_next_send_gets_through() {
+    // A send fails at once. The next one for its partition comes 20 s later, and is acknowledged after so many milliseconds.
+    let longest = |takes: u64| {
+        let mut run = outcome(1);
+        let other = send_elsewhere(&mut run, 250);
+        let failed = &mut run.history.sends[0][50];
+        (failed.placed, failed.outcome) = (Some(other.partition), SendOutcome::Failed("too late".to_owned()));
+        let next = &mut run.history.sends[0][250];
+        next.completed = Some(next.intended.after(Duration::from_millis(takes)));
+        let mut plan = scenario("").variants[0].clone();
+        plan.topics[0].partitions = 2;
+        measure(&plan, &run).partitions[&other].longest.map(|span| span.length().as_secs())
+    };
+    assert_eq!(longest(5), Some(0));
+    assert!(longest(60_000) > Some(20), "nothing shows that the partition was back");
 }
 
 #[test]
 fn a_send_that_fails_was_wanted_by_its_own_partition_only() {
     let mut run = outcome(1);
-    let other = send_elsewhere(&mut run, 200);
+    let other = send_elsewhere(&mut run, 58);
     run.history.sends[0][50].outcome = SendOutcome::Failed("too late".to_owned());
     let mut plan = scenario("").variants[0].clone();
     plan.topics[0].partitions = 2;
     let longest = |run: &RunOutcome| measure(&plan, run).partitions[&other].longest.map(|span| span.length());
     assert_eq!(longest(&run), Some(Duration::from_millis(5)));
     run.history.sends[0][50].placed = None;
-    assert_eq!(longest(&run), Some(Duration::from_millis(15_005)), "it may have been for any partition");
+    assert_eq!(longest(&run), Some(Duration::from_millis(805)), "it may have been for any partition");
 }
 
 #[test]

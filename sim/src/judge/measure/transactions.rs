@@ -92,9 +92,15 @@ fn unsent(plan: &Plan, run: &RunOutcome, load: Span) -> u64 {
         let due = table.rate.per_second() * f64::from(table.count) * load.length().as_secs_f64();
         let own = run.history.load_sends().filter(|(info, _)| info.table.as_ref() == Some(&table.name));
         let (due, sent) = (due as u64, own.count() as u64);
-        if sent < due / 5 * 4 { due - sent } else { 0 }
+        beyond_chance(due, sent)
     });
     missing.sum()
+}
+
+/// How many records are missing, if that is more than a fifth and more than four standard deviations: arrivals are random.
+fn beyond_chance(due: u64, sent: u64) -> u64 {
+    let missing = due.saturating_sub(sent);
+    if sent < due / 5 * 4 && missing > 4 * due.isqrt() { missing } else { 0 }
 }
 
 /// The setting that a transaction exceeded: its coordinator aborts one that takes longer than its producer allows.
@@ -103,4 +109,15 @@ pub(super) fn timed_out(transaction: &Transaction, config: &ProducerConfig) -> O
     let timeout = config.transaction_timeout;
     (ended.since(transaction.began) >= timeout)
         .then(|| format!("transaction.timeout.ms={}", timeout.as_millis()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn few_arrivals_may_fall_short_by_chance() {
+        assert_eq!((beyond_chance(10, 3), beyond_chance(100, 70), beyond_chance(100, 50)), (0, 0, 50));
+        assert_eq!((beyond_chance(10_000, 9_000), beyond_chance(10_000, 7_000)), (0, 3_000));
+    }
 }

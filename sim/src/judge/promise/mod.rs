@@ -50,7 +50,9 @@
 //! | two owners of a partition | the older is static, and work or a fault (of itself, of its coordinator, or of a copy that its commit waited for) kept it from a rebalance (KIP-848: from polling) for `max.poll.interval.ms` | allowed: `group.instance.id` and `max.poll.interval.ms` |
 //! | record with several results | its group's offsets expired in between, and it began again before the record | allowed: `offsets.retention.minutes` and `auto.offset.reset` |
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
-//! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs | allowed: `disk-corrupt` |
+//! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs; if the leader's log was cut there later, the rot is proof enough | allowed: `disk-corrupt` |
+//! | | a fault came later, and the end of a transaction that it waits for may have been lost by then | allowed: what allows that loss |
+//! | cluster or group stands still | most controllers cannot start, have a new disk or a damaged log; or half of them cannot copy the leader's log or have a new disk | allowed: the fault of the disk |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
 //! | | as many brokers with a copy as `min.insync.replicas` (of `__consumer_offsets`) lost their power, and nothing is flushed by count; an unclean election of `__consumer_offsets` | allowed: that setting |
 //! | | every broker with a copy lost its power, and nothing is flushed by count | allowed: the flush setting |

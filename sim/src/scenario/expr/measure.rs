@@ -133,7 +133,14 @@ pub(super) const TABLE: &[Row] = &[
     row!("time", Time, Nothing, Duration, true, "virtual time since the load began"),
     row!("sent", Sent, Nothing, Count, true, "number of records sent"),
     row!("acked", Acked, Nothing, Count, true, "number of records acknowledged"),
-    row!("consumed", Consumed, Nothing, Count, false, "number of records that consumers received"),
+    row!(
+        "consumed",
+        Consumed,
+        Nothing,
+        Count,
+        false,
+        "number of records that consumers received, with the probe records at the end"
+    ),
     row!("isr", Isr, Partition, Count, true, "number of in-sync replicas"),
     row!(
         "unreplicated",
@@ -160,7 +167,14 @@ pub(super) const TABLE: &[Row] = &[
         true,
         "how often a controller or broker loaded a snapshot of the metadata log"
     ),
-    row!("lag", Lag, Group, Count, true, "records from the committed offset to the high watermark"),
+    row!(
+        "lag",
+        Lag,
+        Group,
+        Count,
+        true,
+        "records from the committed offset to the high watermark, without probe records"
+    ),
     row!("members", Members, Group, Count, true, "number of members"),
     row!("rebalances", Rebalances, Group, Count, true, "number of rebalances that have begun"),
     row!(
@@ -193,7 +207,7 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Duration,
         false,
-        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer while the fault lasts, from then on; where nobody had to wait, the latency of the first such record. If the fault fires several times, the longest"
+        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer while the fault lasts, from then on; where nobody had to wait, or the first such record came when the partition was well again, the latency of that record. If the fault fires several times, the longest"
     ),
     row!(
         "unavailable",
@@ -201,7 +215,7 @@ pub(super) const TABLE: &[Row] = &[
         Partition,
         Duration,
         false,
-        "longest time without an acknowledgement from this partition while a producer waited for one"
+        "longest time without an acknowledgement from this partition while a producer waited for one, also beyond the end of the load"
     ),
     row!(
         "lost",

@@ -15,10 +15,10 @@ use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::{FinishedRun, Violation};
 use crate::evidence::history::{Delivery, Read, RecordId};
-use crate::evidence::view::{Append, What, holds};
+use crate::evidence::view::{Append, What};
 use crate::scenario::plan::ConsumerPlan;
 
-impl FinishedRun<'_> {
+impl<'a> FinishedRun<'a> {
     /// Excuses that readers miss the record at an offset, or get another there: the offset of a leader's batch has rotted.
     pub(in crate::checker) fn misplaced(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
         self.shifted_in(wanted).any(|offsets| offsets.contains(&offset)).then(|| {
@@ -125,24 +125,49 @@ impl FinishedRun<'_> {
     /// Excuses that a group has passed a record which nobody was given: it did so by processing another, which rot had moved behind it.
     pub(in crate::checker) fn passed_by_a_moved_record(&self, skipped: &Unprocessed) -> Option<Excuse> {
         let wanted = &skipped.partition;
-        let by_leaders =
-            self.rot_in(wanted, ".log").filter(|rot| self.led_until(wanted, rot.node) >= Some(rot.at));
-        let rotted = by_leaders.map(|rot| rot.at).min().filter(|_| !skipped.was_given)?;
-        let has_leapt = |it: &Delivery| {
-            let own = it.record.and_then(|record| self.history.send(record)?.acknowledged()?.1);
-            let is_the_step = skipped.passed.map(|passed| it.processed == Some(passed));
-            match own {
-                Some(own) => own <= skipped.offset && is_the_step != Some(false),
-                None => is_the_step == Some(true),
-            }
+        let commits = self.view.groups.get(&skipped.group).map_or(&[][..], |view| view.commits.as_slice());
+        let is_the_step = |it: &Delivery, passed: Instant| {
+            let then = commits.iter().skip(commits.partition_point(|commit| commit.at < passed));
+            let mut then = then.take_while(|commit| commit.at == passed && it.at <= passed);
+            it.processed == Some(passed)
+                || then.any(|commit| commit.partition == *wanted && commit.offset == it.offset.next())
         };
-        let mut lives = self.history.members.iter().filter(|life| life.group == skipped.group);
-        let is_moved = lives.any(|life| {
-            let behind = life.deliveries.iter().filter(|it| rotted <= it.at && skipped.offset < it.offset);
-            let mut here = behind.filter(|it| life.partition(it.partition) == Some(wanted));
-            here.any(|it| has_leapt(it) && self.is_moved(wanted, it.offset, it.record, Some(it.at)))
+        let has_leapt = |it: &&Delivery| {
+            let own = it.record.and_then(|record| self.history.send(record)?.acknowledged()?.1);
+            let is_the_step = skipped.passed.map(|passed| is_the_step(it, passed));
+            skipped.offset < it.offset
+                && match own {
+                    Some(own) => own <= skipped.offset && is_the_step != Some(false),
+                    None => is_the_step == Some(true),
+                }
+        };
+        let moved = self.moved_for(&skipped.group, wanted);
+        (!skipped.was_given && moved.iter().any(has_leapt)).then(handed_out_elsewhere)
+    }
+
+    /// What a group was given of a partition at an offset that had rotted on the disk of a leader.
+    pub(in crate::checker) fn moved_for(&self, group: &str, wanted: &TopicPartition) -> &[&'a Delivery] {
+        let all = self.known.moved.get_or_init(|| {
+            let rotted = |name: &'a TopicPartition| {
+                let by_leaders =
+                    self.rot_in(name, ".log").filter(|rot| self.led_until(name, rot.node) >= Some(rot.at));
+                Some((name, by_leaders.map(|rot| rot.at).min()?))
+            };
+            let rotted: BTreeMap<_, _> = self.view.partitions.keys().filter_map(rotted).collect();
+            let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
+            for life in self.history.members.iter().filter(|_| !rotted.is_empty()) {
+                for it in &life.deliveries {
+                    let Some(name) = life.partition(it.partition) else { continue };
+                    if rotted.get(name).is_some_and(|since| *since <= it.at)
+                        && self.is_moved(name, it.offset, it.record, Some(it.at))
+                    {
+                        all.entry((life.group.as_str(), name)).or_default().push(it);
+                    }
+                }
+            }
+            all
         });
-        is_moved.then(handed_out_elsewhere)
+        all.iter().find(|(key, _)| **key == (group, wanted)).map_or(&[], |(_, moved)| moved)
     }
 
     /// Excuses that a group went back to a record within a time: a member had followed a moved batch to a position that no log
@@ -248,12 +273,12 @@ impl FinishedRun<'_> {
             acknowledged.or_else(|| Some(self.sighting(partition, record)?.0))
         });
         let by_leader = |append: &Append| {
-            holds(&append.batch, offset, None)
-                && at.is_none_or(|at| append.at <= at)
+            at.is_none_or(|at| append.at <= at)
                 && self.followed(partition, append.broker, append.at).is_none()
         };
         own.is_some_and(|own| own.0.abs_diff(offset.0).is_power_of_two())
-            || self.partition(partition).is_some_and(|state| !state.appends.iter().any(by_leader))
+            || self.partition(partition).is_some()
+                && !self.appends_at(partition, offset, None).into_iter().any(by_leader)
     }
 }
 
@@ -272,6 +297,7 @@ mod tests {
     use tribunal_engine::time::Timestamp;
 
     use super::*;
+    use crate::checker::group::at_least_once_processing::AtLeastOnceProcessing;
     use crate::checker::group::commits_never_regress::CommitsNeverRegress;
     use crate::checker::group::sample::GroupSample;
     use crate::checker::sample::Sample;
@@ -423,6 +449,33 @@ mod tests {
         assert!(!is_excused(1, (6, 70), 41), "its place was behind the other one, too");
         assert!(!is_excused(1, (2, 66), 30), "the group had passed it before");
         assert!(!is_excused(2, (2, 66), 41), "the leader's disk is sound");
+    }
+
+    #[test]
+    fn a_moved_record_does_not_excuse_what_a_group_skips_after_it_has_come_back() {
+        // A member processes the record of offset 2 at offset 66. Later it begins again and processes these.
+        let excused = |again: &[i64]| {
+            let mut group = GroupSample::new();
+            let life = group.life("billing-0", "a");
+            group.sample.elect(1, 0, &[1, 2]);
+            (0..5).for_each(|offset| group.sample.append(1, offset, offset, 0, true));
+            group.log_of(0, 5);
+            group.sample.rots(1, "orders-0/0.log");
+            group.processes(life, 0, 0..2);
+            group.processes(life, 0, 66..67);
+            again.iter().for_each(|offset| group.processes(life, 0, *offset..offset + 1));
+            let producer = group.sample.producer(Acks::All);
+            let records: Vec<_> = (0..3).map(|offset| group.sample.acked(producer, offset)).collect();
+            let deliveries = &mut group.sample.history.members[life].deliveries;
+            deliveries[2].record = Some(records[2]);
+            deliveries[3..].iter_mut().for_each(|it| it.processed = Some(Instant::from_nanos(60_000_000)));
+            let skipped = group.finish(AtLeastOnceProcessing).violations.into_iter();
+            let is_allowed = |it: &Violation| group.sample.allows(&AtLeastOnceProcessing, it).is_some();
+            skipped.map(|it| (it.offset.map_or(-1, |offset| offset.0), is_allowed(&it))).collect::<Vec<_>>()
+        };
+        assert_eq!(excused(&[]), [(2, true), (3, true), (4, true)]);
+        assert_eq!(excused(&[0, 1, 2]), [(3, true), (4, true)], "it has not come to them again");
+        assert_eq!(excused(&[0, 1, 2, 4]), [(3, false)]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Rot that stops a consumer group for good. Nothing repairs a damaged batch: consumers and followers ask for it again and again.
+//! Rot that stops a consumer group until a sound copy takes over. Nothing repairs a damaged batch: consumers and followers ask for it again and again.
 
 use std::collections::BTreeSet;
 
@@ -76,7 +76,10 @@ impl FinishedRun<'_> {
         };
         // After a restart a leader may know a lower high watermark than there was.
         let has_all = state.legitimate_leader().is_some_and(|(_, it)| it.high_watermark <= place.position);
-        let is_held_back = has_all || self.needs_high_watermark_to_move(group.table, name);
+        // Of an earlier leader neither is known any more.
+        let is_held_back = has_all
+            || self.needs_high_watermark_to_move(group.table, name)
+            || self.has_changed_since(name, at);
         if is_held_back && self.followers_wait_at_damage(name, at) {
             return Some(true);
         }
@@ -85,20 +88,32 @@ impl FinishedRun<'_> {
             Some(place.next_in(log, state.replicas.get(&broker)?.end()))
         };
         let leader = state.legitimate_leader().map(|(leader, _)| leader);
-        // A consumer that names its rack may be sent to a follower.
         let led_by = self.leader_at(name, at);
+        // A consumer that names its rack may be sent to a follower.
         let is_asked = |broker: &NodeId| led_by == Some(*broker) || !config.client_rack.is_empty();
+        let mut rotten = self.rot_in(name, ".log").filter(|rot| rot.at <= at && is_asked(&rot.node));
+        if rotten.any(|rot| self.lost_since(name, rot.node, place.position, at)) {
+            return Some(true);
+        }
         let mut asked = state.replicas.keys().copied().filter(is_asked);
         let at_damage =
             asked.any(|broker| self.rotted(name, broker, at) && next(broker) == Some(Next::Damage));
         (leader.and_then(next) != Some(Next::End)).then_some(at_damage)
     }
 
-    fn leader_at(&self, name: &TopicPartition, at: Instant) -> Option<NodeId> {
-        self.happenings_of(name).iter().rev().filter(|it| it.at <= at).find_map(|it| match &it.what {
-            What::Event(Event::LeaderElected { leader, .. }) => Some(*leader),
-            _ => None,
-        })?
+    /// Whether a replica has lost its copy of an offset since a time, and with it the proof of damage there: a restart cuts a log
+    /// where it is damaged. The fault is proof enough then.
+    fn lost_since(&self, name: &TopicPartition, broker: NodeId, offset: Offset, at: Instant) -> bool {
+        self.partition(name).is_some_and(|state| {
+            let mut cuts = state.cuts.iter().filter(|cut| cut.broker == broker && at <= cut.at);
+            !state.replicas.contains_key(&broker) || cuts.any(|cut| cut.to <= offset)
+        })
+    }
+
+    /// Whether a partition has had an election since a time.
+    fn has_changed_since(&self, name: &TopicPartition, at: Instant) -> bool {
+        let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
+        later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))
     }
 
     /// Whether a consumer may not even get what lies below the high watermark while that stands still: it waits for the marker of a
@@ -120,7 +135,11 @@ impl FinishedRun<'_> {
     }
 
     /// Whether a log has too few replicas in sync at a time, and followers cannot copy what has rotted at its leader.
-    fn followers_wait_at_damage(&self, log: &TopicPartition, at: Instant) -> bool {
+    pub(in crate::checker::rule) fn followers_wait_at_damage(
+        &self,
+        log: &TopicPartition,
+        at: Instant,
+    ) -> bool {
         let (mut led_by, mut in_sync, mut is_told) = (None, &[][..], false);
         // Under the last leader: the followers that came to damage, and those of them that have left the ISR lately.
         let (mut told, mut dropped) = (BTreeSet::new(), BTreeSet::<NodeId>::new());
@@ -160,6 +179,7 @@ impl FinishedRun<'_> {
         let replicas = self.partition(log).into_iter().flat_map(|state| &state.replicas);
         let mut ends = replicas.filter(|(broker, _)| Some(**broker) != led_by).map(|(_, it)| it.end());
         let is_stuck = is_told
+            || led_by.is_some_and(|leader| self.lost_since(log, leader, Offset(i64::MAX), at))
             || ends
                 .any(|end| self.misplaced(log, end).or_else(|| self.misplaced(log, end.plus(-1))).is_some());
         let copies = in_sync.iter().filter(|broker| !dropped.contains(broker)).count();
@@ -209,6 +229,7 @@ mod tests {
 
     use super::*;
     use crate::checker::group::sample::GroupSample;
+    use crate::evidence::view::Cut;
     use crate::scenario::Guarantee;
 
     const ROT: &str = "disk-corrupt (rare hardware)";
@@ -277,6 +298,30 @@ mod tests {
         };
         assert_eq!(verdict(59_000), ROT);
         assert_eq!(verdict(1_000), "Broken", "it has had time to read that copy");
+    }
+
+    #[test]
+    fn the_fault_is_proof_enough_if_a_restart_has_cut_the_log_of_the_leader_since() {
+        // No damage is on the disk at the end. A crash at second 58 leaves the log of a broker with so many records.
+        let verdict = |rotten: i32, (crashed, left): (i32, i64)| {
+            let mut sample = stands_still(rotten, &[]);
+            sample.sample.append(2, 0, 9, 0, false);
+            sample.has_a_fault((58_000, 59_000));
+            let state = sample.sample.view.partitions.get_mut(&sample.sample.partition).expect("it is there");
+            let at = Instant::START.after(Duration::from_secs(59));
+            state.cuts.push(Cut {
+                at,
+                broker: NodeId(crashed),
+                lost: Vec::new(),
+                to: Offset(left),
+                why: String::new(),
+            });
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(1, (1, 5)), ROT);
+        assert_eq!(verdict(1, (1, 6)), "Broken", "the record that the group needs was sound");
+        assert_eq!(verdict(1, (2, 5)), "Broken", "another log was cut");
+        assert_eq!(verdict(2, (2, 5)), "Broken", "the group does not read from that broker");
     }
 
     #[test]

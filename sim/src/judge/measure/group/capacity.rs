@@ -11,7 +11,9 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::{Lag, moves};
+use crate::checker::FinishedRun;
 use crate::checker::group::Group;
+use crate::checker::group::groups_progress::open_transactions;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::distribution::Distribution;
@@ -67,7 +69,9 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
     let planned = group.table.group.as_ref()?;
     let (start, end) = run.load();
     let mut records: BTreeMap<&TopicPartition, u64> = group.partitions.iter().map(|one| (one, 0)).collect();
-    for (_, send) in run.history.load_sends().filter(|(_, send)| send.intended < end) {
+    let hidden = if group.table.config.read_committed { run.history.uncommitted() } else { BTreeMap::new() };
+    let given = run.history.load_sends().filter(|(_, send)| hidden.get(&send.record) != Some(&true));
+    for (_, send) in given.filter(|(_, send)| send.intended < end) {
         if let Some(count) = send.acknowledged().and_then(|(partition, _)| records.get_mut(partition)) {
             *count += 1;
         }
@@ -129,12 +133,24 @@ pub(super) fn fell_behind(
     if uncommitted == 0 {
         return Some(0);
     }
-    let work = Lag::of_work(group, &run.view);
+    let work = Lag::waiting(group, &run.view, true);
     let last = work.steps.iter().take_while(|step| step.at <= end).last();
-    let waited = last.and_then(|step| step.oldest).map_or(Duration::ZERO, |since| end.since(since));
+    let Some(since) = last.and_then(|step| step.oldest) else { return Some(0) };
     let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
+    let offered = if is_overloaded { since } else { offered(group, &run.finished(plan), since) };
     // What came while a member works on its last poll is on its way.
-    Some(if waited < POLL_MAX { 0 } else { behind })
+    Some(if end.since(offered) < POLL_MAX { 0 } else { behind })
+}
+
+/// When brokers handed out at the latest what was there from a time on. They wait for `fetch.min.bytes`, and for the end of
+/// transactions that were open then.
+fn offered(group: &Group<'_>, run: &FinishedRun<'_>, since: Instant) -> Instant {
+    let config = &group.table.config;
+    let moment = Duration::from_nanos(1);
+    let open = open_transactions(group.table, run, (since, since.after(moment)), moment);
+    let stable =
+        open.map(|(one, timeout)| one.ended.unwrap_or(one.began.after(timeout))).max().unwrap_or(since);
+    if config.fetch_min_bytes > 1 { stable.after(config.fetch_max_wait) } else { stable }
 }
 
 /// Whether records wait in a partition of which the group has got none since the faults ended: it is not slow there, but still

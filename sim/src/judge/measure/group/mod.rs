@@ -12,7 +12,7 @@
 //! - It is **repeated** as often as its processing ended beyond the first time: what members write elsewhere is written again.
 //! - A record is **skipped** if the group has passed it and no member processed it, as `at-least-once-processing` finds it.
 //! - A **result** takes from the moment its record was to be written to the moment a reader is given what the group wrote for it.
-//! - **Lag** is what lies between the committed offsets and the high watermarks.
+//! - **Lag** is what lies between the committed offsets and the high watermarks, without the probes at the end.
 //! - A group **falls behind** by the records it has yet to process when the load ends, beyond those it had when the last fault was
 //!   over and every partition had an owner again: it cannot do the work in the time that the load gives it, even if it catches
 //!   up afterwards. If it is **overloaded**, they count from the start of the load: see [`capacity`].
@@ -42,6 +42,7 @@ use crate::checker::group::{Group, groups};
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::plan::Commit;
 
 /// The figures of one group, in one run or in many.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -72,7 +73,7 @@ pub struct GroupFigures {
     pub skipped: u64,
     /// The largest lag in records, and the oldest record that was waiting.
     pub max_lag: Option<(u64, Duration)>,
-    /// The lag at the end, in records; of many runs the largest.
+    /// The lag at the end, in records; with auto-commit without what is processed. Of many runs the largest.
     pub lag_at_end: Option<u64>,
     /// Records by which it fell behind with no fault left; `None` if faults, or the wait for dead members, lasted for most of the
     /// load. Of many runs the most.
@@ -233,14 +234,27 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     results::measure(group, &run.history, &mut figures.results);
     let lag = Lag::of(group, &run.view);
     figures.max_lag = lag.max(end);
-    figures.lag_at_end = lag.steps.last().map(|step| step.records);
+    let at_end = |lag: &Lag| lag.steps.last().map(|step| step.records);
+    figures.lag_at_end = at_end(&lag);
+    if group
+        .table
+        .group
+        .as_ref()
+        .is_some_and(|group| matches!(group.commit, Commit::Auto | Commit::AutoAsync))
+    {
+        // What is processed has been read, though its commit is not due yet.
+        figures.lag_at_end = figures.lag_at_end.min(at_end(&Lag::of_work(group, &run.view)));
+    }
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
     let still_waits =
         figures.fell_behind > Some(0) && overload.is_none() && capacity::still_waits(group, run);
     figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
+    // The load waits for a member that is restarting, and ends a moment after that has stopped.
     let is_not_why = still_waits
-        || deserted.last().is_some_and(|last| last.end == run.load().1)
+        || deserted
+            .last()
+            .is_some_and(|last| last.end == run.load().1 && last.length() >= Duration::from_secs(1))
         || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);
     figures.too_slow_for = if is_not_why { Some(0) } else { figures.lag_at_end.max(figures.fell_behind) };
     figures

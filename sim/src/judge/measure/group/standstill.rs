@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_reports::lasted;
 
 use super::GroupFigures;
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
-use crate::checker::group::groups_progress::{gaps, only_aborted, open_transaction, running};
+use crate::checker::group::groups_progress::{gaps, only_aborted, open_transactions, running};
 use crate::evidence::history::{Progress, TransactionEnd};
 use crate::judge::measure::Span;
 use crate::judge::measure::in_sync::steps;
@@ -150,7 +151,9 @@ pub(in crate::judge::measure) fn held_up_by_a_transaction(
     end: Instant,
 ) -> Option<(&'static str, Duration)> {
     let half = time.length() / 2;
-    let timeout = open_transaction(table, run, (time.start, time.end), half)?;
+    let mut open = open_transactions(table, run, (time.start, time.end), half);
+    let (_, timeout) =
+        open.find(|(one, _)| !matches!(one.end, TransactionEnd::Committed | TransactionEnd::Aborted(None)))?;
     let cause = ends_a_transaction(run, timeout);
     // What lasts to the end may have lasted longer.
     let fits = half <= cause.1 && (cause.1 <= time.length() * 2 || time.end >= end);
@@ -169,7 +172,12 @@ fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) 
         least: ("the brokers' min.insync.replicas", cluster.topic_defaults.min_insync_replicas),
         waits_for_all: true,
     };
-    offsets.decides(run.plan, run.view, time)
+    // A timeout that ended shortly before does not explain a much longer time.
+    let fits = |setting: &String| {
+        !setting.contains(".ms=")
+            || lasted(setting, u64::try_from(time.length().as_nanos()).unwrap_or(u64::MAX))
+    };
+    offsets.decides(run.plan, run.view, time).filter(fits)
 }
 
 /// The longest part of this time in which a partition belonged to a process that had died.

@@ -163,6 +163,14 @@ impl Diary {
         });
     }
 
+    /// Whether a record that the member was given is one of the probes that test recovery.
+    pub(super) fn is_probe(&self, delivery: usize) -> bool {
+        let history = self.load.history.borrow();
+        let given = history.members.get(self.life).and_then(|life| life.deliveries.get(delivery));
+        let sender = given.and_then(|given| history.producers.get(given.record?.producer as usize));
+        sender.is_some_and(|sender| sender.table.is_none())
+    }
+
     /// Positions were handed to the client to be committed; gives their places among the commits.
     pub(super) fn commits(&self, offsets: &Offsets) -> Range<usize> {
         let sent = self.load.handle.now();

@@ -307,7 +307,8 @@ impl Worker {
         for delivery in deliveries {
             let planned = self.work.at(self.rng.borrow_mut().unit());
             let time = planned * self.members.work_factor(&self.host);
-            if !time.is_zero() {
+            // Probes come to all partitions at once. As work they could exceed timeouts that the load never does.
+            if !time.is_zero() && !self.diary.is_probe(delivery) {
                 self.platform.clock().sleep(time).await;
             }
             self.diary.processed(delivery);
