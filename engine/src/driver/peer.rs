@@ -1,7 +1,8 @@
 //! Outgoing conversations: one task per process and lane, one call in flight, reconnecting when needed.
 //!
 //! A call that times out closes its connection, as Kafka's clients do: what comes back later on it could not be
-//! told from an answer to a later call. The shell retries nothing; the machine decides.
+//! told from an answer to a later call. The shell retries nothing; the machine decides. But no call is spent on a connection
+//! that the other side has closed since the last one, because it was idle or the process ended: Kafka's clients notice that, too.
 
 use std::cell::RefCell;
 use std::pin::pin;
@@ -23,6 +24,9 @@ use crate::wire::{self, Heading};
 
 /// The default of Kafka's `socket.connection.setup.timeout.ms`.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+
+/// Calls that follow each other sooner do not look whether their connection is still open: they are most of all calls.
+const RESTED: Duration = Duration::from_millis(10);
 
 /// A call to make.
 #[derive(Debug)]
@@ -97,8 +101,10 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
     let mut sent = BytesMut::new();
     let mut alarm = Alarm::new(platform.clock().clone());
     loop {
+        let since = platform.clock().now().mono;
         let mut call = peer.calls.receive().await;
-        if peer.disconnect.take() {
+        let has_rested = platform.clock().now().mono.since(since) >= RESTED;
+        if peer.disconnect.take() || has_rested && open.as_mut().is_some_and(is_closed::<P::Network>) {
             open = None;
         }
         let (token, deadline) = (call.token, call.deadline);
@@ -120,6 +126,11 @@ pub(super) async fn converse<P: Platform>(platform: P, peer: Peer, inbox: Mailbo
         };
         inbox.send(Mail::Input { input: Input::Reply { token, outcome }, bytes });
     }
+}
+
+/// Whether something has come that answers no call: the end of the stream, as a rule.
+fn is_closed<N: Network>(open: &mut Open<N::Stream>) -> bool {
+    receive_frame::<N>(&mut open.stream, &mut open.received).now_or_never().is_some()
 }
 
 async fn exchange<P: Platform>(
