@@ -380,7 +380,8 @@ pub const WORDS: &[Word] = &[
         also: &["longest outage"],
         meaning: "Time in which no write succeeded: from the first record that was to be sent after the last \
                   acknowledgement until the next acknowledgement. If sends fail, and the next one comes much later and gets \
-                  through, it ends with the last failure. A record without a key goes to another partition \
+                  through, it ends with the last failure, or when there is a leader again. \
+                  A record without a key goes to another partition \
                   while one has no leader; that one still has an outage.",
         kafka: "",
     },
@@ -538,7 +539,7 @@ pub const WORDS: &[Word] = &[
         also: &["recovery time"],
         meaning: "Recovery time: from the start of a fault until every partition it hit has acknowledged a \
                   record that was to be sent after that start. If writes stop later and for longer while the fault lasts, \
-                  it is that time. A record that comes long after the election counts only with its own wait.",
+                  it is that time. A record that comes when the partition is well again counts only with its own wait.",
         kafka: "",
     },
     Word {

@@ -1,8 +1,8 @@
 //! Outgoing conversations: one task per process and lane, one call in flight, reconnecting when needed.
 //!
 //! A call that times out closes its connection, as Kafka's clients do: what comes back later on it could not be
-//! told from an answer to a later call. The shell retries nothing; the machine decides. But no call is spent on a connection
-//! that the other side has closed since the last one, because it was idle or the process ended: Kafka's clients notice that, too.
+//! told from an answer to a later call. The shell retries nothing; the machine decides. But a call after a rest first looks whether the other
+//! side has closed the connection, because it was idle or the process ended: Kafka's clients notice that, too.
 
 use std::cell::RefCell;
 use std::pin::pin;

@@ -37,7 +37,7 @@ pub struct GroupFigures {
     pub max_lag: Option<u64>,
     /// The longest that a record waited to be committed by the group; absent if there was nothing to read.
     pub max_lag_age_ns: Option<u64>,
-    /// The largest lag at the end of a run, in records; with auto-commit without what is processed.
+    /// The largest lag at the end of a run, in records.
     pub lag_at_end: Option<u64>,
     /// Records by which the group fell behind during the load with no fault left, in the worst run; absent if faults lasted for most
     /// of it, and in older files.

@@ -873,3 +873,19 @@ fn a_broker_that_is_fenced_at_the_end_of_long_work_is_not_what_the_group_waited_
     let group = &artifact.variants[0].figures.groups[0];
     assert!(group.standstill_ns >= Some(100_000_000_000) && group.standstill_setting.is_none(), "{group:?}");
 }
+
+#[test]
+fn lag_counts_what_is_processed_and_not_committed() {
+    let artifact = quiet(1, ["", "commit = \"auto\"", r#""auto.commit.interval.ms" = 3600000"#], &[1]);
+    let figures = &artifact.variants[0].figures;
+    assert_eq!(figures.groups[0].lag_at_end, Some(figures.acked));
+}
+
+#[test]
+fn a_rest_after_a_failed_send_ends_no_outage_while_there_is_no_leader() {
+    let fault = r#"fault.k = { at = "20s", for = "30s", action = "crash", target = "leader(orders/0)" }"#;
+    let fails =
+        "\"30/m\"\nkeys = 5\nconfig = { \"delivery.timeout.ms\" = 200, \"request.timeout.ms\" = 100 }";
+    let artifact = quiet_but_for(fault, &[("5m", "60s"), ("\"20/m\"", fails)]);
+    assert_says(&setting_of_outage(&artifact), "broker.session.timeout.ms=9000");
+}

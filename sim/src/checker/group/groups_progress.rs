@@ -203,6 +203,9 @@ fn standstills(group: &Group<'_>, run: &FinishedRun<'_>) -> Vec<Standstill> {
 /// The last moment before each fault that came after more calm within a gap than recovery may take, by time.
 fn ends_of_long_calms(group: &Group<'_>, run: &FinishedRun<'_>, gap: &Gap) -> BTreeSet<Instant> {
     let recovery = run.plan.recovery_time();
+    if gap.until.since(gap.from) <= recovery {
+        return BTreeSet::new();
+    }
     let starts = run.faults.iter().filter_map(|fault| fault.began);
     let within = starts.filter(|began| gap.from.after(recovery) < *began && *began < gap.until);
     let ends = within.map(|began| Instant::from_nanos(began.as_nanos() - 1));

@@ -276,7 +276,7 @@ fn aborted(group: &Group<'_>) -> Offsets {
     let is_read = |name: &TopicPartition| {
         group.table.topics.contains(&name.topic) && (read_committed || history.compacted.contains(name))
     };
-    if !group.partitions.iter().any(is_read) {
+    if !read_committed && !history.compacted.iter().any(is_read) {
         return all;
     }
     let uncommitted = history.uncommitted();

@@ -64,7 +64,7 @@ pub(crate) struct Group<'a> {
     pub(crate) partitions: Vec<TopicPartition>,
     /// Worked out when it is first needed, and shared with views of single partitions.
     deliveries: Rc<OnceCell<Deliveries>>,
-    /// The same.
+    /// Worked out and shared in the same way.
     aborted: Rc<OnceCell<lag::Offsets>>,
     history: &'a History,
 }

@@ -1,12 +1,12 @@
-//! A group that waited for the end of a transaction before a later fault. The other rules find their proof at the end of the run: the
-//! transaction is still open, or its offsets are still undecided. A later fault may end it, as the restart of its producer does. Then it
+//! A group that waited for the end of a transaction until a fault came. The other rules find their proof at the end of the run: the
+//! transaction is still open, or its offsets are still undecided. A fault may end it, as the restart of its producer does. Then it
 //! is proof enough that the end may have been lost by that time.
 
 use std::collections::BTreeSet;
 
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::group::{lost_end, not_past_an_open_transaction};
 use super::transaction::left_open_unverified;
@@ -15,14 +15,20 @@ use crate::checker::FinishedRun;
 use crate::evidence::view::What;
 use crate::scenario::plan::ConsumerPlan;
 
+/// A standstill is judged just before a fault, or ends with the process that the fault takes.
+const MOMENT: Duration = Duration::from_millis(10);
+
 impl FinishedRun<'_> {
-    /// Excuses that a group stands still until then, if a fault that does more than slow something came afterwards.
+    /// Excuses that a group stands still until then, if a fault that does more than slow something came in that moment.
     pub(in crate::checker) fn transaction_hung_before_a_later_fault(
         &self,
         table: &ConsumerPlan,
         until: Instant,
     ) -> Option<Excuse> {
-        let mut later = self.faults.iter().filter(|fault| fault.began >= Some(until));
+        let mut later = self
+            .faults
+            .iter()
+            .filter(|fault| fault.began.is_some_and(|began| (until..=until.after(MOMENT)).contains(&began)));
         later
             .find(|fault| fault.planned(self.plan).is_some_and(|(_, strike)| !strike.action.only_slows()))?;
         lost_end(self, table, until).or_else(|| self.input_may_hang(table, until))
@@ -107,6 +113,7 @@ mod tests {
         let (early, late) = ((2_000, 3_000), (58_000, 59_000));
         assert_eq!(verdict(true, false, late), "transaction.partition.verification.enable=false");
         assert_eq!(verdict(true, false, early), "Broken", "it would still be open");
+        assert_eq!(verdict(true, false, (61_000, 62_000)), "Broken", "the fault came after its end");
         assert_eq!(verdict(true, true, late), "Broken", "nothing lets it hang");
         assert_eq!(verdict(false, false, late), "Broken", "the group reads everything");
     }

@@ -3,7 +3,7 @@
 //! An outage begins with the first send that was wanted after the last acknowledgement, and ends with the next
 //! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
 //! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
-//! send gets through, the outage ends with the failure: nothing shows how much longer it lasted. A client does not wait
+//! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted. A client does not wait
 //! while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
 //! partition of its topic. One without a key goes elsewhere while a partition has no leader: that partition was wanted all the
 //! same, for as long as it has none. What a client keeps back is no partition's fault: records that linger for others, and those that wait
@@ -30,7 +30,7 @@ use crate::scenario::Plan;
 /// Outages shorter than this are not kept: they are latency.
 const KEPT_MIN: Duration = Duration::from_millis(100);
 
-/// So long without a send after a failure is a rest, and no usual pause between two records.
+/// So long without a send after a failure is a rest.
 const REST_MIN: Duration = Duration::from_secs(1);
 
 /// When somebody could not write.
@@ -62,7 +62,7 @@ impl Observed {
                 self.last_answer = self.last_answer.max(send.completed.or_else(|| Some(run.end())));
             }
             self.wanted.push(*span);
-            if let Some(failed) = failed {
+            if let Some(failed) = failed.filter(|_| *span == lasting(span.start)) {
                 let last = self.failed.entry(span.start).or_insert(failed);
                 *last = failed.max(*last);
             }
@@ -317,6 +317,11 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
         }
         for (wanted, send) in homeless.get(&partition.topic).into_iter().flatten() {
             observed.note(wanted, send, run, load);
+        }
+        // What has failed for want of a leader would have failed until there was one, however long its client rests.
+        for gap in leaderless.get(partition).into_iter().flatten() {
+            let first = observed.failed.range(gap.start..).next().filter(|(start, _)| **start < gap.end);
+            observed.wanted.extend(first.map(|(start, _)| Span { start: *start, end: gap.end }));
         }
     }
     let partitions = partitions.into_iter().map(|(name, found)| (name, found.until_answered(load))).collect();

@@ -76,7 +76,7 @@ impl FinishedRun<'_> {
         };
         // After a restart a leader may know a lower high watermark than there was.
         let has_all = state.legitimate_leader().is_some_and(|(_, it)| it.high_watermark <= place.position);
-        // Of an earlier leader neither is known any more.
+        // Both go by the last leader, so they say nothing about a time before its election.
         let is_held_back = has_all
             || self.needs_high_watermark_to_move(group.table, name)
             || self.has_changed_since(name, at);
@@ -108,6 +108,17 @@ impl FinishedRun<'_> {
             let mut cuts = state.cuts.iter().filter(|cut| cut.broker == broker && at <= cut.at);
             !state.replicas.contains_key(&broker) || cuts.any(|cut| cut.to <= offset)
         })
+    }
+
+    /// The same for the next batch of a follower that was behind at that time.
+    fn lost_what_followers_needed(&self, name: &TopicPartition, leader: NodeId, at: Instant) -> bool {
+        let Some(state) = self.partition(name) else { return false };
+        let end = |broker: NodeId| {
+            let last = state.appends.iter().rfind(|it| it.broker == broker && it.at <= at);
+            last.map_or(Offset::ZERO, |it| it.batch.last.next())
+        };
+        let mut ends = state.replicas.keys().map(|broker| end(*broker));
+        ends.any(|needed| needed < end(leader) && self.lost_since(name, leader, needed, at))
     }
 
     /// Whether a partition has had an election since a time.
@@ -179,7 +190,7 @@ impl FinishedRun<'_> {
         let replicas = self.partition(log).into_iter().flat_map(|state| &state.replicas);
         let mut ends = replicas.filter(|(broker, _)| Some(**broker) != led_by).map(|(_, it)| it.end());
         let is_stuck = is_told
-            || led_by.is_some_and(|leader| self.lost_since(log, leader, Offset(i64::MAX), at))
+            || led_by.is_some_and(|leader| self.lost_what_followers_needed(log, leader, at))
             || ends
                 .any(|end| self.misplaced(log, end).or_else(|| self.misplaced(log, end.plus(-1))).is_some());
         let copies = in_sync.iter().filter(|broker| !dropped.contains(broker)).count();

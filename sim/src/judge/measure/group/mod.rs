@@ -73,13 +73,14 @@ pub struct GroupFigures {
     pub skipped: u64,
     /// The largest lag in records, and the oldest record that was waiting.
     pub max_lag: Option<(u64, Duration)>,
-    /// The lag at the end, in records; with auto-commit without what is processed. Of many runs the largest.
+    /// The lag at the end, in records; of many runs the largest.
     pub lag_at_end: Option<u64>,
     /// Records by which it fell behind with no fault left; `None` if faults, or the wait for dead members, lasted for most of the
     /// load. Of many runs the most.
     #[serde(default)]
     pub fell_behind: Option<u64>,
-    /// The larger of the two, or 0 if its speed is not why: no member is left, or all that waits was aborted.
+    /// The larger of the two, or 0 if its speed is not why: no member is left, or all that waits was aborted. What
+    /// is processed and only waits for auto-commit does not count.
     #[serde(default)]
     pub too_slow_for: Option<u64>,
     /// The longest time of the load in which no member's process ran.
@@ -236,6 +237,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     figures.max_lag = lag.max(end);
     let at_end = |lag: &Lag| lag.steps.last().map(|step| step.records);
     figures.lag_at_end = at_end(&lag);
+    let mut unread = figures.lag_at_end;
     if group
         .table
         .group
@@ -243,7 +245,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
         .is_some_and(|group| matches!(group.commit, Commit::Auto | Commit::AutoAsync))
     {
         // What is processed has been read, though its commit is not due yet.
-        figures.lag_at_end = figures.lag_at_end.min(at_end(&Lag::of_work(group, &run.view)));
+        unread = unread.min(at_end(&Lag::of_work(group, &run.view)));
     }
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
@@ -256,7 +258,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
             .last()
             .is_some_and(|last| last.end == run.load().1 && last.length() >= Duration::from_secs(1))
         || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);
-    figures.too_slow_for = if is_not_why { Some(0) } else { figures.lag_at_end.max(figures.fell_behind) };
+    figures.too_slow_for = if is_not_why { Some(0) } else { unread.max(figures.fell_behind) };
     figures
 }
 
