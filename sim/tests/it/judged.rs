@@ -886,6 +886,9 @@ fn a_rest_after_a_failed_send_ends_no_outage_while_there_is_no_leader() {
     let fault = r#"fault.k = { at = "20s", for = "30s", action = "crash", target = "leader(orders/0)" }"#;
     let fails =
         "\"30/m\"\nkeys = 5\nconfig = { \"delivery.timeout.ms\" = 200, \"request.timeout.ms\" = 100 }";
-    let artifact = quiet_but_for(fault, &[("5m", "60s"), ("\"20/m\"", fails)]);
+    let fault = format!("{fault}\n[topic.orders]");
+    // In this seed the last send fails some seconds before the election.
+    let artifact =
+        judged("quiet.toml", &[("[topic.orders]", &fault), ("5m", "60s"), ("\"20/m\"", fails)], &[12]);
     assert_says(&setting_of_outage(&artifact), "broker.session.timeout.ms=9000");
 }

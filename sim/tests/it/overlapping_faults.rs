@@ -116,15 +116,19 @@ fn a_fault_that_stops_writes_at_once_comes_before_a_broker_that_leaves_the_isr_m
 
 #[test]
 fn partitions_that_nobody_writes_to_again_are_not_away_for_ever() {
-    let crash = r#"at = "8s", for = "15s", action = "crash", target = "broker 1""#;
-    let rto = |acks: &str| {
+    let rto = |acks: &str, crash: &str| {
         let measured =
             measured_with(acks, SIX_PARTITIONS, crash, &format!(r#"at = "1s", for = "1ms", {IDLE_CUT}"#));
         assert!(measured.recoveries[0].new_leader.is_some());
         measured.rto("cause").map(|rto| rto.as_secs())
     };
-    assert_eq!(rto("1"), None);
-    assert_eq!(rto("all"), Some(8), "writes to another partition wait for the broker as a follower");
+    assert_eq!(rto("1", r#"at = "12s", for = "11s", action = "crash", target = "broker 2""#), None);
+    let follower = r#"at = "8s", for = "15s", action = "crash", target = "broker 1""#;
+    assert_eq!(
+        rto("all", follower),
+        Some(8),
+        "writes to another partition wait for the broker as a follower"
+    );
 }
 
 #[test]

@@ -232,7 +232,7 @@ impl Lag {
     }
 }
 
-/// The markers of each partition, without those in whose place a later leader has put a record.
+/// The markers of each partition, without those in whose place a later leader has put a record before they were readable.
 fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
     let mut all: BTreeMap<&TopicPartition, Markers> = BTreeMap::new();
     for happening in &view.happenings {
@@ -249,7 +249,9 @@ fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
         {
             let older = markers.range(batch.base..=batch.last).filter(|(_, epoch)| **epoch < batch.epoch);
             let replaced: Vec<Offset> = older.map(|(at, _)| *at).collect();
-            for at in replaced {
+            let readable = view.partitions.get(*partition).map_or(&[][..], |state| &state.readable);
+            let was_given_up = |at: &Offset| readable.windows(2).any(|two| (two[1].1..two[0].1).contains(at));
+            for at in replaced.into_iter().filter(|at| !was_given_up(at)) {
                 markers.remove(&at);
             }
         }
@@ -268,8 +270,8 @@ fn probes(group: &Group<'_>) -> Offsets {
     all
 }
 
-/// The aborted records that a group is not given: all if it reads only committed ones, or else those that compaction has removed. Where
-/// the final read found a record, that one counts: the offset may have been another's before.
+/// The aborted records that a group is not given: all if it reads only committed ones, or else those that compaction has removed. An
+/// offset stays among them if the log is lost and another record takes it: until then nothing waited there.
 fn aborted(group: &Group<'_>) -> Offsets {
     let mut all = Offsets::new();
     let (history, read_committed) = (group.history, group.table.config.read_committed);
@@ -294,7 +296,8 @@ fn aborted(group: &Group<'_>) -> Offsets {
                 Some(is_certain) if read_committed && (*is_certain || is_shown() == Some(false)) => {
                     own.insert(*offset)
                 }
-                _ => own.remove(offset),
+                Some(_) if !read_committed => own.remove(offset),
+                _ => false,
             };
         }
     }
