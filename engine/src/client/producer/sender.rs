@@ -285,18 +285,19 @@ impl<P: Platform> Sender<'_, P> {
             let (error, promise) = match self.shared.place(state, blocked) {
                 Placed::Done { .. } => continue,
                 Placed::Blocked(blocked, Obstacle::Refused(error)) => (error, blocked.promise),
-                Placed::Blocked(blocked, _) if blocked.deadline <= now => {
-                    (ClientError::Blocked(self.shared.config.max_block), blocked.promise)
-                }
                 Placed::Blocked(blocked, obstacle) => {
                     let deadline = blocked.deadline;
                     let out_of_memory = matches!(obstacle, Obstacle::Memory);
-                    if !out_of_memory {
+                    // Also for one that may not wait at all (`max.block.ms=0`): the next ones need the metadata.
+                    if !out_of_memory && (now < deadline || self.shared.config.max_block.is_zero()) {
                         self.shared.cluster.want(&blocked.topic);
                         self.shared.cluster.request_update();
                     }
-                    state.blocked.push_front(*blocked);
-                    return (out_of_memory, Some(deadline));
+                    if now < deadline {
+                        state.blocked.push_front(*blocked);
+                        return (out_of_memory, Some(deadline));
+                    }
+                    (ClientError::Blocked(self.shared.config.max_block), blocked.promise)
                 }
             };
             state.fail_transaction(&error);

@@ -257,6 +257,21 @@ fn a_record_without_a_topic_to_go_to_fails_after_max_block() {
 }
 
 #[test]
+fn a_producer_that_may_not_wait_fails_only_until_it_has_metadata() {
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, codes([]));
+    let producer = start(&cluster, &[("max.block.ms", "0")]);
+    let platform = cluster.platform.clone();
+    let (first, later) = cluster.platform.run(async move {
+        let first = producer.send(record("a")).await;
+        platform.sleep(millis(500)).await;
+        (first, producer.send(record("b")).await)
+    });
+    assert_eq!(first, Outcome::Failed(ClientError::Blocked(millis(0))));
+    assert!(matches!(later, Outcome::Ok(_)), "{later:?}");
+}
+
+#[test]
 fn a_full_buffer_holds_records_back_until_batches_are_done() {
     let cluster = TestCluster::new(&[1]);
     let held = Rc::new(Cell::new(true));
