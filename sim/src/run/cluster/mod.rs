@@ -51,6 +51,12 @@ const PIECE: Duration = Duration::from_secs(10);
 /// Makes the work of a client process, on every boot anew.
 pub type ClientProcess = Rc<dyn Fn(SimPlatform) -> Pin<Box<dyn Future<Output = ()>>>>;
 
+/// Whether a host is named after a table, with a number.
+fn is_client_of(table: &str, host: &str) -> bool {
+    let number = host.strip_prefix(table).and_then(|rest| rest.strip_prefix('-'));
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
 /// A running cluster.
 pub struct Cluster {
     simulation: Simulation,
@@ -75,7 +81,7 @@ pub struct Cluster {
     members: Members,
     /// Hosts of members that no fault has added yet.
     late_clients: BTreeSet<String>,
-    /// Members whose process has ended and whose hosts still count as up.
+    /// Clients whose process has ended and whose hosts still count as up.
     ended: Rc<RefCell<Vec<String>>>,
 }
 
@@ -185,25 +191,32 @@ impl Cluster {
         let Some(process) = self.client_processes.get(name) else { return };
         self.members.started(name);
         let work = process(self.simulation.platform(host));
-        if !self.is_member(name) {
+        let is_producer = self.is_producer(name);
+        if !is_producer && !self.is_member(name) {
             return self.simulation.spawn(host, "client", work);
         }
+        let members = self.members.clone();
         let (ended, handle, name) = (self.ended.clone(), self.handle(), name.to_owned());
         self.simulation.spawn(host, "client", async move {
             work.await;
+            if is_producer {
+                // Its process stays when it has sent its last record.
+                members.leave_asked(&name).await;
+            }
             ended.borrow_mut().push(name);
             handle.request_attention();
         });
     }
 
+    /// Whether a client of a producer's table runs on the host.
+    fn is_producer(&self, name: &str) -> bool {
+        self.plan.producers.iter().any(|producer| is_client_of(&producer.name, name))
+    }
+
     /// Whether a member of a group runs on the host.
     fn is_member(&self, name: &str) -> bool {
-        let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
-        let number = |consumer: &ConsumerPlan| {
-            let rest = name.strip_prefix(consumer.name.as_str()).and_then(|rest| rest.strip_prefix('-'));
-            rest.is_some_and(|number| number.parse::<u32>().is_ok())
-        };
-        groups.into_iter().any(number) && self.clients.contains_key(name)
+        let mut groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
+        groups.any(|consumer| is_client_of(&consumer.name, name)) && self.clients.contains_key(name)
     }
 
     /// Lets time pass in pieces: whoever interrupts the process does not wait for an hour in which nothing happens.
@@ -236,8 +249,8 @@ impl Cluster {
                 self.note(Some(node), What::Stopped);
             }
         }
-        for member in self.ended.take() {
-            self.simulation.exit(self.client(&member));
+        for client in self.ended.take() {
+            self.simulation.exit(self.client(&client));
         }
         if due.is_empty() { paused } else { Paused::Attention }
     }

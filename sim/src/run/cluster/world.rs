@@ -64,7 +64,7 @@ pub trait World {
     /// The process dies; its machine lives.
     fn crash(&mut self, host: &Host);
     /// The process is asked to stop in good order; it may take its time. A member of a group leaves it, unless it is
-    /// static; a client without a group has nobody to say goodbye to and dies.
+    /// static; a producer sends what it has; a consumer without a group has nobody to say goodbye to and dies.
     fn stop(&mut self, host: &Host);
     /// True while the process of the machine runs, or is paused.
     fn is_up(&self, host: &Host) -> bool;
@@ -180,7 +180,9 @@ impl World for Cluster {
                     shutdown.request(STOP_PATIENCE);
                 }
             }
-            Host::Client(name) if self.is_member(name) => self.members.ask_to_leave(name),
+            Host::Client(name) if self.is_member(name) || self.is_producer(name) => {
+                self.members.ask_to_leave(name);
+            }
             Host::Client(_) => self.crash(host),
         }
     }

@@ -3,6 +3,7 @@
 //! A member is known by the name of its host (`billing-0`). Faults set; the workload obeys: it multiplies the time it
 //! works on a record by [`Members::work_factor`], and when [`Members::leave_asked`] is ready it closes its consumer (a
 //! static member stays in the group, as in Kafka) and lets its process end. Nothing here starts or stops a process.
+//! A producer is asked to end in the same way.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -50,7 +51,11 @@ impl Members {
     pub async fn leave_asked(&self, host: &str) {
         poll_fn(|context| {
             let mut state = self.0.borrow_mut();
-            let member = state.members.entry(host.to_owned()).or_default();
+            // A producer asks with every record: the name is copied once.
+            let member = match state.members.get_mut(host) {
+                Some(member) => member,
+                None => state.members.entry(host.to_owned()).or_default(),
+            };
             if member.leaves {
                 return Poll::Ready(());
             }

@@ -1,9 +1,12 @@
 //! Producing clients: Poisson arrivals at the plan's rate, each send written down with its outcome.
-
-use std::rc::Rc;
+//!
+//! One that is asked to stop does what an application does: it takes no more records, ends its transaction, and closes its client,
+//! which sends what it has.
 
 use std::pin::pin;
+use std::rc::Rc;
 
+use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use futures_util::{FutureExt, select_biased};
 use tribunal_engine::client::{
@@ -15,9 +18,9 @@ use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant, Now};
 
-use super::Load;
 use super::keys::KeyChoice;
 use super::transactions::{Draft, Placed, RESTART};
+use super::{Load, Members};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome, WAITED};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
@@ -27,6 +30,8 @@ use crate::scenario::plan::{ProducerPlan, TransactionPlan, config_of_writer};
 /// What a client does, the same after each of its boots.
 struct Client {
     load: Load,
+    /// Tells when it is to stop.
+    members: Members,
     kind: ProducerPlan,
     config: ProducerConfig,
     keys: KeyChoice,
@@ -58,6 +63,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Prod
     let info = ProducerInfo { name: name.clone(), table: Some(kind.name.clone()), acks: kind.config.acks };
     let client = Rc::new(Client {
         load: load.clone(),
+        members: cluster.members().clone(),
         kind: kind.clone(),
         config: config_of_writer(&kind.config, number, kind.transaction.is_some_and(|one| one.shares_id)),
         keys: KeyChoice::new(kind.keys),
@@ -89,24 +95,41 @@ impl Client {
         let producer = Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, config, stream);
         let mut sends = FuturesUnordered::new();
         let mut next = self.load.handle.now().after(self.gap());
-        loop {
-            if next >= self.load.stop_at.get() {
-                break;
-            }
-            let mut alarm = std::pin::pin!(platform.clock().sleep(next.since(self.load.handle.now())).fuse());
-            loop {
-                select_biased! {
-                    // Answers first: with a backlog it is always time for the next record.
-                    (record, outcome) = sends.select_next_some() => self.load.completed(record, outcome),
-                    () = alarm => break,
-                }
-            }
+        while next < self.load.stop_at.get() && self.comes_to(next, &platform, &mut sends).await {
             let (record, wanted, placed) = self.draft(platform.clock().now(), next);
             sends.push(told(record, producer.send_placed(wanted, placed)));
             next = next.after(self.gap());
         }
-        while let Some((record, outcome)) = sends.next().await {
-            self.load.completed(record, outcome);
+        let flush = async {
+            self.members.leave_asked(&self.name).await;
+            producer.flush().await;
+        };
+        let answers = async {
+            while let Some((record, outcome)) = sends.next().await {
+                self.load.completed(record, outcome);
+            }
+        };
+        if let Either::Right(((), answers)) = select(pin!(answers), pin!(flush)).await {
+            answers.await;
+        }
+    }
+
+    /// Waits for the time of the next record, and writes down the answers meanwhile. False if it is asked to stop before.
+    async fn comes_to<F: Future<Output = (RecordId, SendOutcome)>>(
+        &self,
+        next: Instant,
+        platform: &SimPlatform,
+        sends: &mut FuturesUnordered<F>,
+    ) -> bool {
+        let mut alarm = pin!(platform.clock().sleep(next.since(self.load.handle.now())).fuse());
+        let mut asked = pin!(self.members.leave_asked(&self.name).fuse());
+        loop {
+            select_biased! {
+                // Answers first: with a backlog it is always time for the next record.
+                (record, outcome) = sends.select_next_some() => self.load.completed(record, outcome),
+                () = asked => return false,
+                () = alarm => return true,
+            }
         }
     }
 
@@ -120,7 +143,9 @@ impl Client {
     /// what is asked for: that ends some time after the load.
     fn goes_on(&self, next: Instant) -> bool {
         let stop = self.load.stop_at.get();
-        next < stop && self.load.handle.now() < stop.after(self.backlog)
+        next < stop
+            && self.load.handle.now() < stop.after(self.backlog)
+            && !self.members.must_leave(&self.name)
     }
 
     /// Writes one transaction after the other. A producer that has lost its name is started again after a while.
@@ -149,7 +174,10 @@ impl Client {
     ) -> Instant {
         let id = self.config.transactional_id.clone().unwrap_or_default();
         while self.goes_on(next) {
-            platform.clock().sleep(next.since(self.load.handle.now())).await;
+            let due = platform.clock().sleep(next.since(self.load.handle.now()));
+            if let Either::Left(_) = select(pin!(self.members.leave_asked(&self.name)), pin!(due)).await {
+                break;
+            }
             let transaction = match producer.begin().await {
                 Ok(transaction) => transaction,
                 Err(BeginError::Lost(_)) => return next,
@@ -178,18 +206,9 @@ impl Client {
         let wait = plan.wait.at(self.rng.borrow_mut().unit());
         let mut sends = FuturesUnordered::new();
         for place in 0..records {
-            if place > 0 {
-                let wait = next.since(self.load.handle.now());
-                let mut alarm = pin!(platform.clock().sleep(wait).fuse());
-                loop {
-                    select_biased! {
-                        // Answers first: with a backlog it is always time for the next record.
-                        (record, outcome) = sends.select_next_some() => self.load.completed(record, outcome),
-                        () = alarm => break,
-                    }
-                }
-            }
-            if next >= self.load.stop_at.get() {
+            if place > 0 && !self.comes_to(next, platform, &mut sends).await
+                || next >= self.load.stop_at.get()
+            {
                 break;
             }
             let (record, wanted, placed) = self.draft(platform.clock().now(), next);
