@@ -236,16 +236,29 @@ def calm_down(draw, cluster, tables):
         writer["rate"] = f"{int(writer['rate'].removesuffix('/s')) // 5}/s"
 
 
-def interrupt(draw, tables, clients):
+def interrupt(draw, tables, clients, when):
     """Adds faults at the end of the calm. They may end a standstill, and remove what shows why there was one."""
     brokers = [LEADER, "all-brokers", "all-controllers"] + ["coordinator(billing)"] * ("billing" in tables["consumer"])
     for index in range(draw.randint(0, 2)):
         stops = {"action": draw.choice(["crash", "power-loss", "restart"]), "target": draw.choice(brokers + clients)}
         loses = {"action": draw.choice(["replace-disk", "delete-files"]), "target": draw.choice([LEADER, "all-brokers"])}
-        tables["fault"][f"late{index}"] = {"at": "70s..78s", "for": "2s", "optional": True} | draw.choice([stops, stops, loses])
+        tables["fault"][f"late{index}"] = {"at": when, "for": "2s", "optional": True} | draw.choice([stops, stops, loses])
 
 
-def scenario(number, load, duration, wide, calm):
+def thin_out(draw, tables):
+    """Leaves a few records a minute and fewer faults: a single record, marker or abort is then all that a group has ahead."""
+    for writer in tables["producer"].values():
+        writer["rate"] = f"{draw.choice([2, 6, 20])}/m"
+        if "transaction" in writer:
+            writer["transaction"] |= {"abort": draw.choice(["20%", "80%"]), "records": draw.choice([1, "1..3"])}
+            writer["config"]["transaction.timeout.ms"] = draw.choice([3000, 60000])
+    # Others may be timed by the first.
+    tables["fault"] = {name: one for name, one in tables["fault"].items() if name == "f0" or draw.random() >= 0.4}
+    if "billing" in tables["consumer"] and draw.random() < 0.5:
+        tables["consumer"]["billing"]["config"]["isolation.level"] = "read_committed"
+
+
+def scenario(number, load, duration, wide, calm, sparse):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -272,7 +285,9 @@ def scenario(number, load, duration, wide, calm):
         widen(draw, cluster, tables, clients)
     if calm:
         calm_down(draw, cluster, tables)
-        interrupt(draw, tables, clients)
+        interrupt(draw, tables, clients, "120s..200s" if sparse else "70s..78s")
+    if sparse:
+        thin_out(draw, tables)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -300,16 +315,17 @@ def main():
     parser.add_argument("last", type=int, help="number of the last one")
     parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
     parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
-    parser.add_argument("--duration", help="time under load (default: 10s, with --calm 90s)")
+    parser.add_argument("--duration", help="time under load (default: 10s, with --calm 90s, with --sparse 5m)")
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
     parser.add_argument("--calm", action="store_true", help="end the faults after 10s, go on under a light load, and perhaps add some after 70s")
+    parser.add_argument("--sparse", action="store_true", help="like --calm, but with a few records a minute")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
     for program in filter(None, [asked.tribunal, asked.same_as]):
         if not shutil.which(program):
             parser.error(f"there is no program {program}")
-    duration = asked.duration or ("90s" if asked.calm else "10s")
+    duration = asked.duration or ("5m" if asked.sparse else "90s" if asked.calm else "10s")
     asked.out.mkdir(parents=True, exist_ok=True)
 
     def run(program, file, out):
@@ -322,12 +338,12 @@ def main():
 
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
-        file.write_text(scenario(number, asked.load, duration, asked.wide, asked.calm))
+        file.write_text(scenario(number, asked.load, duration, asked.wide, asked.calm or asked.sparse, asked.sparse))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"
-        # 3 is a run that was too short to decide.
-        if ended.returncode not in (0, 3):
+        # 3 is a run that was too short to decide, 4 one that tested nothing: with a few records all of them may fail.
+        if ended.returncode not in (0, 3, 4 if asked.sparse else 0):
             headline = ended.stdout.split("\n\n")[1:2] or [ended.stderr]
             return f"{file}: exit code {ended.returncode}\n{headline[0]}"
         return None
