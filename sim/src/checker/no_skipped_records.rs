@@ -5,7 +5,7 @@
 //! without a break (`kafka.md` 1.7): where it begins is another guarantee's business.
 //!
 //! Why not stricter: offsets need not be dense, so a jump counts only if a record is known to lie in between. A
-//! position that was set anew (`auto.offset.reset`) may jump, but what retention took from a reader without a group counts.
+//! position that was set anew (`auto.offset.reset`) may jump, but what retention took from a reader counts.
 //! A member may jump, too, that does not know yet that another one has its
 //! partition: after an aborted transaction it goes on where its group is. Reading starts where the reader first reads: what
 //! lies below was never asked for. Going back is not skipping. Records above the last read are merely late.
@@ -23,7 +23,7 @@ use tribunal_engine::time::Instant;
 use super::found::Found;
 use super::rule::compaction;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId};
+use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId, TransactionEnd};
 use crate::evidence::view::holds;
 use crate::scenario::Guarantee;
 
@@ -73,9 +73,10 @@ impl Checker for NoSkippedRecords {
                     if !skipped.is_empty() {
                         found.add(|| violation(walk.name, partition, before, step, &skipped));
                     }
-                } else if walk.group.is_none()
-                    && walk.was_reset(before, step)
-                    && let Some((first, _)) = deleted(run, partition, before.offset.next()..step.offset)
+                } else if walk.was_reset(before, step)
+                    && !walk.group_went_on(run, partition, before, step)
+                    && let Some((first, _)) =
+                        deleted(run, partition, before.offset.next()..step.offset, is_committed)
                 {
                     let text = format!(
                         "reader {} went from offset {} to {} of {partition}: records in between had been deleted",
@@ -93,7 +94,7 @@ impl Checker for NoSkippedRecords {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
-        let by_retention = deleted(run, partition, offset..offset.next()).map(|(_, excuse)| excuse);
+        let by_retention = deleted(run, partition, offset..offset.next(), false).map(|(_, excuse)| excuse);
         // The record that the reader jumped to, or the one that the final read has in between.
         let is_meant = |got, at: Option<Instant>| {
             if at.is_some() { at == violation.at && got > offset } else { got == offset }
@@ -137,16 +138,19 @@ fn was_another(
     Some(then.batch.epoch != state.legitimate_leader()?.1.batch_at(offset)?.epoch)
 }
 
-/// A record among these that retention took, and the setting.
+/// A record among these that retention took, and the setting. Who reads committed records only has not missed any other.
 fn deleted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
     offsets: Range<Offset>,
+    read_committed: bool,
 ) -> Option<(Offset, Excuse)> {
     run.history.load_sends().find_map(|(_, send)| {
         let (own, offset) = send.acknowledged()?;
         let offset = offset.filter(|offset| own == partition && offsets.contains(offset))?;
-        Some((offset, run.retention(partition, offset, send)?))
+        let counts =
+            || run.transaction_of(send.record).is_none_or(|(_, one)| one.end == TransactionEnd::Committed);
+        Some((offset, (!read_committed || counts()).then(|| run.retention(partition, offset, send))??))
     })
 }
 

@@ -91,8 +91,12 @@ impl Checker for AtLeastOnceProcessing {
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
-        match run.history.final_reads.values().all(Vec::is_empty) {
-            true => run.unread(),
+        if run.history.final_reads.values().all(Vec::is_empty) {
+            return run.unread();
+        }
+        let mut deliveries = run.history.members.iter().flat_map(|life| &life.deliveries);
+        match deliveries.any(|one| one.processed.is_some()) {
+            true => "no record that a group had passed was left at the end".to_owned(),
             false => "no group processed or committed anything".to_owned(),
         }
     }

@@ -7,7 +7,8 @@
 //! - the partition of `__consumer_offsets` that holds the group had no leader for longer than a failover takes, because
 //!   it has fewer copies than there are brokers;
 //! - a member worked longer on what one poll gave it than `max.poll.interval.ms`: it loses its partitions, its commit is
-//!   refused, and the next owner begins where it began. Time in which a fault held it up is no work;
+//!   refused, and the next owner begins where it began. Time in which a fault held it up is no work. Who commits before
+//!   processing gets further all the same, unless one poll takes longer than a group may take to recover;
 //! - its members write results in transactions that are open longer than `transaction.timeout.ms`;
 //! - it reads committed records only, and a producer kept a transaction open for longer than a group may take to recover;
 //! - it has no committed offset, and `auto.offset.reset=none` says not where to begin;
@@ -18,23 +19,17 @@
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
 //! fast it has to catch up. That is measured as its lag. So a standstill is judged at its end, and before each fault that follows a long calm.
 
-use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use tribunal_engine::config::OffsetReset;
-use tribunal_engine::id::{TopicName, TopicPartition};
-use tribunal_engine::offset::Offset;
-use tribunal_engine::time::{Duration, Instant};
+use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
+use super::gaps::{Gap, gaps, steps};
+use super::hindrance::{calm, reason};
 use super::lag::Lag;
-use super::rebalance_ends::{Absence, absences};
 use super::{Group, groups};
-use crate::evidence::fault::FaultRecord;
-use crate::evidence::history::{CommitOutcome, MemberLife, Progress, Transaction, TransactionEnd};
-use crate::evidence::view::ClusterView;
-use crate::scenario::plan::{Action, Commit, ConsumerPlan};
+use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
@@ -68,10 +63,10 @@ impl Checker for GroupsProgress {
         let mut found = Found::default();
         for group in groups(run.plan, run.history, run.view) {
             checked += steps(&group).len() as u64;
-            for standstill in standstills(&group, run)
-                .into_iter()
-                .chain(never_taken(&group, run).or_else(|| given_up(&group, run)))
-            {
+            let lag = Lag::waiting(&group, false);
+            let left = lag.at(run.end);
+            let for_good = never_taken(&group, run, left).or_else(|| given_up(&group, run, left));
+            for standstill in standstills(&group, run, &lag).into_iter().chain(for_good) {
                 checked += 1;
                 found.add(|| violation(standstill));
             }
@@ -107,79 +102,10 @@ impl Checker for GroupsProgress {
     }
 }
 
-/// When a group got further, by time.
-fn steps(group: &Group<'_>) -> Vec<Instant> {
-    let mut steps = Vec::new();
-    let commits = group.table.group.as_ref().is_some_and(|group| group.commit != Commit::Never);
-    if commits {
-        let mut last: BTreeMap<&TopicPartition, Offset> = BTreeMap::new();
-        for commit in group.view.into_iter().flat_map(|view| &view.commits) {
-            // A group that went back, with a log that lost records, gets further from there.
-            let before = last.insert(&commit.partition, commit.offset);
-            if commit.offset > before.unwrap_or(Offset::ZERO) {
-                steps.push(commit.at);
-            }
-        }
-        return steps;
-    }
-    processed(group)
-}
-
-/// When each record was processed for the first time.
-fn processed(group: &Group<'_>) -> Vec<Instant> {
-    let mut steps = Vec::new();
-    let mut seen = BTreeSet::new();
-    let deliveries = group.lives.iter().flat_map(|life| life.deliveries.iter().map(move |one| (life, one)));
-    let mut done: Vec<_> = deliveries
-        .filter_map(|(life, one)| Some((one.processed?, life.partition(one.partition)?, one.offset)))
-        .collect();
-    done.sort_unstable();
-    for (at, partition, offset) in done {
-        if seen.insert((partition, offset)) {
-            steps.push(at);
-        }
-    }
-    steps
-}
-
-/// When a group worked for the first time on what it did not have to do again: a member that the coordinator has counted out, though
-/// its process ran, cannot commit what it did since its last commit, nor does what an aborted transaction wrote count.
-fn lasting_work(group: &Group<'_>) -> Vec<Instant> {
-    let in_transactions =
-        group.table.group.as_ref().is_some_and(|group| group.commit == Commit::InTransaction);
-    let mut commits: BTreeMap<&TopicPartition, Vec<(Instant, Offset)>> = BTreeMap::new();
-    for commit in group.view.into_iter().flat_map(|view| &view.commits) {
-        commits.entry(&commit.partition).or_default().push((commit.at, commit.offset));
-    }
-    let commits: BTreeMap<&TopicPartition, Progress> =
-        commits.into_iter().map(|(partition, all)| (partition, Progress::of(all))).collect();
-    let mut done: BTreeMap<(&TopicPartition, Offset), Instant> = BTreeMap::new();
-    for life in &group.lives {
-        let counted_out: Vec<Option<Instant>> = life
-            .ownerships
-            .iter()
-            .map(|one| group.view?.left(&one.member, one.from).map(|left| left.at))
-            .map(|left| left.filter(|at| life.ended.is_none_or(|ended| *at < ended)))
-            .collect();
-        for one in &life.deliveries {
-            let Some((at, partition)) = one.processed.zip(life.partition(one.partition)) else { continue };
-            let committed = commits.get(partition).and_then(|commits| commits.passed(one.offset));
-            let left = counted_out.get(one.ownership as usize).copied().flatten();
-            if left.is_some_and(|left| committed.is_none_or(|committed| left < committed)) {
-                continue;
-            }
-            let known = done.entry((partition, one.offset)).or_insert(at);
-            *known = if in_transactions { at.max(*known) } else { at.min(*known) };
-        }
-    }
-    done.into_values().collect()
-}
-
 /// The times in which a group stood still although nothing on purpose held it up.
-fn standstills(group: &Group<'_>, run: &FinishedRun<'_>) -> Vec<Standstill> {
-    let lag = LazyCell::new(|| Lag::waiting(group, run.view, false));
+fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Standstill> {
     let mut all = Vec::new();
-    for gap in gaps(group, run.view, run.end, false) {
+    for gap in gaps(group, lag, run.end, false) {
         let mut found: Vec<Standstill> = Vec::new();
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
         for until in ends_of_long_calms(group, run, &gap).into_iter().chain([gap.until]) {
@@ -212,37 +138,12 @@ fn ends_of_long_calms(group: &Group<'_>, run: &FinishedRun<'_>, gap: &Gap) -> BT
     ends.filter(|until| calm(group, run, gap.from, *until) > recovery).collect()
 }
 
-/// For how long no fault had been at work at the end of a time.
-fn calm(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Duration {
-    let faults = run.faults.iter().filter(|fault| fault.began.is_some_and(|began| began < until));
-    let healed = faults.map(|fault| {
-        let ended = fault.ended.unwrap_or(until);
-        let slows_work =
-            fault.planned(run.plan).is_some_and(|(_, it)| matches!(it.action, Action::SlowWork { .. }));
-        let hit = group.lives.iter().filter(|life| slows_work && is_hit(life, fault));
-        hit.filter_map(|life| busy_until(life, ended)).fold(ended, Instant::max)
-    });
-    until.since(healed.fold(from, Instant::max))
-}
-
-fn is_hit(life: &MemberLife, fault: &FaultRecord) -> bool {
-    fault.targets.iter().any(|target| target.split(' ').next_back() == Some(&life.name))
-}
-
-/// When a member was done with the record on which it worked at a time: work that began slowly stays slow.
-fn busy_until(life: &MemberLife, at: Instant) -> Option<Instant> {
-    let next_done = life.deliveries.iter().find(|one| one.processed > Some(at));
-    let current = next_done.or(life.deliveries.last()).filter(|one| one.at <= at)?;
-    current.processed.or(life.ended).or(Some(Instant::from_nanos(u64::MAX)))
-}
-
 /// A group whose members never got a record, because they were all refused, or the topic of committed offsets cannot be created.
-fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
+fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>, lag: u64) -> Option<Standstill> {
     let first = group.lives.first()?;
     if !group.lives.iter().all(|life| life.deliveries.is_empty()) {
         return None;
     }
-    let lag = Lag::waiting(group, run.view, false).at(run.end);
     // It was to begin at the end of the log, and never found out where that is: what came since then waits.
     let written = group.partitions.iter().filter_map(|partition| run.partition(partition));
     let written: i64 =
@@ -264,276 +165,16 @@ fn never_taken(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
 }
 
 /// A group whose last member was refused for good: nobody reads what has come since.
-fn given_up(group: &Group<'_>, run: &FinishedRun<'_>) -> Option<Standstill> {
+fn given_up(group: &Group<'_>, run: &FinishedRun<'_>, waiting: u64) -> Option<Standstill> {
     let last = group.lives.iter().max_by_key(|life| life.ended.unwrap_or(run.end))?;
     let (from, reason) = (last.ended?, Reason::Refused(last.refused?));
-    let waiting = Lag::waiting(group, run.view, false).at(run.end);
-    let is_left = waiting > 0 && !(group.table.config.read_committed && only_aborted(group, run, run.end));
-    is_left.then(|| Standstill { group: group.table.name.clone(), from, until: run.end, waiting, reason })
-}
-
-/// From one step of a group to the next, while there was something to read and a member's process ran.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Gap {
-    pub(crate) from: Instant,
-    pub(crate) until: Instant,
-    /// Records that were waiting at its end.
-    pub(crate) waiting: u64,
-}
-
-/// All of them, whatever the reason and however short. With `by_work` work that lasts is a step, too: who
-/// works between two commits does not stand still.
-pub(crate) fn gaps(group: &Group<'_>, view: &ClusterView, end_of_run: Instant, by_work: bool) -> Vec<Gap> {
-    let lag = Lag::waiting(group, view, by_work);
-    let lives = running(group, end_of_run);
-    // Who has nothing left to read does not stand still: it may have been set to the end without a commit.
-    let mut steps = steps(group);
-    if by_work {
-        steps.extend(lasting_work(group));
-    }
-    steps.extend(lag.steps.iter().filter(|step| step.records == 0).map(|step| step.at));
-    steps.sort_unstable();
-    steps.dedup();
-    let begins = std::iter::once(Instant::START).chain(steps.iter().copied());
-    let ends = steps.iter().copied().chain([end_of_run]);
-    let mut found = Vec::new();
-    for (begin, end) in begins.zip(ends) {
-        let Some(waits) = lag.waits_from(begin, end) else { continue };
-        for (began, ended) in &lives {
-            let (from, until) = ((*began).max(waits), (*ended).min(end));
-            if from < until {
-                // What ends it may be the commit of all that waited.
-                let waiting = lag.at(Instant::from_nanos(until.as_nanos().saturating_sub(1)));
-                found.push(Gap { from, until, waiting });
-            }
-        }
-    }
-    found
-}
-
-/// When at least one member's process ran, or was starting again by itself, by start.
-pub(crate) fn running(group: &Group<'_>, end: Instant) -> Vec<(Instant, Instant)> {
-    let mut lives: Vec<(Instant, Instant)> = group
-        .lives
-        .iter()
-        .map(|life| (life.restarting_since.unwrap_or(life.began), life.ended.unwrap_or(end)))
-        .collect();
-    lives.sort_unstable();
-    let mut joined: Vec<(Instant, Instant)> = Vec::new();
-    for (from, until) in lives {
-        match joined.last_mut().filter(|last| from <= last.1) {
-            Some(last) => last.1 = last.1.max(until),
-            None => joined.push((from, until)),
-        }
-    }
-    joined
-}
-
-/// Why a group stood still; `None` if that is in order.
-fn reason(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Option<Reason> {
-    let has_position = group.view.is_some_and(|view| !view.commits.is_empty())
-        || group.lives.iter().any(|life| !life.deliveries.is_empty() || !life.resets.is_empty());
-    if group.table.config.auto_offset_reset == OffsetReset::None && !has_position {
-        return Some(Reason::NoPosition);
-    }
-    let broker = &run.plan.cluster.config;
-    let impossible = |copies: i16| i32::from(copies) > i32::from(run.plan.cluster.brokers);
-    if impossible(broker.group.offsets_topic_replication_factor) {
-        return Some(Reason::NoOffsetsTopic);
-    }
-    let read = |topic: &TopicName| group.table.topics.contains(topic);
-    let mut in_transactions = run.plan.writers().filter(|writer| writer.config.transactional_id.is_some());
-    if impossible(broker.transaction.state_log_replication_factor)
-        && in_transactions.any(|writer| writer.name == group.table.name || read(writer.topic))
-    {
-        return Some(Reason::NoTransactionLog);
-    }
-    let writer = group.table.output.as_ref().map(|output| &output.config);
-    let asked =
-        writer.filter(|writer| writer.transactional_id.is_some()).map(|writer| writer.transaction_timeout);
-    if asked.is_some_and(|asked| {
-        i32::try_from(asked.as_millis()).unwrap_or(i32::MAX) > broker.transaction.max_timeout_ms
-    }) {
-        return Some(Reason::TimeoutRefused);
-    }
-    let config = &group.table.config;
-    if config.fetch_min_bytes > 1 && config.fetch_max_wait >= config.request_timeout {
-        return Some(Reason::FetchTimesOut);
-    }
-    // Last, because it walks through the whole log.
-    hindrance(group, run, from, until).filter(|_| !(config.read_committed && only_aborted(group, run, until)))
-}
-
-/// Why a group that is able to read did not get further; `None` if that is in order.
-fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Option<Reason> {
-    let (broker, config) = (&run.plan.cluster.config, &group.table.config);
-    if uncoordinated(group, run, from, until) > broker.broker_session_timeout {
-        return Some(Reason::NoCoordinator);
-    }
-    let interval = group.table.config.membership.as_ref().map(|member| member.max_poll_interval)?;
-    // What waits for another task keeps no member from its next poll.
-    let works_aside = group.table.group.as_ref().is_some_and(|group| group.commit == Commit::AutoAsync);
-    if !works_aside
-        && until.since(from) > interval
-        && group.lives.iter().any(|life| has_slow_poll(life, run, interval, (from, until)))
-    {
-        return Some(Reason::SlowPoll);
-    }
-    if until.since(from) <= run.plan.recovery_time() {
-        return None;
-    }
-    let calm = calm(group, run, from, until);
-    // Who commits now and then gets further now and then.
-    let commits = match group.table.group.as_ref().map(|group| group.commit) {
-        Some(Commit::Auto | Commit::AutoAsync) => {
-            config.membership.as_ref().map_or(Duration::ZERO, |member| member.auto_commit_interval)
-        }
-        _ => Duration::ZERO,
-    };
-    let recovery = run.plan.recovery_time() + commits;
-    if calm <= recovery {
-        return None;
-    }
-    let timeout = open_transactions(group.table, run, (from, until), calm - recovery)
-        .next()
-        .map(|(_, timeout)| timeout);
-    let refused = run.refused_writes(group, (from, until), None);
-    let silent = || joined_in_vain(group, run, (from, until)).then_some(Reason::SilentCoordinator);
-    let aborted =
-        || outlived(group.table, run, (from, until)).map(|timeout| Reason::LongTransaction { timeout });
-    let refused = refused.or_else(silent).or_else(aborted).unwrap_or(Reason::Unknown);
-    Some(timeout.map_or(refused, |timeout| Reason::OpenTransaction { timeout }))
-}
-
-/// Whether members may still wait for the answer to their JoinGroup from a machine that lost its power: nothing tells them, and
-/// they wait as long as a rebalance may take.
-fn joined_in_vain(group: &Group<'_>, run: &FinishedRun<'_>, (from, until): (Instant, Instant)) -> bool {
-    let Some(view) = group.view else { return false };
-    let recovery = run.plan.recovery_time();
-    // Others may have joined the next coordinator and worked on, until they ended.
-    let has_ended = |member: &str| {
-        let mut over = group.lives.iter().filter(|life| life.ended.is_some_and(|ended| ended < until));
-        over.any(|life| life.ownerships.iter().any(|one| one.member == member))
-    };
-    let is_left_waiting = |at: Instant| {
-        let mut running = group.lives.iter().filter(|life| life.ended.is_none_or(|ended| until <= ended));
-        running.any(|life| life.began < at && life.ownerships.iter().all(|one| one.from < at))
-    };
-    // They may have had nothing to read when they began to wait.
-    let joining_since = |at: Instant| {
-        let last = view.rebalances.iter().rfind(|one| one.began <= at);
-        let since = view.assignments.iter().filter(|one| at < one.at && one.at <= from);
-        last.is_some_and(|one| one.ended.is_none_or(|ended| at < ended))
-            && since
-                .flat_map(|one| &one.assignments)
-                .all(|(member, _)| has_ended(member) && is_left_waiting(at))
-    };
-    let explains = |absence: &Absence| {
-        ((from..until).contains(&absence.from) || from < absence.until && joining_since(absence.from))
-            && until <= absence.until.after(recovery)
-    };
-    absences(view, run.view, group.join_timeout()).iter().any(explains)
-}
-
-/// Whether all that the group had not passed by then belongs to transactions that were aborted: it reads committed records.
-pub(crate) fn only_aborted(group: &Group<'_>, run: &FinishedRun<'_>, until: Instant) -> bool {
-    let commits = || group.view.into_iter().flat_map(|view| &view.commits);
-    run.history.has_committed_read()
-        && group.partitions.iter().all(|partition| {
-            let own = commits().filter(|commit| commit.partition == *partition && commit.at < until);
-            let resets = group.lives.iter().flat_map(|life| {
-                life.resets
-                    .iter()
-                    .filter(|reset| reset.at < until && life.partition(reset.partition) == Some(partition))
-            });
-            let reset = resets.max_by_key(|reset| reset.at).map(|reset| reset.to);
-            let position = own.map(|commit| commit.offset).max().max(reset).unwrap_or(Offset::ZERO);
-            let found = run.history.found(partition, true);
-            // The probe writes when all is over.
-            let mut own =
-                found.iter().filter(|(_, record)| record.is_some_and(|one| run.history.is_load(one)));
-            own.all(|(offset, _)| *offset < position)
-        })
-}
-
-/// The transactions that held up a reader of committed records for at least so long between the two, with their timeouts.
-pub(crate) fn open_transactions<'a>(
-    table: &'a ConsumerPlan,
-    run: &'a FinishedRun<'_>,
-    (from, until): (Instant, Instant),
-    least: Duration,
-) -> impl Iterator<Item = (&'a Transaction, Duration)> {
-    let transactions = run.history.transactions.iter().filter(|_| table.config.read_committed);
-    transactions.filter_map(move |one| {
-        let writer = run.producer(one.producer).filter(|writer| table.topics.contains(writer.topic))?;
-        let timeout = writer.config.transaction_timeout;
-        let ended = one.ended.unwrap_or_else(|| {
-            one.began.after(timeout + run.plan.cluster.config.transaction.abort_timed_out_interval)
-        });
-        (ended.min(until).since(one.began.max(from)) >= least).then_some((one, timeout))
+    (waiting > 0).then(|| Standstill {
+        group: group.table.name.clone(),
+        from,
+        until: run.end,
+        waiting,
+        reason,
     })
-}
-
-/// The timeout that a transaction of the group's own members exceeded between the two: its records begin anew.
-fn outlived(
-    table: &ConsumerPlan,
-    run: &FinishedRun<'_>,
-    (from, until): (Instant, Instant),
-) -> Option<Duration> {
-    let mut own = run.history.transactions.iter().filter(|one| from <= one.began && one.began < until);
-    own.find_map(|one| {
-        let writer = run.producer(one.producer).filter(|writer| writer.name == table.name)?;
-        let timeout = writer.config.transaction_timeout;
-        let ended = one.asked.or(one.ended).unwrap_or(until);
-        (one.end != TransactionEnd::Committed && ended.since(one.began) >= timeout).then_some(timeout)
-    })
-}
-
-/// How long the group had no coordinator between the two, because its offsets have fewer copies than there are brokers.
-fn uncoordinated(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Instant) -> Duration {
-    let copies = run.plan.cluster.config.group.offsets_topic_replication_factor;
-    let few = i32::from(copies) < i32::from(run.plan.cluster.brokers);
-    let home = group.view.and_then(|view| view.home).filter(|_| few);
-    let is_home = |partition: &TopicPartition| {
-        partition.topic.as_str() == TopicName::CONSUMER_OFFSETS && Some(partition.partition) == home
-    };
-    let gaps = run.view.leaderless.iter().filter(|gap| is_home(&gap.partition));
-    let within = gaps.map(|gap| gap.until.unwrap_or(run.end).min(until).since(gap.from.max(from)));
-    within.sum()
-}
-
-/// Whether the records of one poll, and the commit that followed at once, kept a member busy until its next poll came too
-/// late. What a fault took of that time is not counted: a pause of the process, and a commit that nobody could answer.
-fn has_slow_poll(
-    life: &MemberLife,
-    run: &FinishedRun<'_>,
-    interval: Duration,
-    (from, until): (Instant, Instant),
-) -> bool {
-    let overlap = |from: Instant, until: Instant, times: &[(Instant, Option<Instant>)]| -> Duration {
-        times.iter().map(|(began, ended)| ended.unwrap_or(run.end).min(until).since(*began.max(&from))).sum()
-    };
-    let faults: Vec<_> = run.faults.iter().filter_map(|fault| Some((fault.began?, fault.ended))).collect();
-    let pause_of_it = |fault: &FaultRecord| {
-        fault.planned(run.plan).filter(|(_, strike)| strike.action == Action::Pause)?;
-        let own = fault.targets.iter().find(|target| target.split(' ').next_back() == Some(&life.name))?;
-        run.view.hits.time_of(fault, own)
-    };
-    let pauses: Vec<_> = run.faults.iter().filter_map(pause_of_it).collect();
-    let last = life.ended.unwrap_or(until).min(until);
-    let during = life.deliveries.iter().filter(|delivery| from <= delivery.at && delivery.at < until);
-    let mut times = during.map(|delivery| {
-        let processed = delivery.processed.unwrap_or(last);
-        let next = life.commits.partition_point(|commit| commit.sent < processed);
-        let commit = life.commits.get(next).filter(|commit| commit.sent == processed);
-        let commit = commit.filter(|commit| !matches!(commit.outcome, CommitOutcome::Unknown(_)));
-        let answered = commit.and_then(|commit| commit.answered).unwrap_or(processed);
-        let worked = processed.since(delivery.at);
-        let committed = answered.since(processed);
-        worked.saturating_sub(overlap(delivery.at, processed, &pauses))
-            + committed.saturating_sub(overlap(processed, answered, &faults))
-    });
-    times.any(|time| time >= interval)
 }
 
 fn violation(standstill: Standstill) -> Violation {
@@ -552,11 +193,15 @@ mod tests {
     use tribunal_engine::error::ErrorCode;
     use tribunal_engine::event::{ElectionReason, Event};
     use tribunal_engine::id::ProducerId;
+    use tribunal_engine::offset::Offset;
+    use tribunal_engine::time::Duration;
     use tribunal_engine::variant::TransactionProtocol;
 
+    use super::super::hindrance::joined_in_vain;
     use super::super::sample::GroupSample;
     use super::*;
-    use crate::evidence::history::CommittedRead;
+    use crate::evidence::fault::FaultRecord;
+    use crate::evidence::history::{CommittedRead, Transaction, TransactionEnd};
     use crate::evidence::view::What;
 
     /// `billing` of the sample: a poll may take 3 s, and the run is over after 60 s.
@@ -592,7 +237,8 @@ mod tests {
             }
             let (plan, history, view) = (&sample.sample.plan, &sample.sample.history, &sample.sample.view);
             let end = Instant::from_nanos(60_000_000_000);
-            let gaps = groups(plan, history, view).flat_map(|group| gaps(&group, view, end, false));
+            let gaps = groups(plan, history, view)
+                .flat_map(|group| gaps(&group, &Lag::waiting(&group, false), end, false));
             gaps.map(|gap| gap.until.since(gap.from).as_secs()).max()
         };
         assert_eq!((longest(true), longest(false)), (Some(58), Some(1)));
@@ -608,7 +254,8 @@ mod tests {
         let (plan, history, view) = (&sample.sample.plan, &sample.sample.history, &sample.sample.view);
         let longest = |by_work: bool| {
             let end = Instant::from_nanos(21_000_000_000);
-            let gaps = groups(plan, history, view).flat_map(|group| gaps(&group, view, end, by_work));
+            let gaps = groups(plan, history, view)
+                .flat_map(|group| gaps(&group, &Lag::waiting(&group, by_work), end, by_work));
             gaps.map(|gap| gap.until.since(gap.from).as_secs()).max()
         };
         assert_eq!((longest(false), longest(true)), (Some(20), Some(11)));
@@ -681,6 +328,7 @@ mod tests {
             sample.finish(GroupsProgress).violations.iter().any(|it| it.text.contains("max.poll.interval.ms"))
         };
         assert_eq!((is_blamed(Commit::Auto), is_blamed(Commit::AutoAsync)), (true, false));
+        assert!(!is_blamed(Commit::BeforeProcessing), "its commit does not wait for its work");
     }
 
     #[test]
@@ -763,7 +411,9 @@ mod tests {
                     );
                 }
             }
-            sample.high_watermark(1_000, 0, 12);
+            let last_leader =
+                written.iter().map(|(_, epoch, _)| epoch + 1).max().expect("something is written");
+            log.high_watermark(last_leader, 12);
             sample.committed(1_500, 0, 10, ("a", 1, 1));
             sample.finish(GroupsProgress).violated()
         };
@@ -773,6 +423,39 @@ mod tests {
         assert_eq!(violated(&[(10, 0, true), (11, 0, true), (11, 1, false)]), 1, "a record in its place");
         assert_eq!(violated(&[(10, 0, true), (11, 1, false), (11, 0, true)]), 1, "a deposed leader's marker");
         assert_eq!(violated(&[(10, 0, true), (11, 1, true), (11, 0, false)]), 0, "a deposed leader's record");
+    }
+
+    #[test]
+    fn after_a_log_is_lost_an_offset_counts_by_what_lies_there_then() {
+        // Offset 1 is readable twice, each time as a marker or as a record. Nobody ever commits it.
+        let waiting = |first_is_marker: bool, second_is_marker: bool| {
+            let mut sample = GroupSample::new();
+            sample.committed(0, 0, 1, ("a", 1, 1));
+            let log = &mut sample.sample;
+            let mut times = Vec::new();
+            for (epoch, is_marker) in [(0, first_is_marker), (1, second_is_marker)] {
+                let leader = epoch + 1;
+                log.append(leader, 0, 0, 0, epoch == 0);
+                log.elect_because(ElectionReason::Unclean, leader, epoch, &[leader]);
+                log.became_leader(leader, epoch);
+                log.append(leader, 1, 1, epoch, true);
+                if is_marker {
+                    let (partition, producer, at) = (log.partition.clone(), ProducerId(7), Offset(1));
+                    log.event(
+                        leader,
+                        Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at },
+                    );
+                }
+                log.high_watermark(leader, 2);
+                times.push(log.tick());
+            }
+            let group = groups(&log.plan, &log.history, &log.view).next().expect("the sample's group");
+            let lag = Lag::waiting(&group, false);
+            (lag.at(times[0]), lag.at(times[1]))
+        };
+        assert_eq!(waiting(true, false), (0, 1));
+        assert_eq!(waiting(false, true), (1, 0));
+        assert_eq!(waiting(true, true), (0, 0));
     }
 
     #[test]

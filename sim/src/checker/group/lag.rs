@@ -9,20 +9,19 @@
 //! waits for that group. The probes that test recovery are the other way round: a group must get to them, but they are no lag of the
 //! scenario's load.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use tribunal_engine::config::OffsetReset;
-use tribunal_engine::epoch::LeaderEpoch;
-use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::Group;
+use super::hidden::{self, Hidden};
 use super::succession::Succession;
 use crate::evidence::history::Reader;
-use crate::evidence::view::{Append, ClusterView, What};
+use crate::evidence::view::ClusterView;
 use crate::scenario::plan::Commit;
 
 /// The lag of a consumer over time.
@@ -44,12 +43,13 @@ pub struct LagStep {
 }
 
 /// One partition, walked through time.
+#[derive(Default)]
 struct Track {
     end: Offset,
     committed: Offset,
     /// When the end passed which offset, from `next` on.
-    rises: std::collections::VecDeque<(Instant, Offset)>,
-    /// With only these offsets ahead there is no lag: markers, aborted records, probes.
+    rises: VecDeque<(Instant, Offset)>,
+    /// With only these offsets ahead there is no lag: markers, aborted records, probes. All lie before the end.
     hidden: BTreeSet<Offset>,
     /// The first offset that is not hidden, from the committed one on.
     next: Offset,
@@ -57,16 +57,17 @@ struct Track {
     probes: BTreeSet<Offset>,
 }
 
-/// Some offsets of each partition.
-pub(super) type Offsets = BTreeMap<TopicPartition, BTreeSet<Offset>>;
-
-/// Where a log has markers of transactions, and of which leader epoch.
-type Markers = BTreeMap<Offset, LeaderEpoch>;
-
 enum Change {
     End(Offset),
     Committed(Offset),
+    /// What has just become readable there is nothing that anybody waits for.
+    Hidden(Offset),
+    /// The same, and it is no lag among other records either.
+    Probe(Offset),
 }
+
+/// Offsets to leave out, and how.
+type LeftOut<'a> = (&'a Hidden<'a>, fn(Offset) -> Change);
 
 impl Track {
     fn take(&mut self, at: Instant, change: &Change) {
@@ -78,13 +79,30 @@ impl Track {
                     since = came;
                 }
                 self.rises.push_back((since, *to));
+                if *to < self.end {
+                    self.hidden.retain(|offset| offset < to);
+                    self.probes.retain(|offset| offset < to);
+                    self.next = self.next.min(self.committed.max(*to));
+                }
                 self.end = *to;
             }
             Change::Committed(to) => self.stand_at(*to),
+            // It was given up again in the same moment.
+            Change::Hidden(offset) | Change::Probe(offset) if self.end <= *offset => {}
+            Change::Hidden(offset) => self.hide(*offset),
+            Change::Probe(offset) => {
+                self.probes.insert(*offset);
+                self.hide(*offset);
+            }
         }
         while self.rises.front().is_some_and(|(_, until)| *until <= self.next) {
             self.rises.pop_front();
         }
+    }
+
+    fn hide(&mut self, offset: Offset) {
+        self.hidden.insert(offset);
+        self.stand_at(self.committed);
     }
 
     fn stand_at(&mut self, position: Offset) {
@@ -113,28 +131,25 @@ impl Track {
 
 impl Lag {
     /// The lag of a group: it stands where it has committed, or where `auto.offset.reset` has set its position since.
-    pub(crate) fn of(group: &Group<'_>, view: &ClusterView) -> Lag {
-        Lag::of_group(group, view, false, [&Offsets::new(), &probes(group)])
+    pub(crate) fn of(group: &Group<'_>) -> Lag {
+        Lag::of_group(group, false, (&hidden::probes(group), Change::Probe))
     }
 
     /// The same by what it has processed, committed or not.
-    pub(crate) fn of_work(group: &Group<'_>, view: &ClusterView) -> Lag {
-        Lag::of_group(group, view, true, [&Offsets::new(), &probes(group)])
+    pub(crate) fn of_work(group: &Group<'_>) -> Lag {
+        Lag::of_group(group, true, (&hidden::probes(group), Change::Probe))
     }
 
     /// What it has to get to, by its commits or by its work: probes too, and nothing while all that lies ahead is aborted.
-    pub(crate) fn waiting(group: &Group<'_>, view: &ClusterView, by_work: bool) -> Lag {
-        Lag::of_group(group, view, by_work, [group.aborted.get_or_init(|| aborted(group)), &Offsets::new()])
+    pub(crate) fn waiting(group: &Group<'_>, by_work: bool) -> Lag {
+        Lag::of_group(group, by_work, (group.aborted.get_or_init(|| hidden::aborted(group)), Change::Hidden))
     }
 
-    fn of_group(group: &Group<'_>, view: &ClusterView, by_work: bool, left_out: [&Offsets; 2]) -> Lag {
+    fn of_group(group: &Group<'_>, by_work: bool, also: LeftOut<'_>) -> Lag {
+        let view = group.cluster;
+        let left_out: [LeftOut<'_>; 2] = [(group.markers(), Change::Hidden), also];
         let starts = group.partitions.iter().map(|one| (one, start(group, one)));
-        if by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never) {
-            return Lag::behind(view, left_out, starts, resets(group).chain(worked_off(group)));
-        }
-        let commits = group.view.into_iter().flat_map(|view| &view.commits);
-        let positions = commits.map(|commit| (commit.at, &commit.partition, commit.offset));
-        Lag::behind(view, left_out, starts, positions.chain(resets(group)))
+        Lag::behind(view, &left_out, starts, positions(group, by_work))
     }
 
     /// The lag of a consumer without a group: it stands behind the last record it was given.
@@ -150,30 +165,26 @@ impl Lag {
         let positions = polls.filter_map(<[_]>::last).filter_map(|read| {
             Some((read.at, reader.partitions.get(read.partition as usize)?, read.offset.next()))
         });
-        Lag::behind(view, [&Offsets::new(); 2], starts, positions)
+        Lag::behind(view, &[(&hidden::markers(view), Change::Hidden)], starts, positions)
     }
 
     /// How far somebody is behind who begins at `starts` and moves to `positions`.
-    fn behind<'a>(
-        view: &'a ClusterView,
-        [aborted, probes]: [&Offsets; 2],
+    fn behind<'a, 'b>(
+        view: &ClusterView,
+        left_out: &[LeftOut<'_>],
         starts: impl Iterator<Item = (&'a TopicPartition, Offset)>,
-        positions: impl Iterator<Item = (Instant, &'a TopicPartition, Offset)>,
+        positions: impl Iterator<Item = (Instant, &'b TopicPartition, Offset)>,
     ) -> Lag {
         let mut tracks: BTreeMap<&TopicPartition, Track> = BTreeMap::new();
         let mut changes: Vec<(Instant, &TopicPartition, Change)> = Vec::new();
-        let mut markers = markers(view);
         for (partition, committed) in starts {
-            let markers = markers.remove(partition).unwrap_or_default().into_keys();
-            let [aborted, probes] =
-                [aborted, probes].map(|all| all.get(partition).cloned().unwrap_or_default());
-            let hidden = markers.chain(aborted).chain(probes.iter().copied()).collect();
-            let rises = std::collections::VecDeque::new();
-            let mut track = Track { end: Offset::ZERO, committed, rises, hidden, next: committed, probes };
-            track.stand_at(committed);
-            tracks.insert(partition, track);
+            tracks.insert(partition, Track { committed, next: committed, ..Track::default() });
             let moves = view.partitions.get(partition).map_or(&[][..], |state| &state.readable);
             changes.extend(moves.iter().map(|(at, to)| (*at, partition, Change::End(*to))));
+            for (all, change) in left_out {
+                let own = all.get(partition).into_iter().flatten();
+                changes.extend(own.map(|(at, offset)| (*at, partition, change(*offset))));
+            }
         }
         changes.extend(positions.map(|(at, partition, to)| (at, partition, Change::Committed(to))));
         changes.sort_by_key(|(at, ..)| *at);
@@ -202,8 +213,8 @@ impl Lag {
     }
 
     /// What waits for a group in one of its partitions.
-    pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition, view: &ClusterView) -> Lag {
-        Lag::waiting(&Group { partitions: vec![partition.clone()], ..group.clone() }, view, false)
+    pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition) -> Lag {
+        Lag::waiting(&Group { partitions: vec![partition.clone()], ..group.clone() }, false)
     }
 
     /// Records that waited at a time.
@@ -232,76 +243,21 @@ impl Lag {
     }
 }
 
-/// The markers of each partition, without those in whose place a later leader has put a record before they were readable.
-fn markers(view: &ClusterView) -> BTreeMap<&TopicPartition, Markers> {
-    let mut all: BTreeMap<&TopicPartition, Markers> = BTreeMap::new();
-    for happening in &view.happenings {
-        let What::Event(Event::TransactionEnded { partition, at, .. }) = &happening.what else { continue };
-        let written = || view.partitions.get(partition)?.held(happening.node?, *at, happening.at);
-        let Some(Append { batch, .. }) = written() else { continue };
-        // A deposed leader may write its marker after its successor has.
-        let epoch = all.entry(partition).or_default().entry(*at).or_insert(batch.epoch);
-        *epoch = batch.epoch.max(*epoch);
-    }
-    for (partition, markers) in &mut all {
-        for Append { batch, .. } in
-            view.partitions.get(*partition).into_iter().flat_map(|state| &state.appends)
-        {
-            let older = markers.range(batch.base..=batch.last).filter(|(_, epoch)| **epoch < batch.epoch);
-            let replaced: Vec<Offset> = older.map(|(at, _)| *at).collect();
-            let readable = view.partitions.get(*partition).map_or(&[][..], |state| &state.readable);
-            let was_given_up = |at: &Offset| readable.windows(2).any(|two| (two[1].1..two[0].1).contains(at));
-            for at in replaced.into_iter().filter(|at| !was_given_up(at)) {
-                markers.remove(&at);
-            }
-        }
-    }
-    all
+/// Where a group went, and when; not in the order of time.
+fn positions<'a>(
+    group: &Group<'a>,
+    by_work: bool,
+) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> {
+    let by_work = by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never);
+    let commits = group.view.filter(|_| !by_work).into_iter().flat_map(|view| &view.commits);
+    let commits = commits.map(|commit| (commit.at, &commit.partition, commit.offset));
+    commits.chain(resets(group)).chain(by_work.then(|| worked_off(group)).into_iter().flatten())
 }
 
-/// Where the probes were written.
-fn probes(group: &Group<'_>) -> Offsets {
-    let history = group.history;
-    let own = history.producers.iter().zip(&history.sends).filter(|(info, _)| info.table.is_none());
-    let mut all = Offsets::new();
-    for (name, offset) in own.flat_map(|(_, sends)| sends).filter_map(|send| send.acknowledged()) {
-        all.entry(name.clone()).or_default().extend(offset);
-    }
-    all
-}
-
-/// The aborted records that a group is not given: all if it reads only committed ones, or else those that compaction has removed. An
-/// offset stays among them if the log is lost and another record takes it: until then nothing waited there.
-fn aborted(group: &Group<'_>) -> Offsets {
-    let mut all = Offsets::new();
-    let (history, read_committed) = (group.history, group.table.config.read_committed);
-    let is_read = |name: &TopicPartition| {
-        group.table.topics.contains(&name.topic) && (read_committed || history.compacted.contains(name))
-    };
-    if !read_committed && !history.compacted.iter().any(is_read) {
-        return all;
-    }
-    let uncommitted = history.uncommitted();
-    let certain = uncommitted.iter().filter(|(_, is_certain)| **is_certain);
-    for (name, offset) in certain.filter_map(|(record, _)| history.send(*record)?.acknowledged()) {
-        if is_read(name) {
-            all.entry(name.clone()).or_default().extend(offset);
-        }
-    }
-    for (name, log) in history.final_reads.iter().filter(|(name, _)| is_read(name)) {
-        let own = all.entry(name.clone()).or_default();
-        for (offset, record) in log {
-            let is_shown = || history.committed_read.as_ref()?.shows(name, *offset);
-            match record.and_then(|record| uncommitted.get(&record)) {
-                Some(is_certain) if read_committed && (*is_certain || is_shown() == Some(false)) => {
-                    own.insert(*offset)
-                }
-                Some(_) if !read_committed => own.remove(offset),
-                _ => false,
-            };
-        }
-    }
-    all
+/// Where a group stood in a partition at a time, as its lag counts it.
+pub(in crate::checker) fn position(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Offset {
+    let own = positions(group, false).filter(|(since, of, _)| *since <= at && *of == partition);
+    own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset)
 }
 
 /// The positions that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.
@@ -320,23 +276,30 @@ fn resets<'a>(group: &Group<'a>) -> impl Iterator<Item = (Instant, &'a TopicPart
     positions.into_iter()
 }
 
-/// How far a group has ever processed, each time it got further.
-fn worked_off<'a>(group: &Group<'a>) -> Vec<(Instant, &'a TopicPartition, Offset)> {
-    let done = group.lives.iter().flat_map(|life| {
-        let done = life.deliveries.iter().filter_map(|one| Some((one.processed?, one.partition, one.offset)));
-        done.filter_map(|(at, partition, offset)| Some((at, life.partition(partition)?, offset.next())))
-    });
-    let mut done: Vec<(Instant, &TopicPartition, Offset)> = done.collect();
+/// How far a group has ever processed, each time it got further. After a log went back, a record is further at any offset.
+fn worked_off<'a>(
+    group: &Group<'a>,
+) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> + use<'a> {
+    let setbacks = |name| {
+        let moves = group.cluster.partitions.get(name).map_or(&[][..], |state| &state.readable);
+        (name, moves.windows(2).filter(|two| two[1].1 < two[0].1).map(|two| two[1].0).collect())
+    };
+    let setbacks: BTreeMap<&TopicPartition, Vec<Instant>> = group.partitions.iter().map(setbacks).collect();
+    let mut done = Vec::new();
+    for &life in &group.lives {
+        for one in &life.deliveries {
+            let Some((at, partition)) = one.processed.zip(life.partition(one.partition)) else { continue };
+            let earlier = setbacks.get(partition).map_or(0, |times| times.partition_point(|it| *it < one.at));
+            done.push((at, partition, (earlier, one.offset)));
+        }
+    }
     done.sort_unstable();
-    let mut reached: BTreeMap<&TopicPartition, Offset> = BTreeMap::new();
-    done.retain(|(_, partition, offset)| {
-        let before = reached.insert(partition, *offset).filter(|before| before > offset);
-        before.is_none_or(|before| {
-            reached.insert(partition, before);
-            false
-        })
-    });
-    done
+    let mut reached = BTreeMap::new();
+    done.into_iter().filter_map(move |(at, partition, place)| {
+        let furthest = reached.entry(partition).or_insert(place);
+        *furthest = place.max(*furthest);
+        (*furthest == place).then(|| (at, partition, place.1.next()))
+    })
 }
 
 /// Where a group stands in a partition before it commits.

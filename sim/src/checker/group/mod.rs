@@ -7,7 +7,10 @@ pub mod acknowledged_commit_survives;
 pub mod assignment_complete;
 pub mod at_least_once_processing;
 pub mod commits_never_regress;
+pub(crate) mod gaps;
 pub mod groups_progress;
+mod hidden;
+pub(crate) mod hindrance;
 pub mod lag;
 pub(crate) mod ownership;
 pub mod rebalance_ends;
@@ -24,10 +27,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use tribunal_engine::config::{Assignor, GroupProtocol};
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
-use crate::evidence::history::{Delivery, History, MemberLife};
+use self::hidden::Hidden;
+use crate::evidence::history::{Delivery, History, MemberLife, Send};
 use crate::evidence::view::{ClusterView, GroupView};
 use crate::scenario::Plan;
 use crate::scenario::plan::ConsumerPlan;
@@ -65,11 +69,25 @@ pub(crate) struct Group<'a> {
     /// Worked out when it is first needed, and shared with views of single partitions.
     deliveries: Rc<OnceCell<Deliveries>>,
     /// Worked out and shared in the same way.
-    aborted: Rc<OnceCell<lag::Offsets>>,
+    markers: Rc<OnceCell<Hidden<'a>>>,
+    aborted: Rc<OnceCell<Hidden<'a>>>,
+    cluster: &'a ClusterView,
     history: &'a History,
+    plan: &'a Plan,
 }
 
 impl<'a> Group<'a> {
+    /// The markers of transactions in all partitions.
+    fn markers(&self) -> &Hidden<'a> {
+        self.markers.get_or_init(|| hidden::markers(self.cluster))
+    }
+
+    /// The topic that a record was sent to.
+    fn topic_of(&self, send: &Send) -> Option<&'a TopicName> {
+        let table = self.history.producers.get(send.record.producer as usize)?.table.as_deref()?;
+        Some(self.plan.writers().find(|writer| writer.name == table)?.topic)
+    }
+
     /// What its members were given of one partition, life by life.
     pub(crate) fn deliveries_of(
         &self,
@@ -142,8 +160,11 @@ pub(crate) fn groups<'a>(
             view: view.groups.get(&group.id),
             partitions: partitions.collect(),
             deliveries: Rc::default(),
+            markers: Rc::default(),
             aborted: Rc::default(),
+            cluster: view,
             history,
+            plan,
         })
     })
 }

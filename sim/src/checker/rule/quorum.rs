@@ -150,8 +150,8 @@ impl FinishedRun<'_> {
             return (lost.count() == 1).then(|| Excuse::new("controllers=1", why));
         }
         // Of an earlier time only those count that the quorum had not taken in.
-        let is_over = self.view.active_controller().is_some();
-        let lost = lost.filter(|id| !is_over || self.does_not_vote_yet(**id, at));
+        let ends_with_a_leader = self.view.active_controller().is_some();
+        let lost = lost.filter(|id| !ends_with_a_leader || self.does_not_vote_yet(**id, at));
         (lost.count() > voters.len() / 2 && self.lacks_a_leader(at)).then(|| {
             Excuse::new(
                 format!("controllers={}", voters.len()),

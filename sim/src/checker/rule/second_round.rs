@@ -33,8 +33,7 @@ impl FinishedRun<'_> {
         let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
         // The step that ends a standstill is no part of it.
         let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
-        let waiting =
-            group.partitions.iter().filter(|name| Lag::in_partition(&group, name, self.view).at(at) > 0);
+        let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name).at(at) > 0);
         let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(&group, name, at)).collect();
         excuses?.pop()
     }

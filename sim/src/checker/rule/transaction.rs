@@ -191,10 +191,16 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     }
     match (group.commit, one.results) {
         (Commit::AfterProcessing, 2..) => {
-            return Some(Excuse::new(
-                "commit=after-processing",
-                "Who commits afterwards processes at least once: what was done and not committed when a member died, or lost its partition, is done again.",
-            ));
+            let in_doubt = |send: &&Send| send.acknowledged().is_none() && send.abandoned().is_none();
+            let why = match sends.clone().count() - sends.clone().filter(in_doubt).count() {
+                0 | 1 if results.len() > 1 => {
+                    "Who commits afterwards writes each result at least once: it sends it again if its producer gives up (delivery.timeout.ms, retries), and the first may have been written all the same."
+                }
+                _ => {
+                    "Who commits afterwards processes at least once: what was done and not committed when a member died, or lost its partition, is done again."
+                }
+            };
+            return Some(Excuse::new("commit=after-processing", why));
         }
         (Commit::BeforeProcessing, 0) => {
             return Some(Excuse::new(

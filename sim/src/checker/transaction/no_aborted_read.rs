@@ -2,12 +2,16 @@
 //!
 //! Source: KIP-98; Jepsen's aborted read (G1a) and intermediate read. Every record that a consumer with
 //! `isolation.level=read_committed` was given, at any time, is found again by a reader of committed records when all is
-//! over, and its producer had asked for the commit before.
+//! over, and its producer had asked for the commit before. One that has been lost since counts only if it is certain that its
+//! transaction was not committed.
 //!
 //! Consumers that read everything (`isolation.level=read_uncommitted`, Kafka's default) are given records of aborted transactions,
 //! and nothing promises them anything else.
 //!
 //! Why not stricter: between the request for a commit and its answer a record may be read: it is decided by then.
+
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
@@ -17,7 +21,7 @@ use super::super::found::Found;
 use super::super::rule::transaction;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Torn, is_seen};
-use crate::evidence::history::RecordId;
+use crate::evidence::history::{RecordId, TransactionEnd};
 use crate::scenario::{Guarantee, Plan};
 
 /// The checker.
@@ -72,14 +76,21 @@ impl Checker for NoAbortedRead {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
+        let left = LazyCell::new(|| {
+            let logs = run.history.final_reads.iter();
+            let records = logs.flat_map(|(partition, log)| log.iter().map(move |held| (partition, *held)));
+            records.collect::<BTreeSet<_>>()
+        });
         for sight in sights(run) {
             let Some((number, one)) = run.transaction_of(sight.record) else { continue };
             checked += 1;
             let is_early = one.asked.is_none_or(|asked| sight.at < asked);
             let is_there = is_seen(run, sight.partition, sight.offset);
+            let may_count = matches!(one.end, TransactionEnd::Committed | TransactionEnd::Unknown);
+            let is_lost = || !left.contains(&(sight.partition, (sight.offset, Some(sight.record))));
             let why = match (is_there, is_early) {
-                (Some(false), _) => "is of a transaction that is not committed",
-                (Some(true), true) if sight.committed => "was given before its producer asked for the commit",
+                (Some(false), _) if !(may_count && is_lost()) => "is of a transaction that is not committed",
+                (Some(_), true) if sight.committed => "was given before its producer asked for the commit",
                 _ => continue,
             };
             found.add(|| {
@@ -142,7 +153,6 @@ impl Checker for NoAbortedRead {
 mod tests {
     use super::super::sample::TransactionSample;
     use super::*;
-    use crate::evidence::history::TransactionEnd;
 
     /// How often the guarantee is violated if `audit` reads all three records of a transaction at this second.
     fn violated(end: TransactionEnd, seen: &[i64], second: u64) -> u64 {
@@ -161,6 +171,23 @@ mod tests {
     #[test]
     fn each_record_of_an_aborted_one_counts() {
         assert_eq!(violated(TransactionEnd::Aborted(None), &[], 40), 3);
+    }
+
+    #[test]
+    fn a_committed_record_that_is_lost_later_was_no_aborted_read() {
+        assert_eq!(violated(TransactionEnd::Committed, &[], 40), 0);
+        assert_eq!(violated(TransactionEnd::Unknown, &[], 40), 0);
+        assert_eq!(violated(TransactionEnd::Committed, &[], 0), 3, "it was read too early all the same");
+    }
+
+    #[test]
+    fn a_record_that_is_there_and_does_not_count_was_one_whatever_its_producer_was_told() {
+        let mut sample = TransactionSample::new();
+        sample.transaction(1, TransactionEnd::Committed);
+        sample.sample.log_is(&[(0, 0, 0)]);
+        sample.committed_are(&[]);
+        sample.audit_reads(&[0], 40);
+        assert_eq!(sample.finish(NoAbortedRead).violated(), 1);
     }
 
     #[test]

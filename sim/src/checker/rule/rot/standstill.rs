@@ -64,8 +64,7 @@ impl FinishedRun<'_> {
 
     /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
     fn waits_at_damage(&self, group: &Group<'_>, name: &TopicPartition, at: Instant) -> Option<bool> {
-        let lag =
-            i64::try_from(Lag::in_partition(group, name, self.view).at(at)).ok().filter(|lag| *lag > 0)?;
+        let lag = i64::try_from(Lag::in_partition(group, name).at(at)).ok().filter(|lag| *lag > 0)?;
         let (state, config) = (self.partition(name)?, &group.table.config);
         let (_, end) = state.readable.iter().rfind(|(since, _)| *since <= at)?;
         let topic = self.plan.topics.iter().find(|topic| topic.name == name.topic)?;

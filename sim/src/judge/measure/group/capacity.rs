@@ -13,7 +13,8 @@ use tribunal_engine::time::Instant;
 use super::{Lag, moves};
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
-use crate::checker::group::groups_progress::open_transactions;
+use crate::checker::group::hindrance::open_transactions;
+use crate::evidence::history::{ProducerInfo, Send};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::distribution::Distribution;
@@ -122,7 +123,7 @@ pub(super) fn fell_behind(
     is_overloaded: bool,
 ) -> Option<u64> {
     let (start, end) = run.load();
-    let calm = last_fault_ended(run).map_or(start, |ended| ended.max(start));
+    let calm = last_fault_ended(run).map_or(start, |ended| held_up_until(group, run, ended).max(start));
     // A member that died in a fault is missed until its session has passed. An overloaded group needs no fault to fall behind.
     let calm = if is_overloaded { start } else { calm.max(moves::orphaned_until(group, plan, run, end)?) };
     if end.since(calm) < end.since(start) / 2 {
@@ -133,13 +134,24 @@ pub(super) fn fell_behind(
     if uncommitted == 0 {
         return Some(0);
     }
-    let work = Lag::waiting(group, &run.view, true);
+    let work = Lag::waiting(group, true);
     let last = work.steps.iter().take_while(|step| step.at <= end).last();
     let Some(since) = last.and_then(|step| step.oldest) else { return Some(0) };
     let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
     let offered = if is_overloaded { since } else { offered(group, &run.finished(plan), since) };
     // What came while a member works on its last poll is on its way.
-    Some(if end.since(offered) < POLL_MAX { 0 } else { behind })
+    let on_its_way = if is_overloaded { POLL_MAX.min(end.since(start) / 4) } else { POLL_MAX };
+    Some(if end.since(offered) < on_its_way { 0 } else { behind })
+}
+
+/// When the members had the answers to all that they had written or committed by a time: a fault holds them up for longer than it lasts.
+fn held_up_until(group: &Group<'_>, run: &RunOutcome, at: Instant) -> Instant {
+    let is_own = |(producer, _): &(&ProducerInfo, &Send)| producer.table.as_ref() == Some(&group.table.name);
+    let results = run.history.load_sends().filter(is_own).map(|(_, send)| (send.invoked, send.completed));
+    let commits =
+        group.lives.iter().flat_map(|life| &life.commits).map(|commit| (commit.sent, commit.answered));
+    let open = results.chain(commits).filter(|(sent, _)| *sent <= at);
+    open.filter_map(|(_, answered)| answered).fold(at, Instant::max)
 }
 
 /// When brokers handed out at the latest what was there from a time on. They wait for `fetch.min.bytes`, and for the end of
@@ -164,7 +176,7 @@ pub(super) fn still_waits(group: &Group<'_>, run: &RunOutcome) -> bool {
     });
     let given: BTreeSet<&TopicPartition> = given.collect();
     let mut others = group.partitions.iter().filter(|partition| !given.contains(partition));
-    others.any(|partition| Lag::in_partition(group, partition, &run.view).at(end) > 0)
+    others.any(|partition| Lag::in_partition(group, partition).at(end) > 0)
 }
 
 /// When the faults of the load were over, if there were any.

@@ -37,7 +37,6 @@ pub(super) use standstill::held_up_by_a_transaction;
 use super::pauses::Pauses;
 use super::{Latencies, Span};
 use crate::checker::Case;
-use crate::checker::group::groups_progress::only_aborted;
 use crate::checker::group::{Group, groups};
 use crate::evidence::view::GroupView;
 use crate::run::RunOutcome;
@@ -172,7 +171,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<S
 #[must_use]
 pub fn lag(plan: &Plan, run: &RunOutcome, table: &str) -> Option<Lag> {
     let mut groups = groups(plan, &run.history, &run.view);
-    groups.find(|group| group.table.name == table).map(|group| Lag::of(&group, &run.view))
+    groups.find(|group| group.table.name == table).map(|group| Lag::of(&group))
 }
 
 /// The rebalances of a group: from its start to its end, or to the start of the next.
@@ -233,7 +232,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     let skipped = |case: &&Case| matches!(case, Case::Unprocessed(one) if one.group == group.id);
     figures.skipped = cases(run).filter(skipped).count() as u64;
     results::measure(group, &run.history, &mut figures.results);
-    let lag = Lag::of(group, &run.view);
+    let lag = Lag::of(group);
     figures.max_lag = lag.max(end);
     let at_end = |lag: &Lag| lag.steps.last().map(|step| step.records);
     figures.lag_at_end = at_end(&lag);
@@ -245,7 +244,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
         .is_some_and(|group| matches!(group.commit, Commit::Auto | Commit::AutoAsync))
     {
         // What is processed has been read, though its commit is not due yet.
-        unread = unread.min(at_end(&Lag::of_work(group, &run.view)));
+        unread = unread.min(at_end(&Lag::of_work(group)));
     }
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
@@ -257,7 +256,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
         || deserted
             .last()
             .is_some_and(|last| last.end == run.load().1 && last.length() >= Duration::from_secs(1))
-        || group.table.config.read_committed && only_aborted(group, &finished, run.load().1);
+        || group.table.config.read_committed && Lag::waiting(group, false).at(run.load().1) == 0;
     figures.too_slow_for = if is_not_why { Some(0) } else { unread.max(figures.fell_behind) };
     figures
 }

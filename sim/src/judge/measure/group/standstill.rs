@@ -10,7 +10,9 @@ use tribunal_reports::lasted;
 use super::GroupFigures;
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
-use crate::checker::group::groups_progress::{gaps, only_aborted, open_transactions, running};
+use crate::checker::group::gaps::{gaps, running};
+use crate::checker::group::hindrance::open_transactions;
+use crate::checker::group::lag::Lag;
 use crate::evidence::history::{Progress, TransactionEnd};
 use crate::judge::measure::Span;
 use crate::judge::measure::in_sync::steps;
@@ -42,15 +44,13 @@ fn of_the_whole(
     // A static member may be back before it is missed: then its session has decided nothing.
     let expired = session.filter(|_| missed(group).next().is_some());
     figures.session = expired.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
+    let lag = Lag::waiting(group, true);
     let spans =
-        gaps(group, run.view, run.end, true).into_iter().map(|gap| Span { start: gap.from, end: gap.until });
+        gaps(group, &lag, run.end, true).into_iter().map(|gap| Span { start: gap.from, end: gap.until });
     let Some(longest) = spans.reduce(|best, next| if next.length() > best.length() { next } else { best })
     else {
         return;
     };
-    if group.table.config.read_committed && only_aborted(group, run, longest.end) {
-        return;
-    }
     let half = longest.length() / 2;
     let cause = held_up_by_a_transaction(group.table, run, longest, run.end);
     let config = &group.table.config;
