@@ -1,13 +1,14 @@
 //! Variants against each other: which one to take, and at what price.
 //!
 //! The first thing in which they differ decides: records lost, records without exactly one result, torn transactions, records
-//! stored twice, records skipped by groups, sends that failed, groups that are too slow, members of groups that were stopped, the
-//! longest outage, the longest wait of readers. What all variants do alike is no reason to take one.
+//! stored twice, records skipped by groups, sends that failed, writes that heap up, readers that are too slow, members of groups that were stopped, the
+//! longest outage, the longest wait of readers. What all variants do alike is no reason to take one, but harm that the best one
+//! does, too, is told.
 
 use crate::artifact::{
     Figures, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Setting, Variant,
 };
-use crate::{format, readers};
+use crate::{costs, format, readers};
 use std::cmp::Reverse;
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -88,6 +89,8 @@ struct Measure {
     has_price: bool,
     /// Whether the sentence ends with the sends that failed, where so many did that it counts.
     names_failed: bool,
+    /// Whether the value is zero if all is well.
+    is_harm: bool,
 }
 
 const MEASURES: &[Measure] = &[
@@ -99,6 +102,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: true,
+        is_harm: true,
     },
     Measure {
         guarantee: Some(EXACTLY_ONCE),
@@ -111,6 +115,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: Some(ATOMIC),
@@ -122,6 +127,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: Some(ONCE),
@@ -131,6 +137,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: Some(SKIPPED),
@@ -140,6 +147,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: false,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: None,
@@ -149,18 +157,31 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: None,
-        value: |variant| readers::behind(variant).map_or(0, |(_, records)| records),
+        value: costs::backlog,
         differ: |best, worst| best == 0 && worst > 0,
-        says: |variant| match readers::behind(variant) {
-            None => "kept up with what is written".to_owned(),
-            Some((_, records)) => format!("fell {} behind", format::plural(records, "record")),
+        says: costs::gets_through,
+        decided_by: |_| None,
+        has_price: true,
+        names_failed: false,
+        is_harm: true,
+    },
+    Measure {
+        guarantee: None,
+        value: behind,
+        differ: |best, worst| best == 0 && worst > 0,
+        says: |variant| match behind(variant) {
+            0 => "kept up with what is written".to_owned(),
+            _ if is_overtaken(variant) => "read so slowly that retention took records first".to_owned(),
+            records => format!("fell {} behind", format::plural(records, "record")),
         },
         decided_by: |_| None,
         has_price: false,
         names_failed: false,
+        is_harm: true,
     },
     Measure {
         guarantee: None,
@@ -174,6 +195,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: false,
         names_failed: false,
+        is_harm: false,
     },
     Measure {
         guarantee: None,
@@ -183,6 +205,7 @@ const MEASURES: &[Measure] = &[
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
+        is_harm: false,
     },
     Measure {
         guarantee: None,
@@ -192,12 +215,13 @@ const MEASURES: &[Measure] = &[
         decided_by: |variant| readers::wait(variant)?.setting,
         has_price: false,
         names_failed: false,
+        is_harm: false,
     },
 ];
 
 /// Compares the variants; `None` if there is one, or if they do not differ in anything that matters.
 pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
-    let (measure, variants) = MEASURES.iter().find_map(|measure| {
+    let (place, measure, variants) = MEASURES.iter().enumerate().find_map(|(place, measure)| {
         let mut variants = choices(artifact, measure);
         variants.retain(|variant| !evades(artifact, variant));
         if !measure.names_failed && wants_every_record(artifact) {
@@ -212,7 +236,7 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
         }
         let mut worse = variants.iter().filter(|variant| (measure.differ)(best, (measure.value)(variant)));
         // What a setting allows that all of them have is chance, and nothing to choose by.
-        worse.any(|variant| is_of_choice(artifact, measure, variant)).then_some((measure, variants))
+        worse.any(|variant| is_of_choice(artifact, measure, variant)).then_some((place, measure, variants))
     })?;
     let least = variants.iter().map(|variant| (measure.value)(variant)).min()?;
     let best = *variants.iter().min_by_key(|variant| rank((measure, least), artifact, variant))?;
@@ -220,6 +244,21 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
     // Whoever asks about the rest wants to know first that records were lost with all of them.
     let mut alike = artifact.variants.iter().filter(|variant| choice(variant) == choice(best));
     if alike.any(|variant| lost_records(variant) > 0) {
+        return None;
+    }
+    let share = failed_share(&best.figures);
+    let fails_less = |one: &&Variant| failed_share(&one.figures) + FAILED_MIN <= share;
+    // A send that fails early does not wait, and gives readers nothing to do: that makes nobody faster.
+    // Nor is a group that stands still ever behind.
+    let goes_on = |one: &&Variant| readers::stands_still(best) && !readers::stands_still(one);
+    if measure.guarantee.is_none() && variants.iter().any(|one| fails_less(one) || goes_on(one)) {
+        return None;
+    }
+    let harms =
+        || MEASURES.iter().enumerate().filter(|(_, one)| one.is_harm && (one.differ)(0, (one.value)(best)));
+    let is_worse = |harm: &Measure| variants.iter().any(|one| (harm.value)(one) < (harm.value)(best) / 2);
+    // Nor does it count that somebody waits less who does much more harm.
+    if !measure.is_harm && harms().any(|(_, harm)| is_worse(harm)) {
         return None;
     }
     let mut others: Vec<&Variant> =
@@ -240,7 +279,6 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
     // Whether waiting is worse than what may be lost is for the reader to say.
     let take = if gamble.is_some() { choice(best) } else { recommended(artifact, best) };
     // What fails with the others, too, is no price of the best one.
-    let share = failed_share(&best.figures);
     let as_much = |one: &&Variant| failed_share(&one.figures) + FAILED_MIN / 2 >= share;
     let says = (measure.says)(best);
     let names_them = measure.names_failed && share >= FAILED_MIN;
@@ -276,9 +314,19 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
     }
     let for_groups = others.first().map_or_else(String::new, |other| price_for_groups(best, other));
     price = format!("{price}{for_groups}").trim_start().to_owned();
+    // What weighs more is always told, what weighs less if it is a price. Sends that failed may be named already.
+    let told = harms().filter(|(at, harm)| *at < place || *at > place && is_worse(harm));
+    let told = told.map(|(_, harm)| (harm.says)(best)).filter(|says| !names_them || *says != failed(best));
+    let stands = readers::stands_still(best).then(|| "had a group that got no further".to_owned());
+    let harm: Vec<String> = told.chain(stands).collect();
+    let harm = if harm.is_empty() {
+        String::new()
+    } else {
+        format!(" But {} {}.", choice(best), harm.join(" and "))
+    };
     Some(Comparison {
         sentence,
-        others: format!("{}{more}{dearer}.", named.join(", ")),
+        others: format!("{}{more}{dearer}.{harm}", named.join(", ")),
         price,
         is_clean: is_clean && gamble.is_none(),
     })
@@ -353,13 +401,23 @@ fn price_for_groups(best: &Variant, other: &Variant) -> String {
         let (longer, than) = (format::duration(longer), format::duration(than));
         price.push_str(&format!(" Records wait up to {longer} for their group, not {than}."));
     }
-    let again = format::total(best.figures.groups.iter().filter_map(|group| group.repeated));
+    let (longer, than) = (read_wait(best), read_wait(other));
+    if price.is_empty() && much_longer(longer, than) {
+        let (longer, than) = (format::duration(longer), format::duration(than));
+        price.push_str(&format!(" Readers are kept waiting for up to {longer}, not {than}."));
+    }
+    let again = repeated(best);
     // Where results are counted, a record that is processed again is no matter.
-    if again > 0 && verdict(best, EXACTLY_ONCE).is_none() {
+    if again > repeated(other) && verdict(best, EXACTLY_ONCE).is_none() {
         let (records, with) = (format::plural(again, "record"), choice(best));
         price.push_str(&format!(" With {with} groups processed {records} again."));
     }
     price
+}
+
+/// Records that groups processed again.
+fn repeated(variant: &Variant) -> u64 {
+    format::total(variant.figures.groups.iter().filter_map(|group| group.repeated))
 }
 
 /// What somebody chooses who takes a variant: its label, but for the faults that happen.
@@ -462,7 +520,7 @@ fn rank(
         lucky,
         some_failed > 0,
         Reverse(copies(artifact, variant)),
-        format::total(variant.figures.groups.iter().filter_map(|group| group.repeated)),
+        repeated(variant),
         measure.guarantee.is_none() && artifact.configuration.iter().any(is_tuned),
         // What only readers do differently moves the latency of writes by chance: the first of the file is taken.
         if measure.has_price { p50(variant) } else { 0 },
@@ -491,6 +549,18 @@ fn unpromised(variant: &Variant, guarantee: &str) -> String {
 fn lost_records(variant: &Variant) -> u64 {
     let deleted = verdict(variant, FIRST_QUESTION).is_some_and(by_retention);
     if deleted { 0 } else { variant.figures.lost }
+}
+
+/// Records by which a reader fell behind. One that retention has overtaken has little left to read, and has not kept up.
+fn behind(variant: &Variant) -> u64 {
+    readers::most_behind(variant).max(is_overtaken(variant).into())
+}
+
+fn is_overtaken(variant: &Variant) -> bool {
+    let skips = [SKIPPED, "no-skipped-records"].into_iter().filter_map(|name| verdict(variant, name));
+    skips
+        .filter_map(|one| one.allowed_by.as_deref())
+        .any(|settings| settings.split(", ").any(are_of_retention))
 }
 
 /// How often a guarantee did not hold.

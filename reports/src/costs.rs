@@ -5,7 +5,7 @@
 
 use crate::artifact::{Costs, RunArtifact, Spread, Variant};
 use crate::comparison::choice;
-use crate::format;
+use crate::{format, readers};
 
 /// With fewer seeds nobody can tell a difference from chance.
 const SEEDS_MIN: u64 = 3;
@@ -59,13 +59,7 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
         return None;
     }
     // Nothing is sent while a partition is down: fewer requests may be a longer outage, and no saving.
-    let was_down = |one: &&Variant| {
-        one.figures
-            .longest_outage
-            .as_ref()
-            .is_some_and(|outage| outage.end_ns.saturating_sub(outage.start_ns) >= OUTAGE_MIN)
-    };
-    let requests = (!variants.iter().any(was_down)).then_some(REQUESTS);
+    let requests = (!variants.iter().any(|one| was_down(one))).then_some(REQUESTS);
     let differing: Vec<Cost> =
         [P50, P99].into_iter().chain(requests).filter(|cost| differ(&variants, cost)).collect();
     let Some(decisive) = differing.first() else {
@@ -130,6 +124,43 @@ fn differ(variants: &[&Variant], cost: &Cost) -> bool {
     least.zip(most).is_some_and(|(least, most)| {
         least.most < most.least && most.middle.saturating_sub(least.middle) >= least.middle / 10
     })
+}
+
+/// Whether so many of the acknowledged records had heaped up when the load ended that it counts: a twentieth.
+#[must_use]
+pub fn heaped_up(late: u64, acked: u64) -> bool {
+    late > 0 && late.saturating_mul(20) >= acked
+}
+
+/// The share of the records, in thousandths, that did not get through while the load lasted, although no partition was ever down.
+pub(crate) fn backlog(variant: &Variant) -> u64 {
+    let figures = &variant.figures;
+    let counts = heaped_up(figures.acked_late, figures.acked) && !was_down(variant);
+    if counts { figures.acked_late.saturating_mul(1_000) / figures.acked.max(1) } else { 0 }
+}
+
+/// `got only 1 320 records a second through, and left 73 % of them waiting when the load ended`
+pub(crate) fn gets_through(variant: &Variant) -> String {
+    let figures = &variant.figures;
+    match backlog(variant) {
+        0 => "kept up with what its producers send".to_owned(),
+        _ => format!(
+            "got only {} a second through, and left {} waiting when the load ended",
+            format::plural(figures.acked_per_second, "record"),
+            format::share(figures.acked_late, figures.acked)
+        ),
+    }
+}
+
+/// The same as a sentence, of the variant with the largest backlog; `None` if none has one.
+pub(crate) fn falls_behind(artifact: &RunArtifact) -> Option<String> {
+    let worst = artifact.variants.iter().filter(|one| backlog(one) > 0).max_by_key(|one| backlog(one))?;
+    Some(format!("Producers{} {}.", readers::with(worst), gets_through(worst)))
+}
+
+fn was_down(variant: &Variant) -> bool {
+    let outage = variant.figures.longest_outage.as_ref();
+    outage.is_some_and(|outage| outage.end_ns.saturating_sub(outage.start_ns) >= OUTAGE_MIN)
 }
 
 /// What the fault cost that slowed writes most: `Writes that the fault slowed took ...`. `None` if none was noticed.

@@ -656,8 +656,8 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "unread at the end",
-        also: &[],
-        meaning: "The records that a group had not read when the run ended, in the worst seed.",
+        also: &["unread at the end, without a group"],
+        meaning: "The records that a group, or a consumer without one, had not read when the run ended, in the worst seed.",
         kafka: "consumer lag",
     },
     Word {

@@ -324,6 +324,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .map(stopped)
         .into_iter()
         .chain(costs::slowed(artifact))
+        .chain(costs::falls_behind(artifact))
         .chain(given_up)
         .chain(uncommitted)
         .chain(slow)

@@ -19,6 +19,7 @@ mod page;
 mod readers;
 
 pub use comparison::{ELIGIBLE_REPLICAS, are_of_retention, much_longer, price_line, price_of};
+pub use costs::heaped_up;
 pub use embed::extract;
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, headline};

@@ -131,7 +131,7 @@ pub(crate) fn deserted(artifact: &RunArtifact, least: u64) -> Option<String> {
 }
 
 /// A group that stands still has a reason of its own, which its verdict names.
-fn stands_still(variant: &Variant) -> bool {
+pub(crate) fn stands_still(variant: &Variant) -> bool {
     variant.verdicts.iter().any(|one| one.guarantee == "groups-progress" && one.occurrences > 0)
 }
 
@@ -154,19 +154,44 @@ pub(crate) fn gave_up(artifact: &RunArtifact, told: &str) -> Option<String> {
 
 /// The group that is furthest behind, and by how many records in its worst run, if it is too slow for what is written.
 pub(crate) fn behind(variant: &Variant) -> Option<(&GroupFigures, u64)> {
-    let written = variant.figures.acked / variant.seeds.max(1);
     let stands = stands_still(variant);
     let groups = variant.figures.groups.iter().filter_map(|group| {
         let records =
             group.too_slow_for.or(group.lag_at_end.max(group.fell_behind)).filter(|records| *records > 0)?;
-        let counts = group.overload.is_some() || !stands && records.saturating_mul(20) >= written;
+        let counts = group.overload.is_some() || !stands && is_much(variant, records);
         counts.then_some((group, records))
     });
     groups.max_by_key(|(_, records)| *records)
 }
 
-/// `Group billing is too slow for what is written: ...`
+/// The same of the consumers without a group.
+fn behind_alone(variant: &Variant) -> Option<(&String, u64)> {
+    let all = variant.figures.unread.iter().map(|(consumer, records)| (consumer, *records));
+    all.filter(|(_, records)| is_much(variant, *records)).max_by_key(|(_, records)| *records)
+}
+
+/// Whether so many records are a twentieth of what a run writes, or more.
+fn is_much(variant: &Variant, records: u64) -> bool {
+    records.saturating_mul(20) >= variant.figures.acked / variant.seeds.max(1)
+}
+
+/// By how many records the slowest reader is behind, with or without a group.
+pub(crate) fn most_behind(variant: &Variant) -> u64 {
+    let of_groups = behind(variant).map(|(_, records)| records);
+    of_groups.max(behind_alone(variant).map(|(_, records)| records)).unwrap_or(0)
+}
+
+/// `Group billing is too slow for what is written: ...`, and the like of a consumer without a group.
 pub(crate) fn too_slow(artifact: &RunArtifact) -> Option<String> {
+    let alone = artifact.variants.iter().filter_map(|variant| Some((variant, behind_alone(variant)?)));
+    let alone = alone.max_by_key(|(_, (_, records))| *records).map(|(variant, (consumer, records))| {
+        let records = format::plural(records, "record");
+        format!("Consumer {consumer} had not read {records}{} when the run ended.", with(variant))
+    });
+    slow_group(artifact).into_iter().chain(alone).reduce(|first, second| format!("{first} {second}"))
+}
+
+fn slow_group(artifact: &RunArtifact) -> Option<String> {
     let slow = artifact.variants.iter().filter_map(|variant| Some((variant, behind(variant)?)));
     let (variant, (group, count)) = slow.max_by_key(|(_, (_, records))| *records)?;
     let (records, with) = (format::plural(count, "record"), with(variant));

@@ -26,8 +26,8 @@ pub use variant::{
     Slowed, Spread, TransactionFigures, Variant, WorstSeed,
 };
 pub use verdict::{
-    Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, Guarantee, GuaranteeVerdict,
-    LossSignature, Outcome,
+    Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, FailedRun, Guarantee,
+    GuaranteeVerdict, LossSignature, Outcome,
 };
 
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,7 @@
 //! One variant: its settings, its verdicts and its figures over all seeds.
 
+use std::collections::BTreeMap;
+
 use super::{Exhibit, GroupFigures, GuaranteeVerdict};
 use serde::{Deserialize, Serialize};
 
@@ -53,14 +55,21 @@ pub struct Figures {
     pub longest_outage: Option<LongestOutage>,
     /// How long each fault took to recover from.
     pub recovery_times: Vec<RecoveryTime>,
-    /// Acknowledged records per second of load, over all seeds.
+    /// Acknowledged records per second of load, over all seeds, without those that were late.
     pub acked_per_second: u64,
+    /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them.
+    #[serde(default)]
+    pub acked_late: u64,
     /// The consumer groups.
     #[serde(default)]
     pub groups: Vec<GroupFigures>,
     /// The longest time in which a consumer without a group read nothing although there was something to read.
     #[serde(default)]
     pub longest_read_outage: Option<LongestOutage>,
+    /// The records that consumers without a group had not read when the run ended, in the worst seed, by consumer; only of those that
+    /// were behind.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unread: BTreeMap<String, u64>,
     /// Why sends failed or have no known end, the most frequent reason first.
     #[serde(default)]
     pub refusals: Vec<Refusal>,

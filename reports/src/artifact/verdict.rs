@@ -155,6 +155,20 @@ pub struct Expectation {
     pub measured: Option<String>,
     /// The result in one sentence.
     pub sentence: String,
+    /// A run that shows that it is not met; absent otherwise, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub case: Option<FailedRun>,
+}
+
+/// A run in which an expectation is not met.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedRun {
+    /// The label of its variant.
+    pub variant: String,
+    /// Its seed.
+    pub seed: u64,
+    /// The hash of all its events, with which a replay is compared.
+    pub event_hash: String,
 }
 
 /// Whether an expectation was met.

@@ -87,6 +87,12 @@ const ROWS: &[Row] = &[
         best: Best::Lowest,
     },
     Row {
+        name: "unread at the end, without a group",
+        value: |figures| figures.unread.values().max().copied(),
+        print: format::count,
+        best: Best::None,
+    },
+    Row {
         name: "throughput (acknowledged)",
         value: |figures| Some(figures.acked_per_second),
         print: format::rate,

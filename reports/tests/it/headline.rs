@@ -330,6 +330,103 @@ fn variants_that_lose_nothing_are_told_apart_by_what_groups_skip() {
     );
 }
 
+/// Two variants that lose nothing and whose sends do not fail. The second has the much shorter outage.
+fn two_that_differ_in_their_outage() -> RunArtifact {
+    let mut artifact = calm();
+    artifact.variants.truncate(2);
+    for (variant, seconds) in artifact.variants.iter_mut().zip([20, 1]) {
+        loses(variant, 0, 0);
+        variant.verdicts[0].luck = None;
+        let figures = &mut variant.figures;
+        (figures.acked, figures.failed, figures.unknown) = (40_000, 0, 0);
+        (figures.groups, figures.longest_read_outage) = (Vec::new(), None);
+        let outage = figures.longest_outage.as_mut().expect("the sample has one");
+        outage.end_ns = outage.start_ns + seconds * 1_000_000_000;
+    }
+    artifact
+}
+
+#[test]
+fn who_fails_more_sends_is_not_recommended_for_waiting_less() {
+    let failing = |failed: [u64; 2]| {
+        let mut artifact = two_that_differ_in_their_outage();
+        artifact
+            .variants
+            .iter_mut()
+            .zip(failed)
+            .for_each(|(variant, failed)| variant.figures.failed = failed);
+        headline(&artifact)
+    };
+    assert_eq!(failing([0, 0]).word, "ANSWER");
+    assert_eq!(failing([10_000, 20_000]).word, "UNAVAILABLE");
+    let alike = failing([10_000, 10_000]);
+    let told = format!("failed {} of the sends", format::share(1, 5));
+    assert!(alike.word == "ANSWER" && alike.cause.contains(&told), "{alike:?}");
+}
+
+#[test]
+fn who_skips_many_more_records_is_not_recommended_for_waiting_less() {
+    let skipping = |records: [u64; 2]| {
+        let mut artifact = two_that_differ_in_their_outage();
+        for (variant, records) in artifact.variants.iter_mut().zip(records) {
+            let mut skipped = variant.verdicts[0].clone();
+            skipped.guarantee = "at-least-once-processing".to_owned();
+            (skipped.outcome, skipped.occurrences, skipped.seeds_affected) = (Outcome::Allowed, records, 40);
+            variant.verdicts.push(skipped);
+        }
+        headline(&artifact)
+    };
+    assert_eq!(skipping([100, 900]).word, "ALLOWED");
+    let alike = skipping([100, 110]);
+    assert!(alike.word == "ANSWER" && alike.cause.contains("skipped 110 records"), "{alike:?}");
+}
+
+#[test]
+fn a_group_that_stands_still_and_a_reader_that_retention_overtakes_have_not_kept_up() {
+    for (guarantee, setting) in
+        [("groups-progress", "auto.offset.reset=none"), ("no-skipped-records", "retention.ms=3000")]
+    {
+        let mut artifact = two_that_differ_in_their_outage();
+        artifact.variants[0].figures.unread = [("audit".to_owned(), 900)].into();
+        let mut verdict = artifact.variants[1].verdicts[0].clone();
+        (verdict.guarantee, verdict.allowed_by) = (guarantee.to_owned(), Some(setting.to_owned()));
+        (verdict.outcome, verdict.occurrences, verdict.seeds_affected) = (Outcome::Allowed, 1, 1);
+        artifact.variants[1].verdicts.push(verdict);
+        let answer = headline(&artifact);
+        assert!(!answer.sentence.contains("kept up"), "{answer:?}");
+    }
+}
+
+#[test]
+fn a_consumer_without_a_group_that_falls_behind_is_told() {
+    let mut artifact = two_that_differ_in_their_outage();
+    artifact.variants[1].figures.unread = [("audit".to_owned(), 900)].into();
+    let answer = headline(&artifact);
+    assert!(answer.sentence.ends_with("kept up with what is written."), "{answer:?}");
+    assert!(answer.cause.contains("fell 900 records behind"), "{answer:?}");
+    artifact.variants.remove(0);
+    let alone = headline(&artifact);
+    assert!(alone.cause.contains("Consumer audit had not read 900 records"), "{alone:?}");
+}
+
+#[test]
+fn a_group_that_retention_overtakes_has_not_kept_up() {
+    let mut artifact = two_that_differ_in_their_outage();
+    artifact.variants[0].figures.unread = [("audit".to_owned(), 900)].into();
+    for variant in &mut artifact.variants {
+        let mut skipped = variant.verdicts[0].clone();
+        skipped.guarantee = "at-least-once-processing".to_owned();
+        (skipped.outcome, skipped.occurrences, skipped.seeds_affected) = (Outcome::Allowed, 400, 40);
+        skipped.allowed_by = Some("auto.offset.reset=latest, retention.ms=10000".to_owned());
+        variant.verdicts.push(skipped);
+    }
+    let answer = headline(&artifact);
+    assert!(
+        !answer.sentence.contains("kept up") && answer.cause.contains("skipped 400 records"),
+        "{answer:?}"
+    );
+}
+
 #[test]
 fn what_retention_deletes_is_not_the_first_thing_that_went_wrong() {
     let mut artifact = calm();

@@ -73,6 +73,9 @@ pub struct Totals {
     pub longest_outage: Option<OutageFound>,
     /// The longest time in which a consumer without a group read nothing.
     pub longest_read_outage: Option<OutageFound>,
+    /// The most records that a consumer without a group had not read when a run ended, by consumer.
+    #[serde(default)]
+    pub unread: BTreeMap<String, u64>,
     /// Why sends failed or have no known end.
     pub refusals: BTreeMap<String, u64>,
     /// How transactions ended.
@@ -117,6 +120,7 @@ impl Totals {
             latency: measured.latency,
             longest_outage,
             longest_read_outage,
+            unread: measured.unread,
             refusals: measured.refusals,
             transactions: measured.transactions,
             recovery,
@@ -135,6 +139,7 @@ impl Totals {
         self.counts.unknown += counts.unknown;
         self.counts.consumed += counts.consumed;
         self.counts.requests += counts.requests;
+        self.counts.late += counts.late;
         self.costs.add(&other.costs);
         self.latency.add(&other.latency);
         self.load += other.load;
@@ -149,6 +154,10 @@ impl Totals {
         self.transactions.add(&other.transactions);
         longer(&mut self.longest_outage, other.longest_outage.as_ref());
         longer(&mut self.longest_read_outage, other.longest_read_outage.as_ref());
+        for (consumer, records) in &other.unread {
+            let most = self.unread.entry(consumer.clone()).or_default();
+            *most = (*records).max(*most);
+        }
         for (fault, times) in &other.recovery {
             let known = self.recovery.entry(fault.clone()).or_default();
             for time in times {

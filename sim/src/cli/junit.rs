@@ -40,7 +40,10 @@ fn of_expectation(artifact: &RunArtifact, expectation: &Expectation) -> TestCase
         let mut status = TestCaseStatus::non_success(kind);
         status.set_message(&expectation.sentence);
         let place = format!("{}:{}", artifact.scenario.file, expectation.line);
-        let again = report::leading_case(artifact)
+        let own = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
+        // What is undecided has no run of its own.
+        let again = own
+            .or_else(|| report::leading_case(artifact))
             .map(|(label, seed)| report::replay_command("report.html", &label, seed))
             .unwrap_or_default();
         status.set_description(format!("{}\nexpected at {place}\nreplay: {again}", expectation.sentence));

@@ -222,7 +222,9 @@ fn of_artifact(arguments: &Arguments, artifact: &RunArtifact) -> Result<Case, St
     let shown = exhibit(artifact, &label);
     let seed = arguments.seed.or_else(|| shown.map(|exhibit| exhibit.seed)).unwrap_or(1);
     let hash = shown.filter(|exhibit| exhibit.seed == seed).map(|exhibit| exhibit.event_hash.clone());
-    let hash = hash.filter(|_| made_by.is_none());
+    let mut failed = artifact.expectations.iter().filter_map(|expectation| expectation.case.as_ref());
+    let failed = failed.find(|case| case.variant == label && case.seed == seed);
+    let hash = hash.or_else(|| Some(failed?.event_hash.clone())).filter(|_| made_by.is_none());
     let file = file.to_string();
     Ok(Case { file, scenario, warnings, variant, seed, hash, from_report: true, made_by })
 }

@@ -95,7 +95,7 @@ impl Scheduler {
         let count = match (self.count, given) {
             (Some(name), Some(given)) if variable(name).is_some_and(|_| number(name) != Ok(given)) => {
                 return Err(format!(
-                    "--shard auto/{given} does not fit {name}={}; to run one shard again, name it: --shard 3/{given}",
+                    "--shard auto/{given} does not fit {name}={}; to run one shard again, name it: --shard N/{given}, where the first is 1",
                     variable(name).unwrap_or_default()
                 ));
             }
@@ -166,7 +166,7 @@ mod tests {
         fails("auto", &slurm("1", "0", "7", "8")[..2], &["SLURM_ARRAY_TASK_COUNT is not"]);
         fails("auto", &slurm("x", "0", "7", "8"), &["SLURM_ARRAY_TASK_ID=`x`"]);
         // A task that was sent again alone, and an array with gaps.
-        fails("auto/8", &slurm("3", "3", "3", "1"), &["SLURM_ARRAY_TASK_COUNT=1", "--shard 3/8"]);
+        fails("auto/8", &slurm("3", "3", "3", "1"), &["SLURM_ARRAY_TASK_COUNT=1", "--shard N/8"]);
         fails("auto", &slurm("9", "1", "9", "3"), &["without gaps"]);
         fails("auto/4", &[("JOB_COMPLETION_INDEX", "4")], &["JOB_COMPLETION_INDEX=4"]);
         let both = [("JOB_COMPLETION_INDEX", "1"), ("AWS_BATCH_JOB_ARRAY_INDEX", "1")];

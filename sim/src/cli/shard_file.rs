@@ -56,7 +56,10 @@ impl Head {
     pub(super) fn difference(&self, other: &Head) -> Option<String> {
         let (own, its) = (self.shard.of(), other.shard.of());
         if self.source != other.source {
-            Some(format!("the scenarios are different ({} and {})", self.scenario, other.scenario))
+            Some(format!(
+                "the scenarios are different ({} and {}), or files that they name",
+                self.scenario, other.scenario
+            ))
         } else if self.seeds != other.seeds {
             Some(format!("the seeds are {} and {}", self.seeds, other.seeds))
         } else if self.variants != other.variants {

@@ -1,5 +1,6 @@
 //! The verdict as one screen of text: the first sentences of the page, the table, the figures, what to do next.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use tribunal_reports::artifact::{
@@ -121,6 +122,12 @@ impl Page<'_> {
                 expectation.text.clone()
             };
             drawn.push_str(&format!("  {}\n", style.faint(&place)));
+            // The leading case has its command at the end.
+            let case = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
+            let own = case.filter(|case| Some(case) != report::leading_case(self.artifact).as_ref());
+            if let Some(command) = own.and_then(|case| self.replay(&case)) {
+                drawn.push_str(&format!("  {command}\n"));
+            }
         }
         drawn
     }
@@ -186,17 +193,21 @@ impl Page<'_> {
         drawn
     }
 
+    /// The command that runs a variant with a seed again. `trial` without a report leaves nothing to replay.
+    fn replay(&self, (label, seed): &(String, u64)) -> Option<String> {
+        let file = self.report.map_or_else(|| self.file.to_owned(), |report| report.display().to_string());
+        (self.report.is_some() || self.file != super::new::TRIAL)
+            .then(|| report::replay_command(&file, label, *seed))
+    }
+
     /// What to do next; with the answer once more if its first lines have scrolled away.
     fn next(&self, style: Style, again: bool) -> String {
         let mut drawn = String::new();
-        let file = self.report.map_or_else(|| self.file.to_owned(), |report| report.display().to_string());
-        if self.report.is_some() {
-            drawn.push_str(&format!("report   {file}\n"));
+        if let Some(report) = self.report {
+            drawn.push_str(&format!("report   {}\n", report.display()));
         }
-        // `trial` without a report leaves nothing to replay.
-        let is_kept = self.report.is_some() || self.file != super::new::TRIAL;
-        if let Some((label, seed)) = report::leading_case(self.artifact).filter(|_| is_kept) {
-            drawn.push_str(&format!("replay   {}\n", report::replay_command(&file, &label, seed)));
+        if let Some(command) = report::leading_case(self.artifact).and_then(|case| self.replay(&case)) {
+            drawn.push_str(&format!("replay   {command}\n"));
         }
         if again {
             let headline = headline(self.artifact);
@@ -287,6 +298,13 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
                     format!("{time} ({}, seed {})", outage.who, outage.seed)
                 },
             )
+        }));
+    }
+    let behind: BTreeSet<&String> =
+        artifact.variants.iter().flat_map(|variant| variant.figures.unread.keys()).collect();
+    for consumer in behind {
+        rows.push(plain(&format!("{consumer}: unread at the end"), &|variant| {
+            format::plural(variant.figures.unread.get(consumer).copied().unwrap_or(0), "record")
         }));
     }
     rows.extend(group_rows(artifact, notes));

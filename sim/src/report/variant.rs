@@ -66,11 +66,16 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         latency: latency(&totals.latency),
         longest_outage: totals.longest_outage.as_ref().map(outage),
         longest_read_outage: totals.longest_read_outage.as_ref().map(outage),
+        unread: totals.unread.clone(),
         refusals: refusals(totals),
         transactions: transactions(totals),
         recovery_times: faults.iter().filter_map(|fault| recovery(fault, totals)).collect(),
         groups: group_figures(&totals.groups),
-        acked_per_second: totals.counts.acked.saturating_mul(1_000).checked_div(load_ms).unwrap_or(0),
+        acked_late: totals.counts.late,
+        acked_per_second: (totals.counts.acked - totals.counts.late)
+            .saturating_mul(1_000)
+            .checked_div(load_ms)
+            .unwrap_or(0),
         costs: Costs::default(),
     }
 }

@@ -892,3 +892,140 @@ fn a_rest_after_a_failed_send_ends_no_outage_while_there_is_no_leader() {
         judged("quiet.toml", &[("[topic.orders]", &fault), ("5m", "60s"), ("\"20/m\"", fails)], &[12]);
     assert_says(&setting_of_outage(&artifact), "broker.session.timeout.ms=9000");
 }
+
+#[test]
+fn a_producer_that_is_restarted_sends_what_it_has_and_one_that_crashes_does_not() {
+    let struck = |action: &str, producer: &str| {
+        let fault = format!(
+            r#"fault.k = {{ at = "14s", for = "5s", action = "{action}", target = "producer shop" }}"#
+        );
+        quiet_but_for(&fault, &[("5m", "30s"), ("\"20/m\"", &format!("\"20/s\"\n{producer}"))])
+    };
+    let lingers = r#"config = { "linger.ms" = 20000, "batch.size" = 1000000 }"#;
+    assert!(struck("crash", lingers).variants[0].figures.unknown > 200);
+    let figures = &struck("restart", lingers).variants[0].figures;
+    assert_eq!((figures.failed, figures.unknown), (0, 0));
+    assert!((400..600).contains(&figures.acked), "it writes before and after: {}", figures.acked);
+    // It would take longer than the load to fill one of these transactions.
+    let committed = |action| {
+        let artifact = struck(action, "transaction = { records = 1000 }");
+        artifact.variants[0].figures.transactions.as_ref().map(|counts| counts.committed)
+    };
+    assert_eq!((committed("crash"), committed("restart")), (Some(1), Some(2)));
+}
+
+#[test]
+fn a_producer_that_waits_for_no_answer_can_be_restarted() {
+    let fault = r#"fault.k = { every = "10s", for = "1s", action = "restart", target = "producer shop" }"#;
+    let figures = &quiet_but_for(fault, &[("5m", "1m")]).variants[0].figures;
+    assert!(figures.acked > 5 && figures.unknown == 0, "{figures:?}");
+}
+
+#[test]
+fn a_producer_that_has_sent_its_last_record_can_be_restarted() {
+    let fault = r#"fault.k = { at = "5s", for = "1s", action = "restart", target = "producer shop" }"#;
+    let (_, _, campaign) = campaign_of(
+        "quiet.toml",
+        &[("[topic.orders]", &format!("{fault}\n[topic.orders]")), ("5m", "10s"), ("20/m", "1/h")],
+        &[1],
+    );
+    assert!(campaign.variants[0].totals.simulated_ns < 30_000_000_000, "nobody waits for it to stop");
+}
+
+#[test]
+fn a_consumer_without_a_group_is_behind_by_what_it_may_read_and_has_not() {
+    let unread = |producer: &str, consumer: &str, settings: &str| {
+        let changes = [
+            ("5m", "40s"),
+            ("\"20/m\"", &format!("\"50/s\"\nvalue-size = \"1kB\"\n{producer}")),
+            ("members = 1", consumer),
+            ("\"earliest\"", &format!("\"earliest\", {settings}")),
+        ];
+        let figures = &quiet_but_for("", &changes).variants[0].figures;
+        figures.unread.get("billing").map(|records| records * 100 / figures.acked)
+    };
+    assert!(unread("", "quota = \"5kB/s\"", READ_COMMITTED).is_some_and(|percent| percent > 80));
+    assert_eq!(unread("", "", r#""fetch.min.bytes" = 1000000, "fetch.max.wait.ms" = 15000"#), None);
+    assert_eq!(unread("transaction = { records = 5, abort = \"100%\" }", "", READ_COMMITTED), None);
+}
+
+#[test]
+fn a_member_that_retention_overtakes_has_skipped_records() {
+    let changes = [
+        ("5m", "60s"),
+        ("[topic.orders]", "cluster.config = { \"log.retention.check.interval.ms\" = 1000 }\n[topic.orders]"),
+        ("= 2 }", r#"= 2, "retention.ms" = 5000, "segment.ms" = 2000 }"#),
+        ("20/m", "50/s"),
+        ("members = 1", "members = 1\nwork = \"40ms\""),
+        ("\"earliest\"", r#""earliest", "max.poll.records" = 10, "max.partition.fetch.bytes" = 2000"#),
+    ];
+    let artifact = judged("quiet.toml", &changes, &[1]);
+    assert_eq!(allowed_by(&artifact.variants[0], "no-skipped-records"), "retention.ms=5000");
+}
+
+#[test]
+fn a_change_that_ends_a_problem_and_loses_records_is_named_and_not_advised() {
+    let dark = r#"fault.k = { at = "8s", for = "5s", action = "power-loss", target = "all-brokers" }"#;
+    let large = "\"20/s\"\nvalue-size = \"2kB\"\nconfig = { \"max.request.size\" = 1000 }";
+    let changes =
+        [("[topic.orders]", &format!("{dark}\n[topic.orders]")[..]), ("5m", "20s"), ("\"20/m\"", large)];
+    let told = advice("quiet.toml", &changes);
+    assert_says(&told, "nothing helped without losing more records. With max.request.size=1048576");
+}
+
+/// A group of `quiet.toml` that writes results, with settings of its producer.
+fn writes_results(fault: &str, settings: &str) -> RunArtifact {
+    let topic = "topic.results = { partitions = 1, replication = 3, config = { \"flush.messages\" = 1 } }";
+    let group = format!("members = 1\nto = {{ topic = \"results\", config = {{ {settings} }} }}");
+    quiet_but_for(&format!("{fault}\n{topic}"), &[("5m", "40s"), ("20/m", "50/s"), ("members = 1", &group)])
+}
+
+#[test]
+fn a_result_that_is_sent_again_after_a_timeout_is_not_blamed_on_a_dead_member() {
+    let fault = r#"fault.k = { at = "12s", for = "8s", action = "disk-stall", target = "disk(all-brokers)", partition = "results/0" }"#;
+    let artifact = writes_results(fault, r#""delivery.timeout.ms" = 3000, "request.timeout.ms" = 1000"#);
+    assert_says(
+        &verdict(&artifact.variants[0], "exactly-once-processing").explanation,
+        "if its producer gives up",
+    );
+}
+
+#[test]
+fn a_group_that_waits_for_the_answer_to_a_result_is_not_too_slow() {
+    let fault = r#"fault.k = { at = "2s", for = "3s", action = "stall-connections", target = "link(leader(results/0), consumer billing)" }"#;
+    let artifact = writes_results(fault, "");
+    assert_eq!(artifact.variants[0].figures.groups[0].too_slow_for, Some(0));
+}
+
+#[test]
+fn throughput_is_what_got_through_while_the_load_lasted() {
+    let written = |rate: &str| {
+        let producer = format!(
+            "\"{rate}\"\nconfig = {{ \"batch.size\" = 1, \"max.in.flight.requests.per.connection\" = 1 }}"
+        );
+        let far = "cluster.latency = \"2ms\"";
+        quiet_but_for(far, &[("5m", "5s"), ("\"20/m\"", &producer)])
+    };
+    let (easy, hard) = (written("20/s"), written("400/s"));
+    assert_eq!(easy.variants[0].figures.acked_late, 0);
+    // Each record waits for two round trips at least.
+    assert!(
+        (50..=125).contains(&hard.variants[0].figures.acked_per_second),
+        "{:?}",
+        hard.variants[0].figures
+    );
+    assert_says(&headline(&hard).cause, "records a second through");
+}
+
+#[test]
+fn advice_for_idempotence_names_what_kafka_would_refuse_with_it() {
+    let slow = r#"fault.k = { at = "2s", for = "3s", action = "pause", target = "followers(orders/0)" }"#;
+    let producer = r#""50/s"
+config = { "enable.idempotence" = false, "max.in.flight.requests.per.connection" = 10, "request.timeout.ms" = 500 }"#;
+    let changes =
+        [("[topic.orders]", &format!("{slow}\n[topic.orders]")[..]), ("5m", "8s"), ("\"20/m\"", producer)];
+    assert_says(
+        &advice("quiet.toml", &changes),
+        "(with acks=all) and max.in.flight.requests.per.connection=5",
+    );
+}

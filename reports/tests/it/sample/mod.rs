@@ -142,7 +142,9 @@ fn figures(shape: &Shape) -> Figures {
             max_ns: Some(7_200 * MS),
         }],
         acked_per_second: 1_950,
+        acked_late: 0,
         transactions: None,
+        unread: [].into(),
         longest_read_outage: Some(LongestOutage {
             fault: None,
             setting: None,
@@ -184,6 +186,7 @@ fn curve(samples: u64, p50_ns: u64, max_ns: u64) -> Curve {
 
 fn expectations() -> Vec<Expectation> {
     let row = |text: &str, line, on: &[&str], status, measured: Option<&str>, sentence: &str| Expectation {
+        case: None,
         text: text.to_owned(),
         line,
         on: on.iter().map(|label| (*label).to_owned()).collect(),

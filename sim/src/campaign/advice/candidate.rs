@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
 
-use super::problem::{Kind, Problem};
+use super::problem::{IDEMPOTENT, Kind, Problem};
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
@@ -68,7 +68,8 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     let mut groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
     let never_commits = problem.kind == Kind::Happens && groups.any(|group| group.commit == Commit::Never);
     let known = problem.changes.iter().map(|(label, changes)| {
-        let one = Candidate { label: (*label).to_owned(), changes: changes.to_vec(), is_named: false };
+        let one =
+            Candidate { label: in_full(label, changes, plan), changes: changes.to_vec(), is_named: false };
         // Who never commits reads everything again after each restart, wherever it begins.
         let commits = |change: &Change| matches!(change, Change::Commit(_));
         let is_named = one.names().any(|name| named.contains(name)) && !never_commits
@@ -112,6 +113,23 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     all.retain(|one| plan.with(&one.changes).is_some());
     all.sort_by_key(|one| !one.is_named);
     all
+}
+
+/// The label of a change with what else it has to set in this plan: Kafka refuses idempotence without that.
+fn in_full(label: &str, changes: &[Change], plan: &Plan) -> String {
+    if changes != IDEMPOTENT {
+        return label.to_owned();
+    }
+    let configs = || plan.writers().map(|writer| writer.config);
+    let too_many = configs().any(|config| config.max_in_flight_requests_per_connection > 5);
+    let never_retries = configs().any(|config| config.retries == 0);
+    let more = [
+        (too_many, " and max.in.flight.requests.per.connection=5"),
+        (never_retries, " and retries=2147483647"),
+    ];
+    more.into_iter()
+        .filter(|(is_needed, _)| *is_needed)
+        .fold(label.to_owned(), |label, (_, more)| label + more)
 }
 
 /// Larger groups for all that are overloaded, the smallest first: enough members for the work with a tenth to spare, one for each

@@ -24,7 +24,7 @@ use crate::judge::summary::RunSummary;
 use crate::scenario::plan::{Change, Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan, Scenario};
 use candidate::{Candidate, candidates, larger_groups, named};
-use problem::{Case, Kind, MOVES_ITS_LIMIT, PROBLEMS, Problem};
+use problem::{Case, Kind, MOVES_ITS_LIMIT, PROBLEMS, Problem, violated};
 
 /// Seeds a change is tried on.
 const SEEDS_MAX: usize = 5;
@@ -51,6 +51,8 @@ fn bytes_to_write(plan: &Plan) -> u64 {
 /// What came of the same seeds with some settings changed.
 struct Tried {
     solved: bool,
+    /// How many records were lost, if the problem is gone and only that speaks against the change.
+    lost_instead: Option<u64>,
     /// Whether at least nothing is worse: no more records were lost, and no more sends failed.
     is_sound: bool,
     latency: ProduceLatency,
@@ -62,6 +64,8 @@ struct Tried {
     standstill: u64,
     /// The most records that a group had not read at the end of a run, and those that were written in that run.
     unread: (u64, u64),
+    /// The records that had heaped up when the load ended, and all that were acknowledged.
+    late: (u64, u64),
 }
 
 impl Tried {
@@ -80,6 +84,7 @@ struct Run {
     read_wait: Duration,
     standstill: Duration,
     unread: u64,
+    late: u64,
 }
 
 struct Trial<'a> {
@@ -216,6 +221,7 @@ impl Trial<'_> {
         let before = self.run(&[])?;
         let mut tried = 0;
         let mut helped = None;
+        let mut at_a_loss = None;
         let mut shortened: Option<(Vec<usize>, Tried)> = None;
         let (named, others): (Vec<usize>, Vec<usize>) =
             possible.iter().partition(|index| self.candidates[**index].is_named);
@@ -228,6 +234,7 @@ impl Trial<'_> {
                 helped = Some((indexes, after));
                 break;
             }
+            at_a_loss = at_a_loss.or(after.lost_instead.map(|lost| (indexes.clone(), lost)));
             let is_best = shortened.as_ref().is_none_or(|(_, best)| self.wait(&after) < self.wait(best));
             if after.is_sound && self.is_much_shorter(&before, &after) == Some(true) && is_best {
                 shortened = Some((indexes, after));
@@ -258,6 +265,9 @@ impl Trial<'_> {
         }
         let helped = helped.or(shortened);
         let is_news = helped.is_some() || !self.problem.may_be_normal;
+        if let Some((indexes, lost)) = at_a_loss.filter(|_| is_news && helped.is_none()) {
+            return Some(self.told_of_a_loss(&indexes, lost, tried));
+        }
         let mut others = Vec::new();
         // If outages only became shorter, every named setting has been tried alone already.
         if let Some((indexes, after)) = &helped
@@ -326,12 +336,23 @@ impl Trial<'_> {
             };
             let groups = plan.consumers.iter().filter(commits);
             let groups = groups.filter_map(|table| measured.groups.get(&table.name));
+            // More members do not help a group that stands still for another reason.
+            let stands_still = violated(&Case { summary: &summary }, &[Guarantee::GroupsProgress]);
+            let groups = groups.filter(|group| !stands_still || group.overload.is_some());
             let unread = groups.filter_map(|group| group.too_slow_for).max().unwrap_or(0);
             // Whatever they wait for now: it need not be the timeout that they waited for before.
             let takeovers = measured.groups.values().filter_map(|group| group.takeovers.max());
             let alone = measured.longest_read_outage().map(|(_, span)| span.length());
             let read_wait = takeovers.chain(alone).fold(standstill, Duration::max);
-            Run { summary, latency: measured.latency, outage, read_wait, standstill, unread }
+            Run {
+                summary,
+                latency: measured.latency,
+                outage,
+                read_wait,
+                standstill,
+                unread,
+                late: measured.counts.late,
+            }
         })?;
         let mut latency = ProduceLatency::default();
         runs.iter().for_each(|run| latency.add(&run.latency));
@@ -342,6 +363,7 @@ impl Trial<'_> {
         let read_wait = runs.iter().map(|run| run.read_wait).max().unwrap_or_default();
         let read_wait = u64::try_from(read_wait.as_nanos()).unwrap_or(u64::MAX);
         let unread = runs.iter().map(|run| (run.unread, run.summary.acked)).max().unwrap_or_default();
+        let late = (runs.iter().map(|run| run.late).sum(), runs.iter().map(|run| run.summary.acked).sum());
         let unsent: u64 = runs.iter().map(|run| run.summary.unsent).sum();
         let ended = |run: &Run| run.summary.acked > 0 && run.summary.abandoned.is_none();
         let is_there = |run: &Run| (self.problem.is_there)(&Case { summary: &run.summary });
@@ -355,9 +377,33 @@ impl Trial<'_> {
                     .judged(Guarantee::Recovers)
                     .is_some_and(|judged| judged.verdict != Verdict::Held)
         };
-        let solved = has_ended && !runs.iter().any(|run| is_there(run) || is_hidden(run));
+        let is_gone = runs.iter().all(|run| ended(run) && !is_there(run) && !is_hidden(run));
+        let solved = has_ended && is_gone;
+        let lost_instead = (is_gone && lost > self.lost).then_some(lost);
         let is_sound = has_ended && unsent <= self.unsent && runs.iter().all(|run| !run.summary.uncommitted);
-        Some(Tried { solved, is_sound, latency, outage, read_wait, standstill, unread })
+        Some(Tried { solved, lost_instead, is_sound, latency, outage, read_wait, standstill, unread, late })
+    }
+
+    /// Nothing is advised, but the change that ends the problem is named with what it loses.
+    fn told_of_a_loss(&self, changes: &[usize], lost: u64, tried: u64) -> Advice {
+        let changes: Vec<&str> = changes.iter().map(|index| self.candidates[*index].label.as_str()).collect();
+        let sentence = format!(
+            "Against {}{}: nothing helped without losing more records. With {} {} in {}, but the number of acknowledged records that were lost rose from {} to {} ({} tried).",
+            self.problem.name,
+            super::verdict::with(&self.plan.label),
+            changes.join(" and "),
+            self.problem.solved,
+            format::plural(self.seeds.len() as u64, "run"),
+            format::count(self.lost),
+            format::count(lost),
+            format::plural(tried, "change"),
+        );
+        Advice {
+            variant: self.plan.label.clone(),
+            solved: self.problem.solved.to_owned(),
+            changes: Vec::new(),
+            sentence,
+        }
     }
 
     fn told(
@@ -478,6 +524,13 @@ impl Trial<'_> {
             && self.plan.with(&settings).is_some_and(|plan| plan.topics != self.plan.topics)
         {
             notes.push_str(" More partitions for an existing topic move keys to other partitions.");
+        }
+        let (late, acked) = after.late;
+        if tribunal_reports::heaped_up(late, acked) {
+            notes.push_str(&format!(
+                " With it {} of the records were still waiting for their answer when the load ended: try a longer load before you rely on it.",
+                format::share(late, acked)
+            ));
         }
         if after.is_behind() {
             notes.push_str(&format!(

@@ -74,7 +74,7 @@ pub(super) struct Case<'a> {
     pub(super) summary: &'a RunSummary,
 }
 
-fn violated(case: &Case<'_>, guarantees: &[Guarantee]) -> bool {
+pub(super) fn violated(case: &Case<'_>, guarantees: &[Guarantee]) -> bool {
     let happened = |guarantee: &Guarantee| {
         let verdict = case.summary.judged(*guarantee).map(|judged| &judged.verdict);
         matches!(verdict, Some(Verdict::Broken | Verdict::Allowed { .. }))
@@ -97,7 +97,7 @@ fn is_too_short(case: &Case<'_>) -> bool {
 }
 
 /// What rules idempotence out goes first: the settings have to be valid after each change.
-const IDEMPOTENT: &[Change] = &[
+pub(super) const IDEMPOTENT: &[Change] = &[
     Change::Producer("acks", "all"),
     Change::Producer("retries", "2147483647"),
     Change::Producer("max.in.flight.requests.per.connection", "5"),

@@ -48,7 +48,7 @@ pub(super) fn happens(label: &str, index: usize, condition: &Expr, result: &Vari
             ),
         ),
     };
-    Answer { status, sentence, measured, worst: None }
+    Answer { status, sentence, measured, worst: None, seed: None }
 }
 
 pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &VariantResult) -> Answer {
@@ -66,6 +66,7 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
             sentence: format!("`{condition}` is not known{}: {why}.", with(label)),
             measured: None,
             worst: None,
+            seed: None,
         };
     };
     let status = if failed > 0 { ExpectationStatus::NotMet } else { ExpectationStatus::Met };
@@ -88,7 +89,7 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     let single = (named.len() == 1).then(|| named[0].1.clone());
     let worst = direction(condition)
         .and_then(|larger_is_worse| Some((decisive.values.first().copied()??, larger_is_worse)));
-    Answer { status, sentence, measured: single.or(Some(values)), worst }
+    Answer { status, sentence, measured: single.or(Some(values)), worst, seed: Some(seed) }
 }
 
 /// What stands on the other side of a simple comparison, or the whole condition.

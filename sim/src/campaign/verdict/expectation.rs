@@ -12,13 +12,14 @@
 //! An expectation is about each of its variants: the worst answer counts. A promise that broke and of which no
 //! expectation speaks is an expectation not met, too: Kafka's promises are expected without saying so.
 
-use tribunal_reports::artifact::{Expectation as Judgement, ExpectationStatus, Outcome};
+use tribunal_reports::artifact::{Expectation as Judgement, ExpectationStatus, FailedRun, Outcome};
 use tribunal_reports::format;
 
 use super::condition::{conditional, happens};
 use super::untested::spoken_of;
 use super::{guarantees, outcome_of, with};
 use crate::campaign::{Campaign, VariantResult};
+use crate::judge::exhibit::hash_text;
 use crate::judge::promise::Verdict;
 use crate::scenario::expect::{Claim, Expectation, Seeds};
 use crate::scenario::expr::Value;
@@ -31,6 +32,8 @@ pub(super) struct Answer {
     pub(super) measured: Option<String>,
     /// The value that decides, and whether a larger one is worse.
     pub(super) worst: Option<(Value, bool)>,
+    /// The seed that shows it, if one does.
+    pub(super) seed: Option<u64>,
 }
 
 /// Judges every expectation of the scenario, in the order of the file, and the promises nobody spoke of.
@@ -54,7 +57,7 @@ fn stated_one(
         .variants
         .iter()
         .filter(|result| scenario.variants[result.variant].expectations.contains(&index));
-    let answers = about.map(|result| {
+    let answers = about.clone().map(|result| {
         let label = &scenario.variants[result.variant].label;
         (label, answer(label, index, expectation, result))
     });
@@ -64,7 +67,7 @@ fn stated_one(
     } else {
         answers.iter().map(|(label, _)| (*label).clone()).collect()
     };
-    let labels: Vec<&String> = answers.iter().map(|(label, _)| *label).collect();
+    let statuses: Vec<_> = answers.iter().map(|(label, answer)| (*label, answer.status)).collect();
     // Only some variants were run: the expectation may be about none of them.
     let (worst, mut decisive) =
         answers.into_iter().reduce(|best, next| if worse(&next.1, &best.1) { next } else { best })?;
@@ -73,24 +76,42 @@ fn stated_one(
     if decisive.status == ExpectationStatus::NotMet && is_rare && ran < asked {
         decisive.sentence = format!("{} The scenario asks for {asked} seeds.", decisive.sentence);
     }
-    if decisive.status == ExpectationStatus::Met && labels.len() > 1 {
-        // The worst of them is named, and would otherwise look like the only one that was judged.
-        let others: Vec<&str> =
-            labels.into_iter().filter(|label| *label != worst).map(String::as_str).collect();
-        let others = match others.as_slice() {
-            [one] => (*one).to_owned(),
-            [one, other] => format!("{one} and with {other}"),
-            more => format!("{} more variants", more.len()),
+    // The worst of them is named, and would otherwise look like the only one with that answer.
+    let alike = statuses.into_iter().filter(|(label, status)| *label != worst && *status == decisive.status);
+    let others = match alike.map(|(label, _)| label).collect::<Vec<_>>().as_slice() {
+        [] => None,
+        [one] => Some((*one).clone()),
+        [one, other] => Some(format!("{one} and with {other}")),
+        more => Some(format!("{} more variants", more.len())),
+    };
+    if let Some(others) = others {
+        let was = match decisive.status {
+            ExpectationStatus::Met => "met",
+            ExpectationStatus::NotMet => "not met",
+            ExpectationStatus::Inconclusive => "undecided",
         };
-        decisive.sentence = format!("{} Also met with {others}.", decisive.sentence);
+        decisive.sentence = format!("{} Also {was} with {others}.", decisive.sentence);
     }
+    let shown = about.clone().find(|result| scenario.variants[result.variant].label == *worst);
+    let shown = shown.filter(|_| decisive.status == ExpectationStatus::NotMet);
     Some(Judgement {
+        case: shown.and_then(|result| failed_run(worst, result, decisive.seed)),
         text: expectation.text.clone(),
         line: u32::try_from(expectation.line).unwrap_or(u32::MAX),
         on,
         status: decisive.status,
         measured: decisive.measured,
         sentence: decisive.sentence,
+    })
+}
+
+/// Without a seed any run shows it, such as that something never happens.
+fn failed_run(label: &str, result: &VariantResult, seed: Option<u64>) -> Option<FailedRun> {
+    let summary = result.summaries().find(|summary| seed.is_none_or(|seed| summary.seed == seed))?;
+    Some(FailedRun {
+        variant: label.to_owned(),
+        seed: summary.seed,
+        event_hash: hash_text(summary.trace_hash),
     })
 }
 
@@ -124,7 +145,7 @@ fn answer(label: &str, index: usize, expectation: &Expectation, result: &Variant
             let status = ExpectationStatus::Met;
             let sentence =
                 format!("{} broke{} in {}.", guarantee, with(label), tally.in_seeds(tally.violated));
-            Answer { status, sentence, measured: Some(tally.share()), worst: None }
+            Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: None }
         }
         Claim::Happens(condition) => happens(label, index, condition, result),
         Claim::Condition(condition) => conditional(label, index, condition, result),
@@ -137,6 +158,7 @@ struct Tally {
     tested: u64,
     violated: u64,
     first: Option<u64>,
+    first_held: Option<u64>,
     reason: String,
     /// Seeds that were too short to tell.
     undecided: u64,
@@ -153,8 +175,15 @@ impl Tally {
 }
 
 fn tally(guarantee: Guarantee, result: &VariantResult) -> Tally {
-    let mut tally =
-        Tally { seeds: 0, tested: 0, violated: 0, first: None, reason: String::new(), undecided: 0 };
+    let mut tally = Tally {
+        seeds: 0,
+        tested: 0,
+        violated: 0,
+        first: None,
+        first_held: None,
+        reason: String::new(),
+        undecided: 0,
+    };
     for summary in result.summaries() {
         tally.seeds += 1;
         let Some(judged) = summary.judged(guarantee) else { continue };
@@ -164,7 +193,10 @@ fn tally(guarantee: Guarantee, result: &VariantResult) -> Tally {
                 tally.violated += 1;
                 tally.first = tally.first.or(Some(summary.seed));
             }
-            Outcome::Held => tally.tested += 1,
+            Outcome::Held => {
+                tally.tested += 1;
+                tally.first_held = tally.first_held.or(Some(summary.seed));
+            }
             Outcome::NotTested => {
                 tally.undecided += u64::from(matches!(judged.verdict, Verdict::Undecided { .. }));
                 if let Verdict::NotTested { reason } | Verdict::Undecided { reason } = &judged.verdict {
@@ -201,7 +233,7 @@ fn holds(label: &str, guarantee: Guarantee, result: &VariantResult) -> Answer {
             format!("{guarantee} held{} in {}.", with(label), tally.in_seeds(tested)),
         ),
     };
-    Answer { status, sentence, measured: Some(tally.share()), worst: None }
+    Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: tally.first }
 }
 
 fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResult) -> Answer {
@@ -222,7 +254,7 @@ fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResul
             format!("{guarantee} held{} in {}, expected to break.", with(label), tally.in_seeds(tested))
         }
     };
-    Answer { status, sentence, measured: Some(tally.share()), worst: None }
+    Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: tally.first_held }
 }
 
 /// Why a guarantee has no verdict.
@@ -249,6 +281,7 @@ fn unspoken(scenario: &Scenario, result: &VariantResult) -> Vec<Judgement> {
             Some(Judgement {
                 text: format!("holds {guarantee} (promised by the settings)"),
                 line: 0,
+                case: failed_run(label, result, verdict.first_seed),
                 on: if label.is_empty() { Vec::new() } else { vec![label.clone()] },
                 status: ExpectationStatus::NotMet,
                 sentence: format!("{guarantee} is promised and broke{} in {share}{first}.", with(label)),

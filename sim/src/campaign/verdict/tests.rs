@@ -98,7 +98,7 @@ fn a_condition_names_the_worst_seed_and_its_value() {
     assert_eq!(not_met, ExpectationStatus::NotMet);
     assert_eq!(
         sentence.replace('\u{202f}', " "),
-        "rto(kill) was 6.90 s with acks=1 in seed 3, expected < 6.50 s; not met in 1 of 4 seeds."
+        "rto(kill) was 6.90 s with acks=1 in seed 3, expected < 6.50 s; not met in 1 of 4 seeds. Also not met with acks=all."
     );
     let (met, sentence) = status("rto(kill) < 7s", &slower);
     assert_eq!(met, ExpectationStatus::Met);

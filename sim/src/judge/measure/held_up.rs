@@ -7,7 +7,8 @@
 //! much to do, whatever happens: only what it sent while the fault lasted counts.
 //!
 //! One client may also wait for longer than the cluster and the other clients, as when its request went to a broker that lost its
-//! power. What it sends before it has the answers to all that it sent during the fault was held up, too.
+//! power. What it sends before it has the answers to all that it sent during the fault was held up, too. So it goes on while
+//! its answers take more than twice as long as they used to: it is working off its backlog.
 
 use std::time::Duration;
 
@@ -34,12 +35,21 @@ pub(super) struct Turns<'a> {
     last: Option<(u32, Instant)>,
     /// When that client was on time last.
     on_time: Option<Instant>,
+    /// How long its sends took together that no fault held up, and their number.
+    usual: (Duration, u32),
 }
 
 impl<'a> Turns<'a> {
     pub(super) fn new(faults: &'a [Span]) -> Turns<'a> {
         let answered = vec![Instant::START; faults.len()];
-        Turns { faults, hit: vec![false; faults.len()], answered, last: None, on_time: None }
+        Turns {
+            faults,
+            hit: vec![false; faults.len()],
+            answered,
+            last: None,
+            on_time: None,
+            usual: (Duration::ZERO, 0),
+        }
     }
 
     /// For each fault, whether it held up this send, which is the next one of its client. `end` is that of the run.
@@ -50,6 +60,7 @@ impl<'a> Turns<'a> {
         let before = self.last.replace((client, send.invoked));
         if before.is_none_or(|(last, _)| last != client) {
             self.on_time = None;
+            self.usual = (Duration::ZERO, 0);
             self.answered.fill(Instant::START);
         }
         if !is_late {
@@ -59,14 +70,19 @@ impl<'a> Turns<'a> {
         // What the client did between the two calls, if this one had to wait for it.
         let busy = before.filter(|(last, _)| is_late && *last == client);
         let busy = busy.map(|(_, called)| Span { start: called.min(send.invoked), end: send.invoked });
+        let (total, count) = self.usual;
+        let is_slow = count > 0 && own.length().saturating_mul(count) > total * 2;
         for ((hit, answered), felt) in self.hit.iter_mut().zip(&mut self.answered).zip(self.faults) {
             let kept_up = on_time.is_some_and(|at| at.after(LATELY) >= felt.start);
             let is_felt = own.overlaps(felt);
             let is_queued = kept_up && (felt.start..*answered).contains(&send.intended);
-            if let Some(at) = send.completed.filter(|_| is_felt) {
+            if let Some(at) = send.completed.filter(|_| is_felt || is_queued && is_slow) {
                 *answered = at.max(*answered);
             }
             *hit = is_felt || is_queued || busy.is_some_and(|busy| kept_up && *hit || busy.overlaps(felt));
+        }
+        if send.acknowledged().is_some() && !self.hit.contains(&true) {
+            self.usual = (total + own.length(), count.saturating_add(1));
         }
         &self.hit
     }
@@ -111,8 +127,14 @@ mod tests {
             (9_500, 9_500, 9_510),
             (22_000, 22_000, 25_100),
             (25_050, 25_050, 25_110),
+            (25_105, 25_105, 25_120),
+            (25_115, 25_115, 25_125),
         ];
-        assert_eq!(hit(&sends), [true, false, true, false]);
+        assert_eq!(
+            hit(&sends),
+            [true, false, true, true, true, false],
+            "until its answers come as fast as before"
+        );
         assert_eq!(hit(&[(15_000, 15_000, 20_100), sends[2]]), [true, false], "it had its answers");
     }
 

@@ -27,6 +27,7 @@ mod refusals;
 mod sends;
 mod strikes;
 mod transactions;
+mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -53,6 +54,9 @@ use crate::scenario::{Guarantee, Plan};
 
 /// How long before a fault a send that it hits may have been wanted.
 const UNDER_WAY: Duration = Duration::from_millis(100);
+
+/// What a record may take besides the waits that settings ask for, and still be on its way.
+const ON_ITS_WAY: Duration = Duration::from_secs(1);
 
 /// A stretch of virtual time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -104,6 +108,10 @@ pub struct Counts {
     /// Requests that wrote records: what a client was told at one moment came with one answer.
     #[serde(default)]
     pub requests: u64,
+    /// Of those that were acknowledged, the ones that had heaped up when the load ended; none if all had their answer within a second,
+    /// `linger.ms` aside.
+    #[serde(default)]
+    pub late: u64,
 }
 
 /// Produce latency of one run or of many.
@@ -162,6 +170,8 @@ pub struct Measured {
     pub clients: BTreeMap<String, Availability>,
     /// When consumers without a group read nothing although there was something to read, by consumer.
     pub readers: BTreeMap<String, Availability>,
+    /// The records that consumers without a group had not read when the run ended, by consumer; only of those that were behind.
+    pub unread: BTreeMap<String, u64>,
     /// Why sends failed or have no known end.
     pub refusals: BTreeMap<String, u64>,
     /// How transactions ended.
@@ -260,7 +270,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let mut measured = Measured {
         load,
         end,
-        counts: count(run),
+        counts: count(plan, run),
         latency: latency_of(plan, run, end, (&recoveries, &partitions)),
         partitions,
         outage_setting: None,
@@ -268,6 +278,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         in_the_way_in_outage: Vec::new(),
         clients,
         readers: availability::readers(plan, run, load),
+        unread: unread::measure(plan, &run.history, end),
         refusals: refusals::measure(plan, run),
         transactions: transactions::measure(plan, run, load),
         recoveries,
@@ -285,12 +296,20 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     measured
 }
 
-fn count(run: &RunOutcome) -> Counts {
+fn count(plan: &Plan, run: &RunOutcome) -> Counts {
+    let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
+    let (_, load_end) = run.load();
+    let in_time = load_end.after(linger);
+    let mut last_answer = in_time;
     let mut counts = Counts::default();
     let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
     for (_, send) in run.history.load_sends() {
         if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
             answers.insert((send.record.producer, at));
+            if send.intended < load_end && in_time < at {
+                counts.late += 1;
+                last_answer = last_answer.max(at);
+            }
         }
         counts.sent += 1;
         match send.outcome {
@@ -303,6 +322,9 @@ fn count(run: &RunOutcome) -> Counts {
     let given = run.history.members.iter().map(|life| life.deliveries.len() as u64);
     counts.consumed = read.chain(given).sum();
     counts.requests = answers.len() as u64;
+    if last_answer.since(in_time) <= ON_ITS_WAY {
+        counts.late = 0;
+    }
     counts
 }
 

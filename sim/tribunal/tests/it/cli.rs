@@ -310,6 +310,35 @@ fn a_fault_that_never_fires_exits_with_4() {
 }
 
 #[test]
+fn each_expectation_that_is_not_met_has_a_command_that_repeats_it() {
+    let both = "happens acked >= 10\" },\n  { that = \"acked < 10\", on = { acks = \"1\" } },\n  { that = \"acked < 11\", on = { acks = \"all\" } },\n  { that = \"acked < 12";
+    let path = changed("two-failures", "happens acked >= 10", both);
+    let out = path.with_file_name("out");
+    let output = tribunal(&["run", shown(&path), "--out", shown(&out)]);
+    assert_eq!(code(&output), 1, "{}", text(&output.stderr));
+    let said = text(&output.stdout);
+    let junit = fs::read_to_string(out.join("junit.xml")).expect("written");
+    let artifact = RunArtifact::from_json(&fs::read_to_string(out.join("run.json")).expect("written"))
+        .expect("an artifact");
+    let missed: Vec<_> =
+        artifact.expectations.iter().filter(|one| one.status == ExpectationStatus::NotMet).collect();
+    assert!(missed[2].sentence.contains("Also not met with acks="), "{}", missed[2].sentence);
+    for (expectation, variant) in missed.iter().zip(["acks=1", "acks=all"]) {
+        let seed = expectation.case.as_ref().expect("one run shows it").seed.to_string();
+        assert!(
+            expectation.sentence.contains(&format!("with {variant} in seed {seed}")),
+            "{}",
+            expectation.sentence
+        );
+        let command = format!("report.html --variant {variant} --seed {seed}");
+        assert!(said.contains(&command) && junit.contains(&command), "{command}: {said}{junit}");
+        let again =
+            tribunal(&["replay", shown(&out.join("report.html")), "--variant", variant, "--seed", &seed]);
+        assert!(text(&again.stdout).contains("replay   identical"), "{}", text(&again.stdout));
+    }
+}
+
+#[test]
 fn junit_has_a_case_for_each_expectation_and_guarantee() {
     let path = changed("junit", "rto(nap) < 2s", "rto(nap) < 1ms");
     let junit = path.with_file_name("junit.xml");
