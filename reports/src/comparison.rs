@@ -254,6 +254,12 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
     if measure.guarantee.is_none() && variants.iter().any(|one| fails_less(one) || goes_on(one)) {
         return None;
     }
+    // What has heaped up with it may be of an outage or of too much load: nobody can say that it keeps up.
+    let is_in_doubt =
+        costs::heaped_up(best.figures.acked_late, best.figures.acked) && costs::backlog(best) == 0;
+    if measure.guarantee.is_none() && is_in_doubt && variants.iter().any(|one| costs::backlog(one) > 0) {
+        return None;
+    }
     let harms =
         || MEASURES.iter().enumerate().filter(|(_, one)| one.is_harm && (one.differ)(0, (one.value)(best)));
     let is_worse = |harm: &Measure| variants.iter().any(|one| (harm.value)(one) < (harm.value)(best) / 2);

@@ -398,6 +398,20 @@ fn a_group_that_stands_still_and_a_reader_that_retention_overtakes_have_not_kept
 }
 
 #[test]
+fn writes_that_heap_up_beside_an_outage_have_not_kept_up() {
+    let sentence = |late: u64| {
+        let mut artifact = two_that_differ_in_their_outage();
+        let outage = artifact.variants[1].figures.longest_outage.as_mut().expect("it has one");
+        outage.end_ns = outage.start_ns + 1_000;
+        artifact.variants[0].figures.acked_late = late;
+        artifact.variants[1].figures.acked_late = 10_000;
+        headline(&artifact).sentence
+    };
+    assert!(sentence(0).contains("kept up"), "{}", sentence(0));
+    assert!(!sentence(30_000).contains("kept up"), "{}", sentence(30_000));
+}
+
+#[test]
 fn a_consumer_without_a_group_that_falls_behind_is_told() {
     let mut artifact = two_that_differ_in_their_outage();
     artifact.variants[1].figures.unread = [("audit".to_owned(), 900)].into();

@@ -212,7 +212,7 @@ pub const TABLE: &[Row] = &[
         meaning: "The process stops in good order, a broker with a controlled shutdown, and starts again: at once, or `for` so long \
          after it has stopped. A broker is let back in only when its old session is over (broker.session.timeout.ms). \
          A member of a consumer group leaves it, unless it has a group.instance.id. \
-         A producer ends its transaction and waits for the answers to what it has taken, as long as that takes.",
+         A producer ends its transaction and waits for the answers to what it has taken, for at most a minute beyond the load.",
         keys: &["target", "stagger"],
         hardware: Hardware::Legal,
         ends_by_itself: true,

@@ -1029,3 +1029,10 @@ config = { "enable.idempotence" = false, "max.in.flight.requests.per.connection"
         "(with acks=all) and max.in.flight.requests.per.connection=5",
     );
 }
+
+#[test]
+fn a_run_ends_although_transactions_may_not_wait_to_begin() {
+    let producer = "\"20/s\"\ntransaction = { records = 2 }\nconfig = { \"max.block.ms\" = 0 }";
+    let artifact = quiet_but_for("", &[("5m", "3s"), ("\"20/m\"", producer)]);
+    assert!(artifact.variants[0].simulated_ns > 3_000_000_000);
+}

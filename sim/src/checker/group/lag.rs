@@ -254,10 +254,19 @@ fn positions<'a>(
     commits.chain(resets(group)).chain(by_work.then(|| worked_off(group)).into_iter().flatten())
 }
 
-/// Where a group stood in a partition at a time, as its lag counts it.
-pub(in crate::checker) fn position(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Offset {
+/// The first record that a group had to get to in a partition at a time, as its lag counts it.
+pub(in crate::checker) fn next_record(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Offset {
     let own = positions(group, false).filter(|(since, of, _)| *since <= at && *of == partition);
-    own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset)
+    let position =
+        own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset);
+    let hidden = [group.markers(), group.aborted.get_or_init(|| hidden::aborted(group))];
+    let hidden = hidden.into_iter().filter_map(|all| all.get(partition)).flatten();
+    let hidden: BTreeSet<Offset> = hidden.map(|(_, offset)| *offset).collect();
+    // Compaction may have left a gap, too.
+    let left = group.history.final_reads.get(partition).into_iter().flatten().map(|(offset, _)| *offset);
+    let mut ahead = left.filter(|offset| position <= *offset);
+    let last = ahead.clone().next_back();
+    ahead.find(|offset| !hidden.contains(offset)).or(last).unwrap_or(position)
 }
 
 /// The positions that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.

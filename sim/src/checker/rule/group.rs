@@ -17,7 +17,7 @@ use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, compaction, record, transaction};
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
-use crate::checker::group::lag::{Lag, position};
+use crate::checker::group::lag::{Lag, next_record};
 use crate::checker::group::{Stored, groups};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
 use crate::evidence::view::{AcceptedCommit, What};
@@ -314,7 +314,7 @@ pub(in crate::checker) fn waits_at_a_hanging_transaction(
     let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
     let held_up = |name: &TopicPartition| {
         let (begins, _) = *read.open.get(name)?;
-        let next = run.history.behind_gap(name, position(&group, name, at));
+        let next = next_record(&group, name, at);
         (begins <= next).then(|| transaction::hangs(run, name, begins))?
     };
     let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name).at(at) > 0);

@@ -8,7 +8,7 @@
 //!
 //! One client may also wait for longer than the cluster and the other clients, as when its request went to a broker that lost its
 //! power. What it sends before it has the answers to all that it sent during the fault was held up, too. So it goes on while
-//! its answers take more than twice as long as they used to: it is working off its backlog.
+//! its answers take more than twice as long as they used to, and ever less: it is working off its backlog.
 
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ pub(super) struct Turns<'a> {
     hit: Vec<bool>,
     /// For each fault, when the client had the answers to all that it had sent while the fault was felt.
     answered: Vec<Instant>,
+    /// For each fault, how long the last send took that was waited for so.
+    took: Vec<Duration>,
     /// The last send: its client, and when that was called.
     last: Option<(u32, Instant)>,
     /// When that client was on time last.
@@ -42,7 +44,9 @@ pub(super) struct Turns<'a> {
 impl<'a> Turns<'a> {
     pub(super) fn new(faults: &'a [Span]) -> Turns<'a> {
         let answered = vec![Instant::START; faults.len()];
+        let took = vec![Duration::ZERO; faults.len()];
         Turns {
+            took,
             faults,
             hit: vec![false; faults.len()],
             answered,
@@ -72,12 +76,14 @@ impl<'a> Turns<'a> {
         let busy = busy.map(|(_, called)| Span { start: called.min(send.invoked), end: send.invoked });
         let (total, count) = self.usual;
         let is_slow = count > 0 && own.length().saturating_mul(count) > total * 2;
-        for ((hit, answered), felt) in self.hit.iter_mut().zip(&mut self.answered).zip(self.faults) {
+        let states = self.hit.iter_mut().zip(&mut self.answered).zip(&mut self.took);
+        for (((hit, answered), took), felt) in states.zip(self.faults) {
             let kept_up = on_time.is_some_and(|at| at.after(LATELY) >= felt.start);
             let is_felt = own.overlaps(felt);
             let is_queued = kept_up && (felt.start..*answered).contains(&send.intended);
-            if let Some(at) = send.completed.filter(|_| is_felt || is_queued && is_slow) {
-                *answered = at.max(*answered);
+            let catches_up = is_queued && is_slow && own.length() < *took;
+            if let Some(at) = send.completed.filter(|at| (is_felt || catches_up) && *answered <= *at) {
+                (*answered, *took) = (at, own.length());
             }
             *hit = is_felt || is_queued || busy.is_some_and(|busy| kept_up && *hit || busy.overlaps(felt));
         }
@@ -136,6 +142,17 @@ mod tests {
             "until its answers come as fast as before"
         );
         assert_eq!(hit(&[(15_000, 15_000, 20_100), sends[2]]), [true, false], "it had its answers");
+    }
+
+    #[test]
+    fn answers_that_take_ever_longer_are_no_backlog_of_the_fault() {
+        let sends = [
+            (1_000, 1_000, 1_010),
+            (19_000, 19_000, 21_000),
+            (20_500, 20_500, 23_000),
+            (22_000, 22_000, 25_000),
+        ];
+        assert_eq!(hit(&sends), [false, true, true, false]);
     }
 
     #[test]

@@ -270,7 +270,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let mut measured = Measured {
         load,
         end,
-        counts: count(plan, run),
+        counts: count(plan, run, &pauses),
         latency: latency_of(plan, run, end, (&recoveries, &partitions)),
         partitions,
         outage_setting: None,
@@ -296,17 +296,17 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     measured
 }
 
-fn count(plan: &Plan, run: &RunOutcome) -> Counts {
+fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses) -> Counts {
     let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
     let (_, load_end) = run.load();
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
     let mut counts = Counts::default();
     let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
-    for (_, send) in run.history.load_sends() {
+    for (producer, send) in run.history.load_sends() {
         if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
             answers.insert((send.record.producer, at));
-            if send.intended < load_end && in_time < at {
+            if in_time < at && pauses.since(&producer.name, send) < load_end {
                 counts.late += 1;
                 last_answer = last_answer.max(at);
             }

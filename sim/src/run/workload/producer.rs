@@ -181,7 +181,10 @@ impl Client {
             let transaction = match producer.begin().await {
                 Ok(transaction) => transaction,
                 Err(BeginError::Lost(_)) => return next,
-                Err(_) => continue,
+                Err(_) => {
+                    rest_after_refusal(platform, &self.config).await;
+                    continue;
+                }
             };
             let number = self.load.began(self.index, &id, &transaction);
             next = self.write_one(platform, plan, transaction, number, next).await;
@@ -260,6 +263,13 @@ impl Client {
         let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: now.wall };
         super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
         self.load.hand_out(self.index, draft)
+    }
+}
+
+/// With `max.block.ms=0` no time passes while a transaction cannot begin: whoever tried again at once would do so for ever.
+pub(super) async fn rest_after_refusal(platform: &SimPlatform, config: &ProducerConfig) {
+    if config.max_block.is_zero() {
+        platform.clock().sleep(config.retry_backoff.max(Duration::from_millis(1))).await;
     }
 }
 

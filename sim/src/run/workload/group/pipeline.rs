@@ -23,7 +23,7 @@ use super::listener::Listener;
 use super::{GOODBYE, Load, Member, POLL, Worker, committed_behind};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::workload::DeathGuard;
-use crate::run::workload::producer::told;
+use crate::run::workload::producer::{rest_after_refusal, told};
 use crate::run::workload::transactions::{Draft, Placed};
 use crate::runtime::SimPlatform;
 use crate::scenario::plan::{ConsumerPlan, config_of_writer};
@@ -229,6 +229,9 @@ pub(super) async fn exactly_once(
             // As an application does that ends with an error: its successor need not wait for its session to end.
             session.close(GOODBYE).await;
             return Ended::Fenced;
+        }
+        if round.is_err() {
+            rest_after_refusal(&platform, &output.config).await;
         }
     }
     session.close(GOODBYE).await;
