@@ -1,12 +1,15 @@
-//! How the tasks of a client wake each other: a flag with one waiter.
+//! How the tasks of a client wake each other: a flag with one waiter, and work that somebody waits for only for a time.
 //!
 //! It keeps polls few: a [`Signal`] raised ten times before its waiter runs wakes it once.
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
+use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use crate::driver::{Alarm, Clock};
+use tokio::sync::oneshot;
+
+use crate::driver::{Alarm, Clock, Platform, Spawner as _};
 use crate::time::Duration;
 
 /// A flag that wakes its one waiter.
@@ -60,4 +63,43 @@ pub(super) async fn within<C: Clock, T>(
     work: impl Future<Output = T>,
 ) -> Option<T> {
     clock.timeout(limit, work).await.ok()
+}
+
+/// Work that goes on when its caller stops waiting. The next call waits for the same work.
+pub(super) struct Lasting<T>(RefCell<Option<oneshot::Receiver<T>>>);
+
+impl<T: 'static> Lasting<T> {
+    pub(super) fn new() -> Self {
+        Lasting(RefCell::new(None))
+    }
+
+    /// What the work gives that is under way, or else `work`; `None` if it takes longer than `limit`.
+    pub(super) async fn within(
+        &self,
+        platform: &impl Platform,
+        limit: Duration,
+        work: impl Future<Output = T> + 'static,
+    ) -> Option<T> {
+        if self.0.borrow().is_some() {
+            let late = poll_fn(|context| match &mut *self.0.borrow_mut() {
+                Some(outcome) => Pin::new(outcome).poll(context).map(Result::ok),
+                None => Poll::Ready(None),
+            });
+            let outcome = within(platform.clock(), limit, late).await?;
+            self.0.take();
+            return outcome;
+        }
+        // Nearly all of it ends in time, and needs no task.
+        let mut work = Box::pin(work);
+        let outcome = within(platform.clock(), limit, &mut work).await;
+        if outcome.is_none() {
+            let (promise, late) = oneshot::channel();
+            self.0.replace(Some(late));
+            platform.spawner().spawn("client-late-call", async move {
+                // Whoever has closed the client does not want to know.
+                let _ = promise.send(work.await);
+            });
+        }
+        outcome
+    }
 }

@@ -1,12 +1,16 @@
 //! What a transactional producer and the coordinator of its `transactional.id` say to each other (KIP-98, KIP-360, KIP-890;
 //! the transactional half of Kafka's `TransactionManager`).
 //!
-//! Each question is asked again where that may help, for at most `max.block.ms`. An end that was asked for and not answered
-//! is asked for again before the next transaction begins.
+//! Each question is asked again where that may help, and its caller waits for at most `max.block.ms`. As in Kafka, who the producer is
+//! and the end of a transaction are asked for until they are answered: the next call waits for the same answer. Offsets that are not
+//! taken in time are given up, and the transaction with them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
+use std::task::Poll;
 
 use super::Shared;
 use super::sequences::Identity;
@@ -16,7 +20,7 @@ use crate::client::cluster::Cluster;
 use crate::client::connection::ConnectionError;
 use crate::client::coordinator::Coordinator;
 use crate::client::outcome::{ClientError, Outcome};
-use crate::client::signal::within;
+use crate::client::signal::{Lasting, within};
 use crate::client::{GroupMetadata, Offsets};
 use crate::driver::{Clock as _, Platform};
 use crate::error::ErrorCode;
@@ -61,6 +65,9 @@ pub(super) struct Ownership<P: Platform> {
     groups: RefCell<BTreeMap<String, Rc<Coordinator<P>>>>,
     /// Transactions begun.
     count: Cell<u64>,
+    /// The questions that go on when `max.block.ms` has passed.
+    identity: Lasting<Result<InitProducerIdResponse, ClientError>>,
+    end: Lasting<Result<EndTxnResponse, ClientError>>,
 }
 
 /// The transaction that is open, as the sender sees it.
@@ -87,6 +94,8 @@ impl<P: Platform> Ownership<P> {
             announces: Cell::new(false),
             groups: RefCell::default(),
             count: Cell::new(0),
+            identity: Lasting::new(),
+            end: Lasting::new(),
         }
     }
 
@@ -108,7 +117,7 @@ impl<P: Platform> Ownership<P> {
 
 impl<P: Platform> Shared<P> {
     /// Gets everything out of the way of a new transaction: what an earlier one left, and the question who this is.
-    pub(super) async fn make_ready(&self, ownership: &Ownership<P>) -> Result<(), BeginError> {
+    pub(super) async fn make_ready(self: &Rc<Self>, ownership: &Ownership<P>) -> Result<(), BeginError> {
         loop {
             match ownership.standing() {
                 Standing::Ready => return Ok(()),
@@ -148,7 +157,7 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Asks who the producer is: from then on nobody who had the id before can write.
-    async fn take_over(&self, ownership: &Ownership<P>) -> Result<(), BeginError> {
+    async fn take_over(self: &Rc<Self>, ownership: &Ownership<P>) -> Result<(), BeginError> {
         // A producer that had the id and lost it to another one must not take it back.
         let known = self.state.borrow().accumulator.identity();
         let request = InitProducerIdRequest {
@@ -159,9 +168,7 @@ impl<P: Platform> Shared<P> {
             producer_epoch: known.map_or(-1, |known| known.epoch),
         };
         let error = |response: &InitProducerIdResponse| response.error;
-        let doubt = Cell::new(false);
-        let answered = self.ask(ownership, &ownership.coordinator, &request.into(), error, &doubt).await;
-        match answered {
+        match self.insist(&ownership.identity, request.into(), error, &Rc::default()).await {
             Ok(InitProducerIdResponse { error: ErrorCode::None, producer_id: id, producer_epoch: epoch }) => {
                 self.state.borrow_mut().accumulator.identify(Identity { id, epoch });
                 ownership.stands(Standing::Ready);
@@ -177,7 +184,7 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Ends the transaction. Every record of it has its outcome.
-    pub(super) async fn end(&self, ownership: &Ownership<P>, commit: bool) -> Outcome<()> {
+    pub(super) async fn end(self: &Rc<Self>, ownership: &Ownership<P>, commit: bool) -> Outcome<()> {
         if let Standing::Lost(error) = ownership.standing() {
             return Outcome::Failed(error);
         }
@@ -193,7 +200,7 @@ impl<P: Platform> Shared<P> {
             return Outcome::Ok(());
         };
         // A commit that was asked for and not answered may have been carried out.
-        let doubt = Cell::new(ownership.standing() == Standing::Ending { commit: true });
+        let doubt = Rc::new(Cell::new(ownership.standing() == Standing::Ending { commit: true }));
         ownership.stands(Standing::Ending { commit });
         let request = EndTxnRequest {
             transactional_id: ownership.id.clone(),
@@ -202,8 +209,7 @@ impl<P: Platform> Shared<P> {
             committed: commit,
         };
         let error = |response: &EndTxnResponse| response.error;
-        let answered = self.ask(ownership, &ownership.coordinator, &request.into(), error, &doubt).await;
-        let error = match answered {
+        let error = match self.insist(&ownership.end, request.into(), error, &doubt).await {
             Ok(response) if response.error == ErrorCode::None => {
                 let state = &mut *self.state.borrow_mut();
                 state.open = None;
@@ -265,7 +271,7 @@ impl<P: Platform> Shared<P> {
             }
             state.accumulator.identity().ok_or(ClientError::Broker(ErrorCode::InvalidTxnState))?
         };
-        let doubt = Cell::new(false);
+        let limit = self.config.max_block;
         let broker =
             |error: ErrorCode| if error.is_error() { Err(ClientError::Broker(error)) } else { Ok(()) };
         if ownership.announces.get() {
@@ -277,7 +283,7 @@ impl<P: Platform> Shared<P> {
             };
             let error = |response: &AddOffsetsToTxnResponse| response.error;
             let request = request.into();
-            let answered = self.ask(ownership, &ownership.coordinator, &request, error, &doubt).await;
+            let answered = self.ask(ownership, &ownership.coordinator, &request, error, limit).await;
             broker(answered?.error)?;
         }
         let partitions = offsets.iter().map(|(partition, position)| OffsetToCommit {
@@ -300,7 +306,7 @@ impl<P: Platform> Shared<P> {
             worst(response.partitions.iter().map(|outcome| outcome.error))
         };
         let group = ownership.group(&self.cluster, &member.group_id);
-        let answered = self.ask(ownership, &group, &request.into(), error, &doubt).await;
+        let answered = self.ask(ownership, &group, &request.into(), error, limit).await;
         let error = error(&answered?);
         // Kafka's producer ends here, also if its transaction has only timed out. After a record that is refused so it goes on.
         if matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced) {
@@ -309,9 +315,49 @@ impl<P: Platform> Shared<P> {
         broker(error)
     }
 
-    /// Asks a coordinator, again and again where that may help, for at most `max.block.ms`. There is `doubt` if an attempt that was
-    /// not answered, or without a decision, may have been carried out.
+    /// Asks the coordinator of the `transactional.id` until it answers, and waits for that for at most `max.block.ms`.
+    async fn insist<R>(
+        self: &Rc<Self>,
+        question: &Lasting<Result<R, ClientError>>,
+        request: Request,
+        error_of: fn(&R) -> ErrorCode,
+        doubt: &Rc<Cell<bool>>,
+    ) -> Result<R, ClientError>
+    where
+        R: TryFrom<Response, Error = ApiKey> + 'static,
+    {
+        let (shared, its_doubt) = (self.clone(), doubt.clone());
+        let work = async move {
+            let ownership = shared.ownership.as_ref().ok_or(ClientError::Closed)?;
+            shared.until_answered(ownership, &ownership.coordinator, &request, error_of, &its_doubt).await
+        };
+        let limit = self.config.max_block;
+        question.within(&self.platform, limit, work).await.unwrap_or_else(|| {
+            doubt.set(true);
+            Err(ClientError::ApiTimeout(limit))
+        })
+    }
+
+    /// Asks a coordinator, and gives up after `limit`.
     async fn ask<R>(
+        &self,
+        ownership: &Ownership<P>,
+        coordinator: &Coordinator<P>,
+        request: &Request,
+        error_of: impl Fn(&R) -> ErrorCode,
+        limit: Duration,
+    ) -> Result<R, ClientError>
+    where
+        R: TryFrom<Response, Error = ApiKey>,
+    {
+        let doubt = Cell::new(false);
+        let work = self.until_answered(ownership, coordinator, request, error_of, &doubt);
+        within(self.platform.clock(), limit, work).await.unwrap_or(Err(ClientError::ApiTimeout(limit)))
+    }
+
+    /// Asks a coordinator, again and again where that may help. There is `doubt` if an attempt that was not answered, or without a
+    /// decision, may have been carried out.
+    async fn until_answered<R>(
         &self,
         ownership: &Ownership<P>,
         coordinator: &Coordinator<P>,
@@ -323,24 +369,18 @@ impl<P: Platform> Shared<P> {
         R: TryFrom<Response, Error = ApiKey>,
     {
         let backoff = Backoff { base: self.config.retry_backoff, max: self.config.retry_backoff_max };
-        let clock = self.platform.clock();
-        let limit = self.config.max_block;
-        let work = async {
-            let mut failures = 0_u32;
-            loop {
-                if let Some(outcome) = self.ask_once(ownership, coordinator, request, &error_of, doubt).await
-                {
-                    return outcome;
-                }
-                let wait = backoff.after(failures, &mut self.state.borrow_mut().rng);
-                // The last transaction is just ending, which takes less than the usual wait.
-                let wait =
-                    if matches!(request, Request::AddPartitionsToTxn(_)) { wait.min(ENDING) } else { wait };
-                failures = failures.saturating_add(1);
-                clock.sleep(wait).await;
+        let mut failures = 0_u32;
+        loop {
+            if let Some(outcome) = self.ask_once(ownership, coordinator, request, &error_of, doubt).await {
+                return outcome;
             }
-        };
-        within(clock, limit, work).await.unwrap_or(Err(ClientError::ApiTimeout(limit)))
+            let wait = backoff.after(failures, &mut self.state.borrow_mut().rng);
+            // The last transaction is just ending, which takes less than the usual wait.
+            let wait =
+                if matches!(request, Request::AddPartitionsToTxn(_)) { wait.min(ENDING) } else { wait };
+            failures = failures.saturating_add(1);
+            self.platform.clock().sleep(wait).await;
+        }
     }
 
     /// Asks a coordinator; `None` if it may help to ask again.
@@ -409,14 +449,22 @@ pub(super) async fn announce<P: Platform>(shared: Rc<Shared<P>>, partitions: Vec
     let error_of = |response: &AddPartitionsToTxnResponse| {
         worst(response.transactions.iter().flat_map(|one| &one.partitions).map(|outcome| outcome.error))
     };
-    let (doubt, request) = (Cell::new(false), request.into());
-    let answered = shared.ask(ownership, &ownership.coordinator, &request, error_of, &doubt).await;
+    // No call of the application waits for this, only its records do.
+    let (request, limit) = (request.into(), shared.config.delivery_timeout);
+    let mut asking = pin!(shared.ask(ownership, &ownership.coordinator, &request, error_of, limit));
+    // Asked again after its transaction, it would open another one of which the producer knows nothing.
+    let is_wanted = |open: &Open| open.number == number && open.failure.is_none();
+    let while_wanted = poll_fn(|context| {
+        let is_wanted = shared.state.borrow().open.as_ref().is_some_and(is_wanted);
+        if is_wanted { asking.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
+    });
+    let Some(answered) = while_wanted.await else { return };
     let refused = match answered {
         Ok(response) => Some(error_of(&response)).filter(|error| error.is_error()).map(ClientError::Broker),
         Err(error) => Some(error),
     };
     let state = &mut *shared.state.borrow_mut();
-    if let Some(open) = state.open.as_mut().filter(|open| open.number == number) {
+    if let Some(open) = &mut state.open {
         open.is_announcing = false;
         match refused {
             None => state.accumulator.announced(partitions),

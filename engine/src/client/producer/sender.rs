@@ -288,8 +288,8 @@ impl<P: Platform> Sender<'_, P> {
                 Placed::Blocked(blocked, obstacle) => {
                     let deadline = blocked.deadline;
                     let out_of_memory = matches!(obstacle, Obstacle::Memory);
-                    // Also for one that may not wait at all (`max.block.ms=0`): the next ones need the metadata.
-                    if !out_of_memory && (now < deadline || self.shared.config.max_block.is_zero()) {
+                    // Also for one that waits no longer: the next ones need the metadata.
+                    if !out_of_memory {
                         self.shared.cluster.want(&blocked.topic);
                         self.shared.cluster.request_update();
                     }

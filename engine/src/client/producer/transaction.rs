@@ -142,7 +142,8 @@ impl<P: Platform> Transaction<'_, P> {
     /// Waits until all records are written, and commits them: all or none.
     ///
     /// [`Outcome::Failed`]: one of them could not be written, or the offsets not be committed; the transaction is aborted.
-    /// [`Outcome::Unknown`]: the coordinator has not answered within `max.block.ms`. The next [`Producer::begin`] asks it again.
+    /// [`Outcome::Unknown`]: the coordinator has not answered within `max.block.ms`. The producer goes on asking, and the
+    /// next [`Producer::begin`] waits for the answer.
     pub async fn commit(self) -> Outcome<()> {
         let shared = &self.producer.shared;
         let Some(ownership) = &shared.ownership else { return Outcome::Ok(()) };
@@ -154,8 +155,8 @@ impl<P: Platform> Transaction<'_, P> {
         Outcome::Failed(error)
     }
 
-    /// Aborts the transaction: none of its records counts. If the coordinator does not answer, the next [`Producer::begin`] asks it
-    /// again.
+    /// Aborts the transaction: none of its records counts. If the coordinator does not answer in time, the next
+    /// [`Producer::begin`] waits for it.
     pub async fn abort(self) {
         self.producer.end_what_is_open().await;
     }

@@ -11,6 +11,7 @@ use crate::client::consumer::{GroupMetadata, Offsets, Position};
 use crate::client::outcome::{ClientError, Outcome};
 use crate::client::test_broker::{Answer, TestCluster, located, produced};
 use crate::client::test_platform::TestPlatform;
+use crate::driver::Clock as _;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{ProducerId, TopicPartition};
@@ -20,6 +21,7 @@ use crate::message::{
 };
 use crate::offset::Offset;
 use crate::record::RecordBatch;
+use crate::time::Duration;
 
 const NAME: &str = "billing-0";
 
@@ -218,6 +220,46 @@ fn a_commit_whose_answer_was_lost_is_asked_for_again() {
         1/0 b
         commit 1
     "#]]);
+}
+
+/// Kafka 4.4.0 does the same: `initTransactions` and `commitTransaction` succeed when they are called again.
+#[test]
+fn a_producer_that_may_not_wait_goes_on_asking_and_asks_once() {
+    for version in [EPOCH_EACH, EPOCH_OF_PRODUCER] {
+        let stage = Stage::new(version, &[]);
+        let mut producer = start(&stage.cluster, &[("transactional.id", NAME), ("max.block.ms", "0")]);
+        let platform = stage.cluster.platform.clone();
+        let timeout = ClientError::ApiTimeout(Duration::ZERO);
+        stage.cluster.platform.run(async move {
+            let pause = || platform.sleep(Duration::from_secs(1));
+            assert_eq!(producer.init_transactions().await, Err(BeginError::Unanswered(timeout.clone())));
+            pause().await;
+            let transaction = producer.begin().await.expect("it was answered meanwhile");
+            assert!(transaction.send(record("a")).await.ok().is_some());
+            assert_eq!(transaction.commit().await, Outcome::Unknown(timeout));
+            pause().await;
+            assert_eq!(producer.init_transactions().await, Ok(()));
+        });
+        let said = stage.dialogue.borrow().replace("announce orders/0\n", "");
+        assert_eq!(said, "who am I? (-1/-1)\n0/0 a\ncommit 0\n");
+    }
+}
+
+#[test]
+fn partitions_are_not_announced_again_when_their_transaction_is_over() {
+    let stage =
+        Stage::new(EPOCH_OF_PRODUCER, &[("announce orders/0", Some(ErrorCode::ConcurrentTransactions)); 100]);
+    let mut producer = stage.producer();
+    let platform = stage.cluster.platform.clone();
+    stage.cluster.platform.run(async move {
+        let transaction = producer.begin().await.expect("ready");
+        drop(transaction.send(record("a")));
+        platform.sleep(Duration::from_millis(500)).await;
+        transaction.abort().await;
+        platform.sleep(Duration::from_secs(5)).await;
+    });
+    let said = stage.dialogue.borrow();
+    assert!(said.ends_with("announce orders/0 -> CONCURRENT_TRANSACTIONS\nabort 0\n"), "{said}");
 }
 
 #[test]
