@@ -8,7 +8,9 @@
 use crate::artifact::{
     Figures, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Setting, Variant,
 };
-use crate::{costs, format, readers};
+use crate::backlog::{backlog, gets_through, heaped_up};
+use crate::variant::{choice, outage};
+use crate::{format, readers};
 use std::cmp::Reverse;
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -161,9 +163,9 @@ const MEASURES: &[Measure] = &[
     },
     Measure {
         guarantee: None,
-        value: costs::backlog,
+        value: backlog,
         differ: |best, worst| best == 0 && worst > 0,
-        says: costs::gets_through,
+        says: gets_through,
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
@@ -175,7 +177,7 @@ const MEASURES: &[Measure] = &[
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| match behind(variant) {
             0 => "kept up with what is written".to_owned(),
-            _ if is_overtaken(variant) => "read so slowly that retention took records first".to_owned(),
+            _ if is_overtaken(variant) => "fell so far behind that retention took records first".to_owned(),
             records => format!("fell {} behind", format::plural(records, "record")),
         },
         decided_by: |_| None,
@@ -219,9 +221,34 @@ const MEASURES: &[Measure] = &[
     },
 ];
 
+/// The first measure in which variants differ, and the best of them by it.
+struct Decision<'a> {
+    artifact: &'a RunArtifact,
+    /// Of the measure, in [`MEASURES`].
+    place: usize,
+    measure: &'static Measure,
+    /// All that there are to choose from.
+    variants: Vec<&'a Variant>,
+    best: &'a Variant,
+    /// Those that are worse by the measure. The neighbour comes first: the step that a reader thinks about.
+    others: Vec<&'a Variant>,
+}
+
 /// Compares the variants; `None` if there is one, or if they do not differ in anything that matters.
 pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
-    let (place, measure, variants) = MEASURES.iter().enumerate().find_map(|(place, measure)| {
+    let decision = (0..MEASURES.len()).find_map(|place| Decision::by(artifact, place))?;
+    (!decision.would_mislead()).then(|| Comparison {
+        sentence: decision.sentence(),
+        others: format!("{}{}.{}", decision.of_the_others(), decision.dearer(), decision.but()),
+        price: decision.price(),
+        is_clean: decision.is_clean(),
+    })
+}
+
+impl<'a> Decision<'a> {
+    /// `None` if this measure gives nothing to choose by.
+    fn by(artifact: &'a RunArtifact, place: usize) -> Option<Decision<'a>> {
+        let measure = &MEASURES[place];
         let mut variants = choices(artifact, measure);
         variants.retain(|variant| !evades(artifact, variant));
         if !measure.names_failed && wants_every_record(artifact) {
@@ -229,113 +256,138 @@ pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison> {
             let least = variants.iter().map(|variant| risk(variant)).min().unwrap_or(0);
             variants.retain(|variant| risk(variant) <= least.max(MILD));
         }
-        let values = || variants.iter().map(|variant| (measure.value)(variant));
-        let (best, worst) = values().min().zip(values().max())?;
-        if !(measure.differ)(best, worst) {
-            return None;
-        }
-        let mut worse = variants.iter().filter(|variant| (measure.differ)(best, (measure.value)(variant)));
+        let least = variants.iter().map(|variant| (measure.value)(variant)).min()?;
+        let worse_than =
+            |good| variants.iter().copied().filter(move |one| (measure.differ)(good, (measure.value)(one)));
         // What a setting allows that all of them have is chance, and nothing to choose by.
-        worse.any(|variant| is_of_choice(artifact, measure, variant)).then_some((place, measure, variants))
-    })?;
-    let least = variants.iter().map(|variant| (measure.value)(variant)).min()?;
-    let best = *variants.iter().min_by_key(|variant| rank((measure, least), artifact, variant))?;
-    let good = (measure.value)(best);
-    // Whoever asks about the rest wants to know first that records were lost with all of them.
-    let mut alike = artifact.variants.iter().filter(|variant| choice(variant) == choice(best));
-    if alike.any(|variant| lost_records(variant) > 0) {
-        return None;
+        worse_than(least).find(|variant| is_of_choice(artifact, measure, variant))?;
+        let best = *variants.iter().min_by_key(|variant| rank((measure, least), artifact, variant))?;
+        let mut others: Vec<&Variant> = worse_than((measure.value)(best)).collect();
+        others.sort_by_key(|variant| Reverse(p50(variant)));
+        Some(Decision { artifact, place, measure, variants, best, others })
     }
-    let share = failed_share(&best.figures);
-    let fails_less = |one: &&Variant| failed_share(&one.figures) + FAILED_MIN <= share;
-    // A send that fails early does not wait, and gives readers nothing to do: that makes nobody faster.
-    // Nor is a group that stands still ever behind.
-    let goes_on = |one: &&Variant| readers::stands_still(best) && !readers::stands_still(one);
-    if measure.guarantee.is_none() && variants.iter().any(|one| fails_less(one) || goes_on(one)) {
-        return None;
+
+    /// The best one with each of the faults that the matrix has.
+    fn with_any_fault(&self) -> impl Iterator<Item = &'a Variant> {
+        self.artifact.variants.iter().filter(|variant| choice(variant) == choice(self.best))
     }
-    // What has heaped up with it may be of an outage or of too much load: nobody can say that it keeps up.
-    let is_in_doubt =
-        costs::heaped_up(best.figures.acked_late, best.figures.acked) && costs::backlog(best) == 0;
-    if measure.guarantee.is_none() && is_in_doubt && variants.iter().any(|one| costs::backlog(one) > 0) {
-        return None;
+
+    /// The harm that the best one does, each with the place of its measure.
+    fn harms(&self) -> impl Iterator<Item = (usize, &'static Measure)> {
+        MEASURES.iter().enumerate().filter(|(_, one)| one.is_harm && (one.differ)(0, (one.value)(self.best)))
     }
-    let harms =
-        || MEASURES.iter().enumerate().filter(|(_, one)| one.is_harm && (one.differ)(0, (one.value)(best)));
-    let is_worse = |harm: &Measure| variants.iter().any(|one| (harm.value)(one) < (harm.value)(best) / 2);
-    // Nor does it count that somebody waits less who does much more harm.
-    if !measure.is_harm && harms().any(|(_, harm)| is_worse(harm)) {
-        return None;
+
+    /// Whether another variant does much less of this harm than the best one.
+    fn is_worse_in(&self, harm: &Measure) -> bool {
+        self.variants.iter().any(|one| (harm.value)(one) < (harm.value)(self.best) / 2)
     }
-    let mut others: Vec<&Variant> =
-        variants.iter().copied().filter(|one| (measure.differ)(good, (measure.value)(one))).collect();
-    // The neighbour first: the step that a reader thinks about.
-    others.sort_by_key(|variant| Reverse(p50(variant)));
-    let named: Vec<String> = others
-        .iter()
-        .take(NAMED_MAX)
-        .map(|variant| format!("{} {}", choice(variant), (measure.says)(variant)))
-        .collect();
-    let more = match others.len().saturating_sub(NAMED_MAX) {
-        0 => String::new(),
-        more => format!("; {} did so, too", format::plural(more as u64, "more variant")),
-    };
-    let safer = || others.iter().any(|other| risk(other) < risk(best));
-    let gamble = luck(best).filter(|_| !measure.names_failed && safer());
-    // Whether waiting is worse than what may be lost is for the reader to say.
-    let take = if gamble.is_some() { choice(best) } else { recommended(artifact, best) };
-    // What fails with the others, too, is no price of the best one.
-    let as_much = |one: &&Variant| failed_share(&one.figures) + FAILED_MIN / 2 >= share;
-    let says = (measure.says)(best);
-    let names_them = measure.names_failed && share >= FAILED_MIN;
-    let alike = if names_them && others.iter().all(as_much) { ", as many as with the others" } else { "" };
-    let sentence = format!("{take} {says}{alike}.");
-    let went_wrong =
-        |verdict: &GuaranteeVerdict| matches!(verdict.outcome, Outcome::Allowed | Outcome::Broken);
-    let mut alike = artifact.variants.iter().filter(|variant| choice(variant) == choice(best));
-    let is_clean = alike.all(|variant| {
-        !variant.verdicts.iter().any(went_wrong) && failed_share(&variant.figures) < FAILED_MIN
-    });
-    // As good by this measure, and worse for those who write: it is why the best one is the best.
-    let dearer = variants.iter().copied().filter(|one| {
-        let failed = failed_share(&one.figures);
-        !(measure.differ)(good, (measure.value)(one)) && failed > failed_share(&best.figures).max(FAILED_MIN)
-    });
-    let dearer = dearer.min_by_key(|one| failed_share(&one.figures));
-    let dearer = dearer.filter(|_| measure.has_price);
-    let dearer = dearer.map_or_else(String::new, |one| format!("; {} {}", choice(one), (measure.says)(one)));
-    let mut price =
-        others.first().filter(|_| measure.has_price).and_then(|other| price(best, other)).unwrap_or_default();
-    if chooses(artifact, best, "min.insync.replicas") {
-        price = format!("{price} {ELIGIBLE_REPLICAS}").trim_start().to_owned();
+
+    /// Whether the best one only looks so, or something else has to be said first.
+    fn would_mislead(&self) -> bool {
+        let Decision { measure, variants, best, .. } = self;
+        // Whoever asks about the rest wants to know first that records were lost with all of them.
+        let loses = self.with_any_fault().any(|variant| lost_records(variant) > 0);
+        // A send that fails early does not wait, and gives readers nothing to do: that makes nobody faster.
+        let fails_less =
+            |one: &Variant| failed_share(&one.figures) + FAILED_MIN <= failed_share(&best.figures);
+        // Nor is a group that stands still ever behind.
+        let goes_on = |one: &Variant| readers::stands_still(best) && !readers::stands_still(one);
+        // What has heaped up with it may be of an outage or of too much load: nobody can say that it keeps up.
+        let is_in_doubt = heaped_up(best.figures.acked_late, best.figures.acked) && backlog(best) == 0;
+        let is_no_worse = |one: &&Variant| fails_less(one) || goes_on(one) || is_in_doubt && backlog(one) > 0;
+        // Nor does it count that somebody waits less who does much more harm.
+        let does_more_harm = !measure.is_harm && self.harms().any(|(_, harm)| self.is_worse_in(harm));
+        loses || measure.guarantee.is_none() && variants.iter().any(is_no_worse) || does_more_harm
     }
-    if let Some(setting) = gamble {
-        price = format!("With {setting} it is not promised that no record is lost. {price}")
-            .trim_end()
-            .to_owned();
+
+    /// The setting with which the best one may lose records, if another is safer.
+    fn gamble(&self) -> Option<&String> {
+        let safer = || self.others.iter().any(|other| risk(other) < risk(self.best));
+        luck(self.best).filter(|_| !self.measure.names_failed && safer())
     }
-    let decided_by = others.first().and_then(|other| (measure.decided_by)(other));
-    if let Some(risk) = decided_by.and_then(readers::price_of_shorter) {
-        price = format!("{price} {risk}");
+
+    /// Whether the sentence ends with the sends that failed with the best one.
+    fn names_failed(&self) -> bool {
+        self.measure.names_failed && failed_share(&self.best.figures) >= FAILED_MIN
     }
-    let for_groups = others.first().map_or_else(String::new, |other| price_for_groups(best, other));
-    price = format!("{price}{for_groups}").trim_start().to_owned();
-    // What weighs more is always told, what weighs less if it is a price. Sends that failed may be named already.
-    let told = harms().filter(|(at, harm)| *at < place || *at > place && is_worse(harm));
-    let told = told.map(|(_, harm)| (harm.says)(best)).filter(|says| !names_them || *says != failed(best));
-    let stands = readers::stands_still(best).then(|| "had a group that got no further".to_owned());
-    let harm: Vec<String> = told.chain(stands).collect();
-    let harm = if harm.is_empty() {
-        String::new()
-    } else {
-        format!(" But {} {}.", choice(best), harm.join(" and "))
-    };
-    Some(Comparison {
-        sentence,
-        others: format!("{}{more}{dearer}.{harm}", named.join(", ")),
-        price,
-        is_clean: is_clean && gamble.is_none(),
-    })
+
+    fn sentence(&self) -> String {
+        let best = self.best;
+        // Whether waiting is worse than what may be lost is for the reader to say.
+        let take = if self.gamble().is_some() { choice(best) } else { recommended(self.artifact, best) };
+        // What fails with the others, too, is no price of the best one.
+        let as_much =
+            |one: &&Variant| failed_share(&one.figures) + FAILED_MIN / 2 >= failed_share(&best.figures);
+        let alike = self.names_failed() && self.others.iter().all(as_much);
+        let alike = if alike { ", as many as with the others" } else { "" };
+        format!("{take} {}{alike}.", (self.measure.says)(best))
+    }
+
+    fn told(&self, variant: &Variant) -> String {
+        format!("{} {}", choice(variant), (self.measure.says)(variant))
+    }
+
+    fn of_the_others(&self) -> String {
+        let named: Vec<String> = self.others.iter().take(NAMED_MAX).map(|one| self.told(one)).collect();
+        let more = match self.others.len().saturating_sub(NAMED_MAX) {
+            0 => String::new(),
+            more => format!("; {} did so, too", format::plural(more as u64, "more variant")),
+        };
+        format!("{}{more}", named.join(", "))
+    }
+
+    /// One that is as good by the measure, and worse for those who write: it is why the best one is the best.
+    fn dearer(&self) -> String {
+        let Decision { measure, variants, best, .. } = self;
+        let dearer = variants.iter().filter(|one| {
+            !(measure.differ)((measure.value)(best), (measure.value)(one))
+                && failed_share(&one.figures) > failed_share(&best.figures).max(FAILED_MIN)
+        });
+        let dearer = dearer.min_by_key(|one| failed_share(&one.figures)).filter(|_| measure.has_price);
+        dearer.map_or_else(String::new, |one| format!("; {}", self.told(one)))
+    }
+
+    /// ` But acks=all stored 3 records again.` What weighs more than the measure is always told, what weighs less if it is a price.
+    fn but(&self) -> String {
+        let best = self.best;
+        let told =
+            self.harms().filter(|(at, harm)| *at < self.place || *at > self.place && self.is_worse_in(harm));
+        let told = told.map(|(_, harm)| (harm, (harm.says)(best)));
+        let told =
+            told.filter(|(_, says)| !self.names_failed() || *says != failed(best)).map(|(harm, says)| {
+                let is_least =
+                    self.artifact.variants.iter().all(|one| (harm.value)(one) >= (harm.value)(best));
+                if is_least { format!("{says} (no other did better)") } else { says }
+            });
+        let stands = readers::stands_still(best).then(|| "had a group that got no further".to_owned());
+        let harm: Vec<String> = told.chain(stands).collect();
+        if harm.is_empty() { String::new() } else { format!(" But {} {}.", choice(best), harm.join(" and ")) }
+    }
+
+    fn price(&self) -> String {
+        let Decision { artifact, measure, best, .. } = self;
+        let neighbour = self.others.first();
+        let sentences = [
+            self.gamble().map(|setting| format!("With {setting} it is not promised that no record is lost.")),
+            neighbour.filter(|_| measure.has_price).and_then(|other| price(best, other)),
+            chooses(artifact, best, "min.insync.replicas").then(|| ELIGIBLE_REPLICAS.to_owned()),
+            neighbour
+                .and_then(|other| readers::price_of_shorter((measure.decided_by)(other)?))
+                .map(str::to_owned),
+        ];
+        let sentences: Vec<String> = sentences.into_iter().flatten().collect();
+        let for_groups = neighbour.map_or_else(String::new, |other| price_for_groups(best, other));
+        format!("{}{for_groups}", sentences.join(" ")).trim_start().to_owned()
+    }
+
+    fn is_clean(&self) -> bool {
+        let went_wrong =
+            |verdict: &GuaranteeVerdict| matches!(verdict.outcome, Outcome::Allowed | Outcome::Broken);
+        let is_clean = |variant: &Variant| {
+            !variant.verdicts.iter().any(went_wrong) && failed_share(&variant.figures) < FAILED_MIN
+        };
+        self.gamble().is_none() && self.with_any_fault().all(is_clean)
+    }
 }
 
 /// Whether a variant never came to test what went wrong with another, like a group that reads nothing: that does not make it better.
@@ -424,15 +476,6 @@ fn price_for_groups(best: &Variant, other: &Variant) -> String {
 /// Records that groups processed again.
 fn repeated(variant: &Variant) -> u64 {
     format::total(variant.figures.groups.iter().filter_map(|group| group.repeated))
-}
-
-/// What somebody chooses who takes a variant: its label, but for the faults that happen.
-pub(crate) fn choice(variant: &Variant) -> String {
-    if !variant.axes.iter().any(|axis| axis.of_faults) {
-        return variant.label.clone();
-    }
-    let chosen = variant.axes.iter().filter(|axis| !axis.of_faults);
-    chosen.map(|axis| format!("{}={}", axis.axis, axis.value)).collect::<Vec<_>>().join(", ")
 }
 
 /// Variants to choose from. Of those that differ in their faults only, the one that did worst speaks for all: nobody chooses what
@@ -635,10 +678,6 @@ fn failed(variant: &Variant) -> String {
 fn stopped(variant: &Variant) -> u32 {
     let shares = variant.figures.groups.iter().filter_map(|group| group.stopped_millionths);
     shares.max().unwrap_or(0)
-}
-
-fn outage(variant: &Variant) -> u64 {
-    variant.figures.longest_outage.as_ref().map_or(0, |outage| outage.end_ns.saturating_sub(outage.start_ns))
 }
 
 fn read_wait(variant: &Variant) -> u64 {

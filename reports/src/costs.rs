@@ -4,15 +4,13 @@
 //! beyond every seed of the other, and by a tenth at least.
 
 use crate::artifact::{Costs, RunArtifact, Spread, Variant};
-use crate::comparison::choice;
-use crate::{format, readers};
+use crate::format;
+use crate::variant::{choice, was_down, with};
 
 /// With fewer seeds nobody can tell a difference from chance.
 const SEEDS_MIN: u64 = 3;
 /// Latency during a fault, in hundredths of that outside faults, from which on it is told.
 const NOTICED_PERCENT: u64 = 150;
-/// From here on it counts that nobody could write to a partition, in nanoseconds.
-pub(crate) const OUTAGE_MIN: u64 = 1_000_000_000;
 /// Variants whose figures are all listed; of more, the two ends are.
 const LISTED_MAX: usize = 4;
 
@@ -126,43 +124,6 @@ fn differ(variants: &[&Variant], cost: &Cost) -> bool {
     })
 }
 
-/// Whether so many of the acknowledged records had heaped up when the load ended that it counts: a twentieth.
-#[must_use]
-pub fn heaped_up(late: u64, acked: u64) -> bool {
-    late > 0 && late.saturating_mul(20) >= acked
-}
-
-/// The share of the records, in thousandths, that did not get through while the load lasted, although no partition was ever down.
-pub(crate) fn backlog(variant: &Variant) -> u64 {
-    let figures = &variant.figures;
-    let counts = heaped_up(figures.acked_late, figures.acked) && !was_down(variant);
-    if counts { figures.acked_late.saturating_mul(1_000) / figures.acked.max(1) } else { 0 }
-}
-
-/// `got only 1 320 records a second through, and left 73 % of them waiting when the load ended`
-pub(crate) fn gets_through(variant: &Variant) -> String {
-    let figures = &variant.figures;
-    match backlog(variant) {
-        0 => "kept up with what its producers send".to_owned(),
-        _ => format!(
-            "got only {} a second through, and left {} waiting when the load ended",
-            format::plural(figures.acked_per_second, "record"),
-            format::share(figures.acked_late, figures.acked)
-        ),
-    }
-}
-
-/// The same as a sentence, of the variant with the largest backlog; `None` if none has one.
-pub(crate) fn falls_behind(artifact: &RunArtifact) -> Option<String> {
-    let worst = artifact.variants.iter().filter(|one| backlog(one) > 0).max_by_key(|one| backlog(one))?;
-    Some(format!("Producers{} {}.", readers::with(worst), gets_through(worst)))
-}
-
-fn was_down(variant: &Variant) -> bool {
-    let outage = variant.figures.longest_outage.as_ref();
-    outage.is_some_and(|outage| outage.end_ns.saturating_sub(outage.start_ns) >= OUTAGE_MIN)
-}
-
 /// What the fault cost that slowed writes most: `Writes that the fault slowed took ...`. `None` if none was noticed.
 pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     let all = artifact
@@ -176,7 +137,7 @@ pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     });
     let (_, variant, fault) = noticed.max_by_key(|(percent, ..)| *percent)?;
     let (then, usual) = (fault.latency, variant.figures.latency.outside_faults);
-    let with = if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) };
+    let with = with(variant);
     Some(format!(
         "Writes that the fault `{}` slowed took {} at p50 and {} at p99{with}; outside faults {} and {}.",
         fault.fault,

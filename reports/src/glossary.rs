@@ -271,7 +271,8 @@ pub const WORDS: &[Word] = &[
         also: &["consumer lag"],
         meaning: "What a consumer group has still to do: the records between its committed offset and the high \
                   watermark, over all partitions. Its age is how long the oldest of them has waited. The records with which \
-                  Tribunal tests recovery at the end do not count.",
+                  Tribunal tests recovery at the end do not count. A group that never commits stands behind \
+                  the last record that it has processed.",
         kafka: "`records-lag`",
     },
     Word {
@@ -681,7 +682,9 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "wait for a readable record",
         also: &["longest wait for a readable record"],
-        meaning: "Time in which a consumer without a group got nothing, although there was a record that it may read.",
+        meaning: "Time in which a consumer without a group got nothing, although a record for it was acknowledged, \
+                  and committed if it reads only such. With acks=0 or 1 that includes the wait for the replicas: \
+                  brokers hand out only what all in sync have.",
         kafka: "",
     },
     Word {

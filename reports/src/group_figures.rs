@@ -4,6 +4,13 @@
 use crate::artifact::{GroupFigures, Percentiles};
 use crate::format;
 
+impl GroupFigures {
+    /// The records that it had not read at the end of its worst run.
+    pub(crate) fn unread(&self) -> Option<u64> {
+        self.unread_at_end.or(self.lag_at_end)
+    }
+}
+
 /// A figure of a consumer group.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupFigure {
@@ -57,7 +64,7 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
         group.max_lag_age_ns.map(format::duration)
     }),
     beside("fell behind", "fell behind because it is too slow", |group| group.fell_behind.map(records)),
-    leading("unread at the end", "unread at the end, worst seed", |group| group.lag_at_end.map(records)),
+    leading("unread at the end", "unread at the end, worst seed", |group| group.unread().map(records)),
 ];
 
 type Print = fn(&GroupFigures) -> Option<String>;

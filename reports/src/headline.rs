@@ -11,9 +11,8 @@ use crate::artifact::{
 use crate::comparison::{
     ATOMIC, FAILED_MIN, FIRST_QUESTION, SKIPPED, by_retention, compare, failed_of, failed_share, main_refusal,
 };
-use crate::costs::{self, OUTAGE_MIN};
-use crate::format;
-use crate::readers::{self, with};
+use crate::variant::{OUTAGE_MIN, with};
+use crate::{backlog, costs, format, readers};
 
 /// What the run says in three sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,8 +73,19 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER", "TOO SLOW"].contains(&word));
     // So is a member that gave up: it stays away until somebody starts it again.
     let gave_up = readers::gave_up(artifact, &cause);
-    let also = also.or(failed).into_iter().chain(gave_up).chain(slow).collect::<Vec<_>>().join(" ");
+    let undecided = undecided(artifact).filter(|_| word == "HELD");
+    let also =
+        also.or(failed).or(undecided).into_iter().chain(gave_up).chain(slow).collect::<Vec<_>>().join(" ");
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
+}
+
+/// What held says nothing of a guarantee for which the run was too short.
+fn undecided(artifact: &RunArtifact) -> Option<String> {
+    artifact.variants.iter().find_map(|variant| {
+        let verdict = variant.verdicts.iter().find(|verdict| verdict.undecided > 0)?;
+        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "seed"));
+        Some(format!("But {} is undecided in {some} of {all}{}.", verdict.guarantee, with(variant)))
+    })
 }
 
 /// The first expectation that is not met: the gravest is a promise that broke, then the order is that of the file.
@@ -176,7 +186,11 @@ fn nothing_written(artifact: &RunArtifact) -> Option<Lead> {
         || format::sentence(&verdict.explanation),
         |warning| format!("A warning may say why: {}.", warning.text.trim_end_matches('.')),
     );
-    let text = "Nothing was written: this run says nothing about the settings.".to_owned();
+    let what = match artifact.variants.iter().all(|variant| variant.seeds == 0) {
+        true => "No run came to its end",
+        false => "Nothing was written",
+    };
+    let text = format!("{what}: this run says nothing about the settings.");
     Some(Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence: text, cause })
 }
 
@@ -324,7 +338,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .map(stopped)
         .into_iter()
         .chain(costs::slowed(artifact))
-        .chain(costs::falls_behind(artifact))
+        .chain(backlog::falls_behind(artifact))
         .chain(given_up)
         .chain(uncommitted)
         .chain(slow)

@@ -8,6 +8,7 @@ pub mod artifact;
 pub mod format;
 pub mod glossary;
 
+mod backlog;
 mod chart;
 mod comparison;
 mod costs;
@@ -17,9 +18,10 @@ mod headline;
 mod load_test;
 mod page;
 mod readers;
+mod variant;
 
+pub use backlog::heaped_up;
 pub use comparison::{ELIGIBLE_REPLICAS, are_of_retention, much_longer, price_line, price_of};
-pub use costs::heaped_up;
 pub use embed::extract;
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, headline};

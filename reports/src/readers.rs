@@ -1,7 +1,9 @@
 //! What readers went through although no guarantee broke: they waited, were too slow, or processed records again.
 
 use crate::artifact::{GroupFigures, RunArtifact, Variant};
+use crate::backlog::heaped_up;
 use crate::format;
+use crate::variant::with;
 
 /// From here on a rebalance is worth a sentence, in nanoseconds. That of an empty group waits 6 s for more members.
 const REBALANCE_MIN: u64 = 6_500_000_000;
@@ -15,11 +17,6 @@ pub(crate) struct Wait<'a> {
     /// The timeout that decided how long: `session.timeout.ms=45000`.
     pub(crate) setting: Option<&'a str>,
     sentence: String,
-}
-
-/// ` with acks=1`; nothing where there is one variant.
-pub(crate) fn with(variant: &Variant) -> String {
-    if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) }
 }
 
 /// Whether a time was about as long as a setting in milliseconds: `session.timeout.ms=45000`. A static member may come back
@@ -170,9 +167,9 @@ fn behind_alone(variant: &Variant) -> Option<(&String, u64)> {
     all.filter(|(_, records)| is_much(variant, *records)).max_by_key(|(_, records)| *records)
 }
 
-/// Whether so many records are a twentieth of what a run writes, or more.
+/// Whether so many records count, of those that one run writes.
 fn is_much(variant: &Variant, records: u64) -> bool {
-    records.saturating_mul(20) >= variant.figures.acked / variant.seeds.max(1)
+    heaped_up(records, variant.figures.acked / variant.seeds.max(1))
 }
 
 /// By how many records the slowest reader is behind, with or without a group.
@@ -195,7 +192,7 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
     let slow = artifact.variants.iter().filter_map(|variant| Some((variant, behind(variant)?)));
     let (variant, (group, count)) = slow.max_by_key(|(_, (_, records))| *records)?;
     let (records, with) = (format::plural(count, "record"), with(variant));
-    let how = match group.lag_at_end >= group.fell_behind {
+    let how = match group.unread() >= group.fell_behind {
         true => format!("it had not read {records}{with} when the run ended"),
         false => format!("it fell {records} behind{with} by the end of the load"),
     };

@@ -70,7 +70,7 @@ pub(super) const KEYS: &[Key] = &[
         "max.block.ms",
         integer(0, LONG_MAX),
         "60000",
-        "How long a send waits for metadata or for buffer space.",
+        "How long a send waits for metadata or for buffer space, and a step of a transaction for its coordinator.",
     ),
     key(Producer, "max.request.size", integer(0, INT_MAX), "1048576", "Largest produce request."),
     key(

@@ -39,6 +39,9 @@ pub struct GroupFigures {
     pub max_lag_age_ns: Option<u64>,
     /// The largest lag at the end of a run, in records.
     pub lag_at_end: Option<u64>,
+    /// The same without what was processed and only waited for auto-commit; absent if that is no less.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unread_at_end: Option<u64>,
     /// Records by which the group fell behind during the load with no fault left, in the worst run; absent if faults lasted for most
     /// of it, and in older files.
     #[serde(default)]

@@ -5,8 +5,8 @@
 //! by the runner; here each entry is one violation.
 //!
 //! Why not stricter: the bound is what the settings allow recovery to take ([`Plan::recovery_time`]: sessions, request
-//! timeouts, the latency of the network), and the time for syncs that a disk could not keep up with. A run that had less
-//! time to settle and is not done is undecided. How long it took is measured, not judged (a scenario can demand it with
+//! timeouts, the latency of the network), and the time for syncs that a disk could not keep up with and for throttled copies.
+//! A run that had less time to settle and is not done is undecided. How long it took is measured, not judged (a scenario can demand it with
 //! `rto`). Nothing is demanded while faults last.
 //!
 //! No setting says how long a backlog of writes takes. If nothing else is pending and they still get through, the run is
@@ -17,6 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -27,9 +28,12 @@ use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Viol
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{GroupView, Phase, What, holds};
 use crate::scenario::Guarantee;
+use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES, TopicPlan};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
 const SYNCS_TO_ROLL: i64 = 4;
+/// The syncs of a replica that is created, opened again or given a new leader.
+const SYNCS_TO_OPEN: i64 = 4;
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -51,7 +55,10 @@ impl Checker for Recovers {
             Recovery::Unanswered(_) if writes(run, &[]) == Some(Writes::KeepUp) => Vec::new(),
             Recovery::Unanswered(sends) => vec![Pending::Sends(*sends)],
         };
-        let (given, needed) = (run.plan.settle_max(), run.plan.recovery_time() + time_for_syncs(run));
+        let (given, needed) = (
+            run.plan.settle_max(),
+            run.plan.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
+        );
         if let Some(first) = pending.first().filter(|_| given < needed || writes(run, &pending).is_some()) {
             let why = match given < needed {
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
@@ -88,7 +95,6 @@ impl Checker for Recovers {
         };
         run.quorum_lost()
             .or_else(|| run.fenced_again_and_again(run.end))
-            .or_else(|| run.controllers_out_of_reach())
             .or_else(|| run.rot_in_the_way(pending))
             .or_else(|| run.voter_cannot_start(pending, run.end))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
@@ -106,11 +112,39 @@ impl Checker for Recovers {
             })
             .or_else(|| run.restarts_for_refused_writes(group?, settled(run)?))
             .or_else(|| run.writes_with_an_old_epoch(group?, settled(run)?))
+            .or_else(|| run.stopped_by_a_limit(group.map(|table| table.name.as_str())))
+            .or_else(|| match pending {
+                Pending::Sends(_) => all_wait_for_a_limit(run),
+                Pending::Behind { partition, .. } | Pending::Uncommitted { partition, .. } => {
+                    written_again_and_again(run, partition)
+                }
+                _ => None,
+            })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
         "the scenario has no partition".to_owned()
     }
+}
+
+/// Excuses the sends without an outcome if each is of a client that has a limit which is too tight.
+fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
+    let waiting = waiting_within_quota(run, settled(run).unwrap_or(run.end));
+    let tables: BTreeSet<Option<&str>> =
+        waiting.iter().map(|send| Some(run.producer(send.record.producer)?.name)).collect();
+    let excuses: Option<Vec<Excuse>> =
+        tables.into_iter().map(|table| run.stopped_by_a_limit(table)).collect();
+    excuses?.into_iter().next()
+}
+
+/// Excuses that a partition is not level at the end: a group with a limit that is too tight still tries to write the same results.
+fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) -> Option<Excuse> {
+    let last = run.partition(partition)?.appends.last()?;
+    let is_written = settled(run)?.since(last.at) <= run.plan.recovery_time() / 4;
+    let writes_there =
+        |table: &&ConsumerPlan| table.output.as_ref().is_some_and(|to| to.topic == partition.topic);
+    let mut groups = run.plan.consumers.iter().filter(writes_there);
+    groups.find_map(|table| run.stopped_by_a_limit(Some(&table.name))).filter(|_| is_written)
 }
 
 /// When the time to settle was over.
@@ -197,9 +231,37 @@ fn writes(run: &FinishedRun<'_>, pending: &[Pending]) -> Option<Writes> {
     (state == Writes::HeapedUp || !pending.contains(&Pending::Probe)).then_some(state)
 }
 
-/// How long the syncs take that `flush.messages` and `segment.ms` have heaped up on the busiest disk when the load is over.
+/// How long it may take to copy all that was written to topics with throttled replicas, to every replica; nothing if no
+/// such copy is pending.
+fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
+    let throttle = &run.plan.cluster.config.throttle;
+    let is_throttled = |topic: &&TopicPlan| {
+        [LEADER_THROTTLED, FOLLOWER_THROTTLED].iter().any(|name| topic.properties.contains_key(*name))
+    };
+    let copies: BTreeMap<_, _> =
+        run.plan.topics.iter().filter(is_throttled).map(|it| (&it.name, it.replication)).collect();
+    let is_copied = |what: &Pending| match what {
+        Pending::OutOfSync(partition, _) => copies.contains_key(&partition.topic),
+        Pending::Operation(_) => true,
+        _ => false,
+    };
+    if !pending.iter().any(is_copied) {
+        return Duration::ZERO;
+    }
+    let bytes = run.history.load_sends().filter_map(|(_, send)| {
+        let copies = copies.get(run.producer(send.record.producer)?.topic)?;
+        Some((send.size as u64 + RECORD_BYTES) * u64::from(copies.unsigned_abs()))
+    });
+    Duration::from_secs(bytes.sum::<u64>() / throttle.leader_rate.min(throttle.follower_rate).max(1))
+}
+
+/// How long the syncs take that have heaped up on the busiest disk when the load is over: those of `flush.messages` and `segment.ms`,
+/// and those of each replica at its start and after each start of a broker.
 fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     let mut syncs: BTreeMap<NodeId, i64> = BTreeMap::new();
+    let under_load = run.view.happenings.iter().skip_while(|it| it.what != What::Phase(Phase::Load));
+    let openings =
+        1 + under_load.map(|it| i64::from(it.what == What::Started && it.node.is_some())).sum::<i64>();
     for (partition, state) in &run.view.partitions {
         let Some(topic) = run.plan.topics.iter().find(|topic| topic.name == partition.topic) else {
             continue;
@@ -210,7 +272,7 @@ fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
         let flushes = if run.plan.protocol.flushes == Flushes::Shared { 0 } else { by_count.min(batches) };
         let millis = i64::try_from(run.plan.run.duration.as_millis()).unwrap_or(i64::MAX);
         let rolls = (millis / topic.config.log.segment_millis.max(1)).min(leader.end().0);
-        let own = flushes + rolls * SYNCS_TO_ROLL;
+        let own = flushes + rolls * SYNCS_TO_ROLL + openings * SYNCS_TO_OPEN;
         state.replicas.keys().for_each(|broker| *syncs.entry(*broker).or_default() += own);
     }
     let most = u32::try_from(syncs.into_values().max().unwrap_or(0)).unwrap_or(u32::MAX);
@@ -464,7 +526,12 @@ mod tests {
                 Recovery::Pending(vec![Pending::OutOfSync(sample.partition.clone(), NodeId(2))]);
             sample.finish(Recovers).violated()
         };
-        assert_eq!((violated(1, 3000, 49), violated(1, 3000, 50)), (0, 1), "60 s of syncs, 10 s of load");
+        let batches = 3000 - SYNCS_TO_OPEN;
+        assert_eq!(
+            (violated(1, batches, 49), violated(1, batches, 50)),
+            (0, 1),
+            "60 s of syncs, 10 s of load"
+        );
         assert_eq!(violated(1, 400, 0), 1, "the disk kept up");
         assert_eq!(violated(i64::MAX, 3000, 0), 1);
     }

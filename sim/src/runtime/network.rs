@@ -339,7 +339,8 @@ impl Network {
 
     /// Ends a connection whose owner closes it with bytes unread, as Linux does: what the window keeps back is given up.
     pub(super) fn abort(&self, runtime: &Runtime, outgoing: &Rc<Flow>, incoming: &Flow) {
-        self.send_written(runtime, outgoing, self.links.borrow().window_bytes());
+        let window = self.links.borrow().window_bytes();
+        self.send_written(runtime, outgoing, window);
         outgoing.give_up();
         self.reset(runtime, incoming);
     }

@@ -244,7 +244,7 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "slow-link",
-        meaning: "Messages between the two ends of `link(A, B)` take `latency`, both ways.",
+        meaning: "Messages between the two ends of `link(A, B)` take `latency` longer, both ways.",
         keys: &["target", "latency"],
         hardware: Hardware::Legal,
         ends_by_itself: false,

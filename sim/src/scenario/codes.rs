@@ -178,6 +178,10 @@ codes! {
         "A broker that is restarted is let back in only when its old session is over, however soon its process runs again: after \
          broker.heartbeat.interval.ms and broker.session.timeout.ms, 11 s with the defaults. With a shorter `stagger` several \
          brokers are away at once, and writes stop. If that is meant, make `stagger` shorter than `for`.";
+    TIGHT_LIMIT = "T115" whole "a timeout or size that may be too small for ordinary work":
+        "A request may need more than the setting gives it: round trips, syncs, the wait for replicas, the time for which a \
+         fetch is held, or more bytes. Kafka takes the value, and may then get nowhere. The scenario runs, and the setting allows what it \
+         holds up.";
 }
 
 #[cfg(test)]

@@ -1036,3 +1036,121 @@ fn a_run_ends_although_transactions_may_not_wait_to_begin() {
     let artifact = quiet_but_for("", &[("5m", "3s"), ("\"20/m\"", producer)]);
     assert!(artifact.variants[0].simulated_ns > 3_000_000_000);
 }
+
+fn broken(artifact: &RunArtifact) -> Vec<&str> {
+    let all = artifact.variants[0].verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Broken);
+    all.map(|verdict| verdict.guarantee.as_str()).collect()
+}
+
+#[test]
+fn a_limit_that_is_too_tight_allows_that_a_group_stands_still() {
+    let results = "commit = \"transaction\"\nto = { topic = \"results\", config = { SETTING } }";
+    for (brokers, table, reader, setting) in [
+        ("\"offsets.commit.timeout.ms\" = 50", "", "", "offsets.commit.timeout.ms=50"),
+        ("\"offsets.topic.segment.bytes\" = 100000", "", "", "offsets.topic.segment.bytes=100000"),
+        ("\"message.max.bytes\" = 200", "", "", "message.max.bytes=200"),
+        ("", "", ", \"request.timeout.ms\" = 250", "request.timeout.ms=250"),
+        ("", "quota = \"5B/s\"", "", "consumer_byte_rate=5"),
+        ("", &results.replace("SETTING", "\"max.block.ms\" = 0"), "", "max.block.ms=0"),
+        ("", &results.replace("SETTING", "\"buffer.memory\" = 400"), "", "buffer.memory=400"),
+    ] {
+        let keys = format!(
+            "cluster = {{ latency = \"100ms\", config = {{ {brokers} }} }}\ntopic.results = {{ partitions = 1 }}"
+        );
+        let (table, reader) = (format!("members = 1\n{table}"), format!("\"earliest\"{reader}"));
+        let changes = [("5m", "5s"), ("20/m", "2/s"), ("members = 1", &table), ("\"earliest\"", &reader)];
+        let artifact = quiet_but_for(&keys, &changes);
+        assert_eq!(allowed_by(&artifact.variants[0], "groups-progress"), setting);
+        assert_eq!(broken(&artifact), Vec::<&str>::new(), "{setting}");
+    }
+}
+
+#[test]
+fn a_copy_that_is_throttled_is_undecided_until_it_had_its_time() {
+    let recovers = |settle: &str| {
+        let keys = r#"cluster.config = { "follower.replication.throttled.rate" = 10000 }
+fault.k = { at = "2s", for = "22s", action = "crash", target = "leader(orders/0)" }"#;
+        let changes = [
+            ("\"5m\"", &format!("\"25s\"{settle}")[..]),
+            ("= 2 }", r#"= 2, "follower.replication.throttled.replicas" = "*" }"#),
+            ("\"20/m\"", "\"20/s\"\nvalue-size = \"50kB\""),
+        ];
+        let artifact = quiet_but_for(keys, &changes);
+        (verdict(&artifact.variants[0], "recovers").outcome, headline(&artifact).also)
+    };
+    assert_eq!(recovers(""), (Outcome::NotTested, "But recovers is undecided in 1 of 1 seed.".to_owned()));
+    assert_eq!(recovers(", settle = \"30m\""), (Outcome::Held, String::new()));
+}
+
+#[test]
+fn failed_sends_and_the_latency_of_the_only_producer_can_be_limited() {
+    let keys = r#"expect = [{ that = "failed == 0" }, { that = "p99(produce) < 30ms of shop" }]"#;
+    let met = |size: &str| {
+        let artifact =
+            quiet_but_for(keys, &[("5m", "5s"), ("\"20/m\"", &format!("\"9/s\"\nvalue-size = {size:?}"))]);
+        let status = |text: &str| {
+            artifact.expectations.iter().find(|it| it.text.starts_with(text)).map(|it| it.status)
+        };
+        (status("failed"), status("p99"))
+    };
+    assert_eq!(met("100B"), (Some(ExpectationStatus::Met), Some(ExpectationStatus::Met)));
+    assert_eq!(met("2MB").0, Some(ExpectationStatus::NotMet));
+}
+
+#[test]
+fn a_start_that_waits_for_the_cluster_is_an_outage() {
+    let keys = "cluster.disk.fsync = \"500ms\"";
+    // The load would wait for a group to be ready.
+    let changes =
+        [("5m", "20s"), ("20/m", "20/s"), ("partitions = 1", "partitions = 300"), ("members = 1\n", "")];
+    let outage = quiet_but_for(keys, &changes).variants[0].figures.longest_outage.clone().expect("an outage");
+    assert!(outage.end_ns - outage.start_ns > 10_000_000_000, "{outage:?}");
+}
+
+#[test]
+fn a_group_that_waits_for_its_first_rebalance_or_commit_is_not_too_slow() {
+    let delay = "cluster.config = { \"group.initial.rebalance.delay.ms\" = 120000 }";
+    let cause =
+        headline(&quiet_but_for(delay, &[("5m", "20s"), ("20/m", "20/s"), ("members = 1", "members = 2")]))
+            .cause;
+    assert_says(&cause, "it waited for group.initial.rebalance.delay.ms=120000");
+    assert!(!cause.contains("too slow"), "{cause}");
+    let rare = [
+        ("members = 1", "members = 1\ncommit = \"auto\""),
+        ("\"earliest\"", "\"earliest\", \"auto.commit.interval.ms\" = 6000000"),
+    ];
+    let group = quiet_but_for("", &rare).variants[0].figures.groups[0].clone();
+    assert!(group.lag_at_end > Some(50) && group.unread_at_end == Some(0), "{group:?}");
+}
+
+#[test]
+fn followers_that_rest_for_long_decide_the_outage() {
+    let keys = r#"cluster.config = { "replica.fetch.backoff.ms" = 120000 }
+fault.k = { at = "5s", for = "12s", action = "crash", target = "leader(orders/0)" }"#;
+    let changes = [("5m", "20s"), ("\"20/m\"", "\"20/s\"\nkeys = 100"), ("partitions = 1", "partitions = 2")];
+    assert_eq!(setting_of_outage(&quiet_but_for(keys, &changes)), "replica.fetch.backoff.ms=120000");
+}
+
+#[test]
+fn no_session_is_advised_that_ends_before_the_next_heartbeat() {
+    let keys = r#"cluster.config = { "broker.heartbeat.interval.ms" = 15000, "broker.session.timeout.ms" = 45000 }
+fault.k = { at = "5s", for = "60s", action = "crash", target = "leader(orders/0)" }
+[topic.orders]"#;
+    let told = advice("quiet.toml", &[("5m", "70s"), ("20/m", "5/s"), ("[topic.orders]", keys)]);
+    assert!(!told.contains("broker.session.timeout.ms=9000"), "{told}");
+}
+
+/// The simulated network once panicked when a broker closed such a connection in the moment in which it had written an answer.
+#[test]
+fn a_request_that_is_too_large_closes_its_connection_and_the_run_goes_on() {
+    let keys = r#"cluster.config = { "socket.request.max.bytes" = 10000 }
+fault.k = { at = "5s", for = "12s", action = "crash", target = "leader(orders/0)" }"#;
+    let changes = [
+        ("5m", "20s"),
+        ("partitions = 1", "partitions = 2"),
+        ("\"20/m\"", "\"20/s\"\nkeys = 100\nvalue-size = \"200B\""),
+        ("members = 1", "members = 2"),
+    ];
+    let artifact = quiet_but_for(keys, &changes);
+    assert_eq!(allowed_by(&artifact.variants[0], "recovers"), "socket.request.max.bytes=10000");
+}

@@ -10,7 +10,7 @@ use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
 use crate::scenario::Plan;
-use crate::scenario::plan::{Change, Commit};
+use crate::scenario::plan::{Change, Commit, TightLimit};
 
 /// The share of its time, in percent, for which a member is planned to work.
 const BUSY_MAX: u64 = 90;
@@ -47,6 +47,7 @@ impl Candidate {
                 said(&["TOO_LARGE", "max.message.bytes", "max.request.size"])
             }
             "max.block.ms" => said(&[name]),
+            "segment.bytes" => said(&["RECORD_LIST_TOO_LARGE"]),
             _ => true,
         })
     }
@@ -110,9 +111,18 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
         all.retain(|one| !one.changes.iter().any(|change| waits_longer(plan, change)));
         all.retain(|one| one.is_named || !one.names().any(|name| name == "controller.socket.timeout.ms"));
     }
-    all.retain(|one| plan.with(&one.changes).is_some());
+    all.retain(|one| plan.with(&one.changes).is_some_and(|changed| !upsets(plan, &changed)));
     all.sort_by_key(|one| !one.is_named);
     all
+}
+
+/// Whether a change makes a limit too tight for ordinary work. A short trial need not show that.
+fn upsets(plan: &Plan, changed: &Plan) -> bool {
+    let before = plan.tight_limits();
+    let is_new =
+        |limit: &TightLimit<'_>| before.iter().all(|old| (old.name, old.stops) != (limit.name, limit.stops));
+    changed.sessions_are_too_short() && !plan.sessions_are_too_short()
+        || changed.tight_limits().iter().any(is_new)
 }
 
 /// The label of a change with what else it has to set in this plan: Kafka refuses idempotence without that.
@@ -191,7 +201,12 @@ fn waits_longer(plan: &Plan, change: &Change) -> bool {
 }
 
 /// The names of the settings that verdicts and figures hold responsible for a problem.
-pub(super) fn named(problem: &Problem, result: &VariantResult, hit: &[&RunSummary]) -> BTreeSet<String> {
+pub(super) fn named(
+    problem: &Problem,
+    plan: &Plan,
+    result: &VariantResult,
+    hit: &[&RunSummary],
+) -> BTreeSet<String> {
     let verdicts = hit.iter().flat_map(|summary| {
         problem.about.iter().filter_map(|guarantee| Some(&summary.judged(*guarantee)?.verdict))
     });
@@ -205,6 +220,10 @@ pub(super) fn named(problem: &Problem, result: &VariantResult, hit: &[&RunSummar
     let settings = settings.chain(waits.filter(|_| problem.kind == Kind::ReadersWait));
     let mut found: BTreeSet<String> =
         settings.flat_map(|settings| settings.split(", ")).flat_map(names_in).collect();
+    // Sends and transactions that fail have no verdict that could name what is too tight.
+    if problem.about.is_empty() && problem.kind == Kind::Happens {
+        found.extend(plan.tight_limits().iter().map(|limit| limit.name.to_owned()));
+    }
     // acks=all switches it on, unless somebody has switched it off.
     if found.contains("enable.idempotence") {
         found.insert("acks".to_owned());

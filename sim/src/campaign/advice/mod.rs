@@ -69,10 +69,10 @@ struct Tried {
 }
 
 impl Tried {
-    /// Whether a group is too slow for what is written: it leaves a twentieth of it or more.
+    /// Whether a group is too slow for what is written.
     fn is_behind(&self) -> bool {
         let (unread, written) = self.unread;
-        unread > 0 && unread.saturating_mul(20) >= written
+        tribunal_reports::heaped_up(unread, written)
     }
 }
 
@@ -129,7 +129,7 @@ pub fn advise(
         }
         let mut candidates = match problem.kind {
             Kind::Overload => larger_groups(plan, &hit),
-            _ => candidates(problem, plan, &named(problem, result, &hit)),
+            _ => candidates(problem, plan, &named(problem, plan, result, &hit)),
         };
         candidates.retain(|one| one.is_named || one.answers(&result.totals.refusals));
         let events = hit.iter().map(|summary| summary.event_count).max().unwrap_or(1).max(1);

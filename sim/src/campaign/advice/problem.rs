@@ -330,6 +330,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
             // Kafka's defaults first.
             ("max.message.bytes=1048588", &[Change::Topic("max.message.bytes", "1048588")]),
             ("max.request.size=1048576", &[Change::Producer("max.request.size", "1048576")]),
+            ("segment.bytes=1073741824", &[Change::Topic("segment.bytes", "1073741824")]),
             ("buffer.memory=33554432", &[Change::Producer("buffer.memory", "33554432")]),
             ("max.message.bytes=10485760", &[Change::Topic("max.message.bytes", "10485760")]),
             ("max.request.size=10485760", &[Change::Producer("max.request.size", "10485760")]),

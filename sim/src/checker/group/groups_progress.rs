@@ -12,9 +12,10 @@
 //! - its members write results in transactions that are open longer than `transaction.timeout.ms`;
 //! - it reads committed records only, and a producer kept a transaction open for longer than a group may take to recover;
 //! - it has no committed offset, and `auto.offset.reset=none` says not where to begin;
-//! - the brokers refuse what its members write or their `transaction.timeout.ms`, or forget their `transactional.id` before it is used;
+//! - its members' producer or the brokers refuse what they write, the brokers refuse their `transaction.timeout.ms`, or forget their `transactional.id` before it is used;
 //! - the coordinator has refused its last member for good, and the member has ended;
-//! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left.
+//! - none of them, and it goes on for longer than the settings allow a group to recover, with no fault left. A rule may allow
+//!   that, such as a timeout that is too short for the network.
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
 //! fast it has to catch up. That is measured as its lag. So a standstill is judged at its end, and before each fault that follows a long calm.
@@ -85,10 +86,10 @@ impl Checker for GroupsProgress {
                 .or_else(|| rule::group::waits_at_a_hanging_transaction(run, table, standstill.until))
                 .or_else(|| run.quorum_lost_by(standstill.until))
                 .or_else(|| run.fenced_again_and_again(standstill.until))
-                .or_else(|| run.controllers_out_of_reach())
                 .or_else(|| run.waits_for_a_second_round(table, standstill.until))
                 .or_else(|| run.writes_with_an_old_epoch(table, standstill.until))
                 .or_else(|| run.transaction_hung_before_a_later_fault(table, standstill.until))
+                .or_else(|| run.stopped_by_a_limit(Some(&table.name)))
         })
     }
 
@@ -97,8 +98,11 @@ impl Checker for GroupsProgress {
         groups.any(|group| group.commit == Commit::Never).then(|| "commit=never".to_owned())
     }
 
-    fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no group had anything to read".to_owned()
+    fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
+        match run.history.members.iter().all(|life| life.deliveries.is_empty()) {
+            true => "no group had anything to read".to_owned(),
+            false => "no commit was due within the run".to_owned(),
+        }
     }
 }
 
@@ -178,9 +182,10 @@ fn given_up(group: &Group<'_>, run: &FinishedRun<'_>, waiting: u64) -> Option<St
 }
 
 fn violation(standstill: Standstill) -> Violation {
-    let why = standstill.reason.text();
+    // A rule may still find the setting behind one without a reason of its own.
+    let why = standstill.reason.text().map_or_else(String::new, |why| format!(": {why}"));
     let text = format!(
-        "group {} got no further for {} s while {} records were waiting: {why}",
+        "group {} got no further for {} s while {} records were waiting{why}",
         standstill.group,
         standstill.until.since(standstill.from).as_secs(),
         standstill.waiting
@@ -499,7 +504,7 @@ mod tests {
             let found = sample.finish(GroupsProgress).violations.into_iter();
             found.map(|it| it.text.replace("group billing got no further for ", "")).collect::<Vec<_>>()
         };
-        let unexplained = ["56 s while 30000 records were waiting: nothing explains it"];
+        let unexplained = ["56 s while 30000 records were waiting"];
         assert_eq!(standstills(&[(57_500, 58_000)]), unexplained);
         assert_eq!(standstills(&[(2_000, 3_000), (57_500, 58_000), (59_000, 59_100)]), unexplained);
         assert!(standstills(&[(30_000, 31_000), (57_500, 58_000)]).is_empty(), "no calm was long enough");

@@ -135,7 +135,8 @@ pub(super) fn aborted<'a>(group: &Group<'a>) -> Hidden<'a> {
     // When those were sent whose place their producer was never told.
     let mut untold: BTreeMap<TopicPartition, Vec<Instant>> = BTreeMap::new();
     for send in uncommitted.keys().filter_map(|record| history.send(*record)) {
-        match (send.acknowledged(), group.topic_of(send).zip(send.placed)) {
+        let topic = history.writer(group.plan, send.record.producer).map(|writer| writer.topic);
+        match (send.acknowledged(), topic.zip(send.placed)) {
             (Some((name, _)), _) if is_read(name) => chosen.add(send),
             (None, Some((topic, partition))) if may_be_gone(send) => {
                 untold

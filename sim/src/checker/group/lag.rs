@@ -21,7 +21,7 @@ use super::Group;
 use super::hidden::{self, Hidden};
 use super::succession::Succession;
 use crate::evidence::history::Reader;
-use crate::evidence::view::ClusterView;
+use crate::evidence::view::{ClusterView, PartitionView};
 use crate::scenario::plan::Commit;
 
 /// The lag of a consumer over time.
@@ -261,6 +261,10 @@ pub(in crate::checker) fn next_record(group: &Group<'_>, partition: &TopicPartit
         own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset);
     let hidden = [group.markers(), group.aborted.get_or_init(|| hidden::aborted(group))];
     let hidden = hidden.into_iter().filter_map(|all| all.get(partition)).flatten();
+    // The final read shows the last record at each offset. What was hidden there before may be another.
+    let state = group.cluster.partitions.get(partition);
+    let setbacks: Vec<(Instant, Offset)> = state.into_iter().flat_map(PartitionView::setbacks).collect();
+    let hidden = hidden.filter(|(since, offset)| !setbacks.iter().any(|(at, to)| since < at && to <= offset));
     let hidden: BTreeSet<Offset> = hidden.map(|(_, offset)| *offset).collect();
     // Compaction may have left a gap, too.
     let left = group.history.final_reads.get(partition).into_iter().flatten().map(|(offset, _)| *offset);
@@ -290,8 +294,8 @@ fn worked_off<'a>(
     group: &Group<'a>,
 ) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> + use<'a> {
     let setbacks = |name| {
-        let moves = group.cluster.partitions.get(name).map_or(&[][..], |state| &state.readable);
-        (name, moves.windows(2).filter(|two| two[1].1 < two[0].1).map(|two| two[1].0).collect())
+        let state = group.cluster.partitions.get(name);
+        (name, state.into_iter().flat_map(PartitionView::setbacks).map(|(at, _)| at).collect())
     };
     let setbacks: BTreeMap<&TopicPartition, Vec<Instant>> = group.partitions.iter().map(setbacks).collect();
     let mut done = Vec::new();

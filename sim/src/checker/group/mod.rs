@@ -27,11 +27,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use tribunal_engine::config::{Assignor, GroupProtocol};
-use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
 use self::hidden::Hidden;
-use crate::evidence::history::{Delivery, History, MemberLife, Send};
+use crate::evidence::history::{Delivery, History, MemberLife};
 use crate::evidence::view::{ClusterView, GroupView};
 use crate::scenario::Plan;
 use crate::scenario::plan::ConsumerPlan;
@@ -80,12 +80,6 @@ impl<'a> Group<'a> {
     /// The markers of transactions in all partitions.
     fn markers(&self) -> &Hidden<'a> {
         self.markers.get_or_init(|| hidden::markers(self.cluster))
-    }
-
-    /// The topic that a record was sent to.
-    fn topic_of(&self, send: &Send) -> Option<&'a TopicName> {
-        let table = self.history.producers.get(send.record.producer as usize)?.table.as_deref()?;
-        Some(self.plan.writers().find(|writer| writer.name == table)?.topic)
     }
 
     /// What its members were given of one partition, life by life.

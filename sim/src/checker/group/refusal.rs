@@ -42,6 +42,8 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
         ErrorCode::FencedInstanceId => refusal.was_displaced(earlier_member),
         ErrorCode::UnreleasedInstanceId => refusal.name_was_taken().or_else(earlier_member),
         ErrorCode::GroupMaxSizeReached => refusal.group_was_full(member.group_protocol),
+        // The coordinator could not store the group, and as in Kafka does not say why.
+        ErrorCode::UnknownServerError => run.stopped_by(Some(&table.name), |limit| limit.name == "message.max.bytes"),
         _ => None,
     }
 }

@@ -41,12 +41,12 @@ impl GroupSample {
         GroupSample::with(&[])
     }
 
-    /// Takes the timeouts out of the plan, so that a minute is long enough to tell that a group stands still.
+    /// Makes the timeouts of the plan as short as works, so that a minute is long enough to tell that a group stands still.
     pub(crate) fn drop_timeouts(&mut self) {
         let plan = &mut self.sample.plan;
         plan.cluster.config.broker_session_timeout = Duration::ZERO;
-        plan.consumers[0].config.request_timeout = Duration::ZERO;
-        plan.producers[0].config.request_timeout = Duration::ZERO;
+        plan.consumers[0].config.request_timeout = Duration::from_millis(50);
+        plan.producers[0].config.request_timeout = Duration::from_millis(50);
     }
 
     /// The same with parts of the scenario replaced.

@@ -30,6 +30,10 @@ pub enum Reason {
     NoKey,
     /// The topic it writes to takes no records of that size.
     TooLarge,
+    /// Its results are larger than their producer's `max.request.size`.
+    OverRequestSize,
+    /// They, or a batch for them, are larger than their producer's `buffer.memory`.
+    OverBuffer,
     /// The topic of committed offsets asks for more copies than there are brokers, and cannot be created.
     NoOffsetsTopic,
     /// The same for the log of transactions.
@@ -44,14 +48,14 @@ pub enum Reason {
     SilentCoordinator,
     /// The coordinator takes none of its members, or none any more.
     Refused(ErrorCode),
-    /// Nothing explains it.
+    /// None of these.
     Unknown,
 }
 
 impl Reason {
     /// In a few words.
-    pub(super) fn text(self) -> &'static str {
-        match self {
+    pub(super) fn text(self) -> Option<&'static str> {
+        Some(match self {
             Reason::NoCoordinator => "it had no coordinator",
             Reason::SlowPoll => "its members took longer for one poll than max.poll.interval.ms",
             Reason::OpenTransaction { .. } => "a transaction was open that its producer did not end",
@@ -59,6 +63,9 @@ impl Reason {
             Reason::NoPosition => "it has no committed offset to begin at",
             Reason::NoKey => "the brokers refuse its records, which have no key",
             Reason::TooLarge => "the brokers refuse its records, which are too large",
+            Reason::OverRequestSize | Reason::OverBuffer => {
+                "its producer refuses its records, which are too large"
+            }
             Reason::NoOffsetsTopic => "the topic of committed offsets cannot be created",
             Reason::NoTransactionLog => "the log of transactions cannot be created",
             Reason::TimeoutRefused => "the brokers refuse the transaction.timeout.ms of its members",
@@ -68,8 +75,8 @@ impl Reason {
                 "its members wait for the answer of a coordinator whose machine lost its power"
             }
             Reason::Refused(_) => "the coordinator refuses its members",
-            Reason::Unknown => "nothing explains it",
-        }
+            Reason::Unknown => return None,
+        })
     }
 
     /// The setting that allows it; `None` if nothing does.
@@ -124,6 +131,14 @@ impl Reason {
             Reason::TooLarge => Some(Excuse::new(
                 "max.message.bytes",
                 "The topic that the group writes to takes no records of that size, and the group does not get past them.",
+            )),
+            Reason::OverRequestSize => Some(Excuse::new(
+                format!("max.request.size={}", table.output.as_ref()?.config.max_request_size),
+                "The producer of the group's results takes no records of that size, and the group does not get past them.",
+            )),
+            Reason::OverBuffer => Some(Excuse::new(
+                format!("buffer.memory={}", table.output.as_ref()?.config.buffer_memory),
+                "The producer of the group's results has no room for a record, or for a batch of batch.size, and the group does not get past them.",
             )),
             Reason::NoOffsetsTopic => Some(Excuse::new(
                 format!("offsets.topic.replication.factor={}", broker.group.offsets_topic_replication_factor),

@@ -34,6 +34,7 @@ mod restart;
 mod retention;
 mod rot;
 mod second_round;
+mod tight_limit;
 mod trail;
 pub(super) mod transaction;
 mod unclean;

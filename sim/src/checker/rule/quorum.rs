@@ -130,17 +130,6 @@ impl FinishedRun<'_> {
         })
     }
 
-    /// Excuses that the cluster does not work: requests to a controller time out on their way.
-    pub(in crate::checker) fn controllers_out_of_reach(&self) -> Option<Excuse> {
-        let timeout = self.plan.cluster.config.controller_quorum_request_timeout.as_millis();
-        self.plan.controllers_are_out_of_reach().then(|| {
-            Excuse::new(
-                format!("controller.quorum.request.timeout.ms={timeout}"),
-                "A request to a controller and its answer may take longer, with this network and controller.quorum.append.linger.ms, so it is given up again and again.",
-            )
-        })
-    }
-
     /// Most controllers, or the only one, have lost their disks.
     fn disks_lost_by(&self, at: Instant) -> Option<Excuse> {
         let voters = &self.view.voters;
@@ -440,17 +429,6 @@ mod tests {
         assert_eq!(allowed(1000, true, 600), None, "there was time to recover");
         assert_eq!(allowed(1000, false, 2), None, "nobody was fenced");
         assert_eq!(allowed(9000, true, 2), None, "the setting does not explain it");
-    }
-
-    #[test]
-    fn a_timeout_below_the_round_trip_explains_a_cluster_that_does_not_work() {
-        let mut sample = Sample::new();
-        let linger = sample.plan.cluster.config.quorum.append_linger;
-        let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2 + linger;
-        for (timeout, is_excused) in [(round_trip / 2, true), (round_trip, false)] {
-            sample.plan.cluster.config.controller_quorum_request_timeout = timeout;
-            assert_eq!(sample.finished().controllers_out_of_reach().is_some(), is_excused);
-        }
     }
 
     /// Three voters. A fault strikes the disk of the first, and then this happens to it.

@@ -7,7 +7,9 @@ use super::group::transactions_of;
 use crate::checker::FinishedRun;
 use crate::checker::group::groups_progress::Reason;
 use crate::checker::group::{Group, groups};
-use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome, Transaction, TransactionEnd};
+use crate::evidence::history::{
+    OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, Transaction, TransactionEnd,
+};
 use crate::scenario::plan::ConsumerPlan;
 
 impl FinishedRun<'_> {
@@ -50,6 +52,8 @@ impl FinishedRun<'_> {
             }
             SendOutcome::Failed(why) if why.contains("INVALID_RECORD") => Some(Reason::NoKey),
             SendOutcome::Failed(why) if why.contains("MESSAGE_TOO_LARGE") => Some(Reason::TooLarge),
+            SendOutcome::Failed(why) if why.starts_with(OVER_REQUEST_SIZE) => Some(Reason::OverRequestSize),
+            SendOutcome::Failed(why) if why.starts_with(OVER_BUFFER) => Some(Reason::OverBuffer),
             _ => None,
         })
     }

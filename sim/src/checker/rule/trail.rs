@@ -17,8 +17,7 @@ use crate::scenario::plan::Writer;
 impl<'a> FinishedRun<'a> {
     /// The kind of client a producer is.
     pub(crate) fn producer(&self, index: u32) -> Option<Writer<'a>> {
-        let table = self.history.producers.get(index as usize)?.table.as_ref()?;
-        self.plan.writers().find(|writer| writer.name == table)
+        self.history.writer(self.plan, index)
     }
 
     /// The transaction that a record belongs to, and its place in the history.

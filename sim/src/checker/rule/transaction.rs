@@ -132,11 +132,14 @@ pub(in crate::checker) fn stays_open(
 /// Whether the transaction of an id may stay in a state: rot keeps its coordinator from storing the next one. Or its end
 /// is decided, and the log of its group does not take the marker.
 pub(in crate::checker) fn stays_unfinished(run: &FinishedRun<'_>, id: &str, state: &str) -> Option<Excuse> {
-    run.blocked_by_rot(&run.log_of_transactions(id)).or_else(|| {
-        let mut tables = run.plan.consumers.iter().filter(|_| state != "Ongoing");
-        let table = tables.find(|table| super::group::transactions_of(run, table).any(|one| one.id == id))?;
-        run.blocked_by_rot(&run.log_of_group(&table.group.as_ref()?.id))
-    })
+    run.blocked_by_rot(&run.log_of_transactions(id))
+        .or_else(|| {
+            let mut tables = run.plan.consumers.iter().filter(|_| state != "Ongoing");
+            let table =
+                tables.find(|table| super::group::transactions_of(run, table).any(|one| one.id == id))?;
+            run.blocked_by_rot(&run.log_of_group(&table.group.as_ref()?.id))
+        })
+        .or_else(|| run.stopped_by_a_limit(None))
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

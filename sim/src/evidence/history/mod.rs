@@ -19,6 +19,8 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
 
+use crate::scenario::plan::{Plan, Writer};
+
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use progress::Progress;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
@@ -105,9 +107,14 @@ pub const WAITED: &str = "not sent within delivery.timeout.ms: earlier records w
 /// Why nobody knows the end of a send whose client's process ended first.
 pub const DIED: &str = "the client died";
 
+/// Why a producer refuses a record; the value of the setting follows.
+pub(crate) const OVER_REQUEST_SIZE: &str = "larger than max.request.size";
+/// The same if its buffer is what is too small.
+pub(crate) const OVER_BUFFER: &str = "the record or batch.size is larger than buffer.memory";
+
 /// Why a record is refused whatever state the cluster is in.
-const REFUSED_ITSELF: [&str; 4] =
-    ["MESSAGE_TOO_LARGE", "larger than max.request.size", "INVALID_RECORD", "INVALID_TIMESTAMP"];
+const REFUSED_ITSELF: [&str; 5] =
+    ["MESSAGE_TOO_LARGE", OVER_REQUEST_SIZE, OVER_BUFFER, "INVALID_RECORD", "INVALID_TIMESTAMP"];
 
 /// Why a client is refused that has lost its `transactional.id`, its transaction or its place in the group: others may write.
 const REFUSED_CLIENT: [&str; 6] = [
@@ -293,6 +300,12 @@ pub struct History {
 }
 
 impl History {
+    /// What the scenario says of one of its producers; `None` for the one that sends probes.
+    pub(crate) fn writer<'a>(&self, plan: &'a Plan, producer: u32) -> Option<Writer<'a>> {
+        let table = self.producers.get(producer as usize)?.table.as_ref()?;
+        plan.writers().find(|writer| writer.name == table)
+    }
+
     /// The send of a record.
     #[must_use]
     pub fn send(&self, record: RecordId) -> Option<&Send> {

@@ -277,6 +277,11 @@ pub struct PartitionView {
 }
 
 impl PartitionView {
+    /// When the readable end went back, and to where: from there on offsets may be other records'.
+    pub(crate) fn setbacks(&self) -> impl Iterator<Item = (Instant, Offset)> {
+        self.readable.windows(2).filter(|two| two[1].1 < two[0].1).map(|two| two[1])
+    }
+
     /// Whether a replica had cut a record by `until` to follow a leader that did not have it: from then on its offset is
     /// another record's. Not if it has the record again: the cut was undone, or a later leader had it.
     pub(crate) fn was_truncated(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {

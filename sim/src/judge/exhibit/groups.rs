@@ -30,6 +30,7 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         max_lag: figures.max_lag.map(|(records, _)| records),
         max_lag_age_ns: figures.max_lag.map(|(_, age)| u64::try_from(age.as_nanos()).unwrap_or(u64::MAX)),
         lag_at_end: figures.lag_at_end,
+        unread_at_end: figures.unread_at_end.filter(|_| figures.unread_at_end != figures.lag_at_end),
         fell_behind: figures.fell_behind,
         too_slow_for: figures.too_slow_for,
         without_members_ns: figures.without_members.and_then(|time| time.as_nanos().try_into().ok()),

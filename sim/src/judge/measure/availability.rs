@@ -230,7 +230,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses
         let names = (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index));
         partitions.extend(names.map(|name| (name, Observed::default())));
     }
-    let started = super::started(run);
+    let started = super::started(plan, run);
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
     let mut homeless: BTreeMap<&TopicName, Vec<_>> = BTreeMap::new();
     let leaderless = without_leader(&run.view);

@@ -34,6 +34,8 @@ impl RunFacts<'_> {
             None | Some(Window::ByEnd) => Some(&self.measured.latency.all),
             Some(Window::OutsideFaults) => Some(&self.measured.latency.outside_faults),
             Some(Window::During(fault)) => self.measured.latency.during.get(fault),
+            // The only one that writes has no figures apart.
+            Some(Window::Of(_)) if self.measured.latency.of.is_empty() => Some(&self.measured.latency.all),
             Some(Window::Of(producer)) => self.measured.latency.of.get(producer),
         }
     }
@@ -83,6 +85,7 @@ impl Facts for RunFacts<'_> {
             Quantity::Time => Some(Value::Duration(self.measured.end.since(self.measured.load.start))),
             Quantity::Sent => Some(Value::Count(counts.sent)),
             Quantity::Acked => Some(Value::Count(counts.acked)),
+            Quantity::Failed => Some(Value::Count(counts.failed + counts.unknown)),
             Quantity::Consumed => Some(Value::Count(counts.consumed)),
             Quantity::Isr(name) => {
                 let committed = self.partition(name)?.committed.as_ref()?;

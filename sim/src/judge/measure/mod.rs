@@ -7,7 +7,8 @@
 //! fetches that were under way then have returned. All others are **during faults**. So a send that was on its way when the fault struck counts as hit by
 //! it, and one that was wanted while the cluster was still coming back does, too. So does one that waited for its turn in a
 //! client that a fault had held up, until that client has caught up ([`held_up`]). What a client sends before it has got
-//! its first answer is its start (connections, metadata, a producer id) and has no latency, unless a fault struck first.
+//! its first answer is its start (connections, metadata, a producer id) and has no latency, unless a fault struck first or it took
+//! far longer than a start does.
 //!
 //! Nothing here judges. What cannot be known because nothing of the kind happened is absent, never zero.
 
@@ -57,6 +58,9 @@ const UNDER_WAY: Duration = Duration::from_millis(100);
 
 /// What a record may take besides the waits that settings ask for, and still be on its way.
 const ON_ITS_WAY: Duration = Duration::from_secs(1);
+
+/// A client's start takes no longer than this, these round trips and its `linger.ms`. What takes longer waits for the cluster.
+const START_MAX: (Duration, u32) = (Duration::from_secs(5), 30);
 
 /// A stretch of virtual time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -301,12 +305,15 @@ fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses) -> Counts {
     let (_, load_end) = run.load();
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
+    let started = started(plan, run);
     let mut counts = Counts::default();
     let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
     for (producer, send) in run.history.load_sends() {
         if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
             answers.insert((send.record.producer, at));
-            if in_time < at && pauses.since(&producer.name, send) < load_end {
+            // A client that starts at the end of the load waits for its connection, not behind others.
+            let is_start = || started.get(&send.record.producer) == Some(&at);
+            if in_time < at && pauses.since(&producer.name, send) < load_end && !is_start() {
                 counts.late += 1;
                 last_answer = last_answer.max(at);
             }
@@ -359,7 +366,7 @@ fn felt(
 }
 
 /// When each client got its first answer, if no fault struck before: until then it was starting.
-fn started(run: &RunOutcome) -> BTreeMap<u32, Instant> {
+fn started(plan: &Plan, run: &RunOutcome) -> BTreeMap<u32, Instant> {
     let struck = run.faults.iter().filter_map(|fault| fault.began).min();
     let mut started = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
@@ -368,12 +375,17 @@ fn started(run: &RunOutcome) -> BTreeMap<u32, Instant> {
             *known = at.min(*known);
         }
     }
-    started.retain(|_, at| struck.is_none_or(|struck| *at < struck));
+    let longest = START_MAX.0 + plan.cluster.network.latency.at(0.9) * 2 * START_MAX.1;
+    started.retain(|client, at| {
+        let linger = run.history.writer(plan, *client).map_or(Duration::ZERO, |writer| writer.config.linger);
+        let first = run.history.sends[*client as usize].first().map_or(*at, |send| send.intended);
+        struck.is_none_or(|struck| *at < struck) && at.since(first) <= longest + linger
+    });
     started
 }
 
 fn latency_of(plan: &Plan, run: &RunOutcome, end: Instant, aftermath: Aftermath<'_>) -> ProduceLatency {
-    let started = started(run);
+    let started = started(plan, run);
     let faults: Vec<(&str, Span)> = run
         .faults
         .iter()

@@ -80,6 +80,10 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     if silent.is_some() && gave_up {
         return Some(format!("request.timeout.ms={}", request.as_millis()));
     }
+    let backoff = plan.cluster.config.replica_fetch_backoff;
+    if awaited.waits_for_all && silent.is_none() && followers_rested(&steps, outage, backoff) {
+        return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
+    }
     let ended_by = awaited.ended_by(plan, &steps, outage);
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
@@ -144,6 +148,21 @@ pub(super) fn below_minimum(
         waits_for_all: true,
     };
     awaited.ended_by(plan, steps, wait).filter(|setting| setting.starts_with(awaited.least.0))
+}
+
+/// Whether a new leader waited for much of the outage for followers that it had in its ISR. They rest after a fetch that came before it
+/// knew that it leads.
+fn followers_rested(steps: &[Step<'_>], outage: Span, backoff: Duration) -> bool {
+    let pairs = steps.iter().zip(steps.iter().skip(1));
+    let mut elections = pairs.filter(|(before, step)| before.leader != step.leader).map(|(_, step)| step);
+    elections.rfind(|step| step.at <= outage.end).is_some_and(|step| {
+        let waited = outage.end.since(step.at.max(outage.start));
+        let is_much = waited > REJOINS_WITHIN.max(outage.length() / 3);
+        step.leader.is_some()
+            && step.isr.len() > 1
+            && is_much
+            && outage.end.since(step.at) <= backoff + HEARD_WITHIN
+    })
 }
 
 /// Whether an outage lasted for at least half of a timeout: otherwise something else ended it.

@@ -21,7 +21,7 @@ use tribunal_engine::time::{Duration, Instant, Now};
 use super::keys::KeyChoice;
 use super::transactions::{Draft, Placed, RESTART};
 use super::{Load, Members};
-use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome, WAITED};
+use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, WAITED};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
@@ -97,7 +97,7 @@ impl Client {
         let mut next = self.load.handle.now().after(self.gap());
         while next < self.load.stop_at.get() && self.comes_to(next, &platform, &mut sends).await {
             let (record, wanted, placed) = self.draft(platform.clock().now(), next);
-            sends.push(told(record, producer.send_placed(wanted, placed)));
+            sends.push(told(record, &self.config, producer.send_placed(wanted, placed)));
             next = next.after(self.gap());
         }
         let flush = async {
@@ -216,7 +216,7 @@ impl Client {
             }
             let (record, wanted, placed) = self.draft(platform.clock().now(), next);
             self.load.sent_in(number, record);
-            sends.push(told(record, transaction.send_placed(wanted, placed)));
+            sends.push(told(record, &self.config, transaction.send_placed(wanted, placed)));
             next = next.after(self.gap());
         }
         // What is sent is sent: an application that changes its mind looks at the answers first.
@@ -266,19 +266,25 @@ impl Client {
     }
 }
 
-/// With `max.block.ms=0` no time passes while a transaction cannot begin: whoever tried again at once would do so for ever.
+/// An application waits a moment before it tries again to begin a transaction. With `max.block.ms=0` no time would pass otherwise.
 pub(super) async fn rest_after_refusal(platform: &SimPlatform, config: &ProducerConfig) {
-    if config.max_block.is_zero() {
-        platform.clock().sleep(config.retry_backoff.max(Duration::from_millis(1))).await;
-    }
+    platform.clock().sleep(config.retry_backoff.max(Duration::from_millis(1))).await;
 }
 
 /// What becomes of a record that is sent.
 pub(super) fn told<F: Future<Output = Outcome<RecordMetadata>>>(
     record: RecordId,
+    config: &ProducerConfig,
     sent: F,
-) -> impl Future<Output = (RecordId, SendOutcome)> {
-    sent.map(move |outcome| (record, outcome_of(outcome)))
+) -> impl Future<Output = (RecordId, SendOutcome)> + use<F> {
+    let buffer = config.buffer_memory;
+    sent.map(move |outcome| match outcome {
+        // The error has the limit, and not its name.
+        Outcome::Failed(ClientError::RecordTooLarge { bytes_max, .. }) if bytes_max == buffer => {
+            (record, SendOutcome::Failed(format!("{OVER_BUFFER}={buffer}")))
+        }
+        outcome => (record, outcome_of(outcome)),
+    })
 }
 
 pub(super) fn outcome_of(outcome: Outcome<RecordMetadata>) -> SendOutcome {
@@ -307,7 +313,7 @@ fn reason(error: &ClientError) -> String {
         ClientError::DeliveryTimeout { last: None, .. } => WAITED.to_owned(),
         ClientError::Blocked(_) => "max.block.ms passed: no metadata, or buffer.memory is full".to_owned(),
         ClientError::RecordTooLarge { bytes_max, .. } => {
-            format!("larger than max.request.size={bytes_max}")
+            format!("{OVER_REQUEST_SIZE}={bytes_max}")
         }
         other => other.to_string(),
     }

@@ -28,6 +28,25 @@ fn a_server_learns_by_its_answer_that_the_client_has_closed() {
 }
 
 #[test]
+fn a_close_with_bytes_unread_sends_what_was_written_in_the_same_moment() {
+    let seen = Seen::default();
+    let told = Rc::clone(&seen);
+    let (mut simulation, client) = one_connection(one_millisecond(), async move |platform, mut stream| {
+        stream.write_all(b"unread").await.expect("the connection stands");
+        let mut last = [0; 4];
+        stream.read_exact(&mut last).await.expect("it arrives before the reset");
+        see(&told, &platform, String::from_utf8_lossy(&last).into_owned());
+    });
+    client.clone().spawner().spawn("hasty", async move {
+        let mut stream = connect(&client).await.expect("the server listens");
+        client.clock().sleep(Duration::from_millis(10)).await;
+        stream.write_all(b"last").await.expect("the socket has room");
+    });
+    simulation.run_until(millis(200));
+    assert_eq!(words(&seen), ["last"]);
+}
+
+#[test]
 fn a_close_with_bytes_unread_gives_up_what_the_window_keeps_back() {
     let mut settings = one_millisecond();
     settings.network.window_bytes = 100_000;

@@ -57,6 +57,8 @@ pub enum Quantity {
     Max(MaxOf),
     /// Violations of a guarantee.
     Violations(Guarantee),
+    /// Sends that failed, or whose end nobody knows.
+    Failed,
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -133,6 +135,7 @@ pub(super) const TABLE: &[Row] = &[
     row!("time", Time, Nothing, Duration, true, "virtual time since the load began"),
     row!("sent", Sent, Nothing, Count, true, "number of records sent"),
     row!("acked", Acked, Nothing, Count, true, "number of records acknowledged"),
+    row!("failed", Failed, Nothing, Count, false, "number of sends that failed, or whose end nobody knows"),
     row!(
         "consumed",
         Consumed,

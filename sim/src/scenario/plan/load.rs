@@ -55,6 +55,11 @@ pub struct OutputPlan {
     pub config: ProducerConfig,
 }
 
+impl OutputPlan {
+    /// The size of a result's value.
+    pub(crate) const VALUE_BYTES: usize = 100;
+}
+
 /// A kind of client that writes: a producer, or the members of a group.
 #[derive(Clone, Copy, Debug)]
 pub struct Writer<'a> {

@@ -7,6 +7,7 @@ mod change;
 mod fault;
 mod load;
 mod recovery;
+mod tight_limits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,6 +26,7 @@ pub use load::{
     Commit, ConsumerPlan, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
 };
+pub(crate) use tight_limits::{RECORD_BYTES, Reached, Stops, TightLimit};
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
 pub const OPERATOR: &str = "operator";

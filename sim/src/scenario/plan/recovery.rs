@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{ConsumerPlan, Plan};
+use super::{ConsumerPlan, Plan, ProducerPlan};
 
 /// Steps one after the other, each a round trip: elections, metadata, connections, fetches until all is level, a probe.
 const ROUND_TRIPS: u32 = 50;
@@ -71,7 +71,7 @@ impl Plan {
     fn time_for_waits(&self) -> Duration {
         let broker = &self.cluster.config;
         if broker.replica_fetch_min_bytes <= broker.replica_fetch_max_bytes {
-            return Duration::ZERO;
+            return self.time_for_held_writes();
         }
         let rate: f64 =
             self.producers.iter().map(|table| table.rate.per_second() * f64::from(table.count)).sum();
@@ -79,6 +79,18 @@ impl Plan {
         let seconds =
             2.0 * rate * self.run.duration.as_secs_f64() * broker.replica_fetch_wait_max.as_secs_f64();
         Duration::from_secs_f64(seconds.min(WAITS_MAX_SECONDS))
+    }
+
+    /// If fetches are held for long until there is more than a record, each write waits for one. A producer's requests are taken
+    /// one by one, so they heap up until it gives its records up.
+    fn time_for_held_writes(&self) -> Duration {
+        let broker = &self.cluster.config;
+        let is_held = |table: &&ProducerPlan| {
+            broker.replica_fetch_wait_max > SHORT_PAUSE
+                && i128::from(broker.replica_fetch_min_bytes) > i128::from(table.value_size.min)
+        };
+        let timeouts = self.producers.iter().filter(is_held).map(|table| table.config.delivery_timeout);
+        timeouts.max().unwrap_or_default().min(TIMEOUTS_MAX)
     }
 
     /// Whether controllers give their leader up before it answers: it holds a fetch for 500 ms if it has nothing new.
@@ -90,13 +102,6 @@ impl Plan {
     pub(crate) fn controllers_give_fetches_up(&self) -> bool {
         let held = Duration::from_millis(500) + self.cluster.network.latency.at(0.5) * 2;
         self.cluster.controllers > 1 && self.cluster.config.quorum.request_timeout < held
-    }
-
-    /// Whether requests to a controller are often given up before the answer is back. What they write lingers first.
-    pub(crate) fn controllers_are_out_of_reach(&self) -> bool {
-        let broker = &self.cluster.config;
-        let answered = self.cluster.network.latency.at(0.9) * 2 + broker.quorum.append_linger;
-        broker.controller_quorum_request_timeout < answered
     }
 
     /// Whether brokers look for logs whose `flush.ms` is over while the load lasts.

@@ -48,12 +48,8 @@ pub(super) fn cluster(
     let (fsync, on_power_loss) = disk(sink, &section);
     let given = Given::read(sink, &section, Scope::Broker);
     let settings = given.table(sink, &section, Scope::Broker);
-    for name in [
-        "min.insync.replicas",
-        "log.flush.interval.ms",
-        "broker.session.timeout.ms",
-        "controller.quorum.fetch.timeout.ms",
-    ] {
+    marks.insert("cluster".to_owned(), head);
+    for name in given.properties.keys() {
         marks.extend(given.span(name).map(|span| (format!("cluster.config.{name}"), span)));
     }
     let config = match BrokerConfig::from_properties(&given.properties) {

@@ -10,7 +10,7 @@ use tribunal_engine::time::Duration;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
-use super::super::plan::{Plan, TopicPlan};
+use super::super::plan::{Plan, Stops, TopicPlan};
 use super::Marks;
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
@@ -29,7 +29,29 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
         fenced_again_and_again(sink, plan, marks);
         deposed_again_and_again(sink, plan, marks);
         never_flushed(sink, variants, plan, marks);
+        tight_limits(sink, plan, marks);
     }
+}
+
+fn tight_limits(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
+    for limit in plan.tight_limits() {
+        let (mark, whose) = match limit.stops {
+            Stops::Table(name) if !limit.of_brokers => (mark_of(plan, name), format!(" of `{name}`")),
+            _ => (format!("cluster.config.{}", limit.name), String::new()),
+        };
+        let message = format!("{}{whose} may be too small", limit.setting());
+        let problem = TextProblem::new(codes::TIGHT_LIMIT, 0..0, message).label("too small");
+        sink.push(
+            marks.get(&mark).or_else(|| marks.get("cluster")).copied().unwrap_or_default(),
+            problem.help(format!("raise it: {}", limit.why)),
+        );
+    }
+}
+
+/// The mark of a producer's or a consumer's table.
+fn mark_of(plan: &Plan, name: &str) -> String {
+    let kind = if plan.producers.iter().any(|one| one.name == name) { "producer" } else { "consumer" };
+    format!("{kind}.{name}")
 }
 
 /// Logs that a time is given for, and no broker looks at.
@@ -148,10 +170,7 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         }
     }
     let transaction = &plan.cluster.config.transaction;
-    let table = |name: &str| {
-        let kind = if plan.producers.iter().any(|one| one.name == name) { "producer" } else { "consumer" };
-        format!("{kind}.{name}")
-    };
+    let table = |name: &str| mark_of(plan, name);
     for writer in plan.writers().filter(|writer| writer.config.transactional_id.is_some()) {
         let (timeout, max) = (writer.config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
         if timeout == 0 || timeout > u128::try_from(max).unwrap_or(0) {

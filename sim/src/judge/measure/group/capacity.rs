@@ -67,6 +67,8 @@ impl Overload {
 
 /// `None` if every member can do the work of its partitions, at the start of the load or with those who were added by its end.
 pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> {
+    // Who is never given a record has no work, whatever it owns.
+    group.lives.iter().find(|life| !life.deliveries.is_empty())?;
     let planned = group.table.group.as_ref()?;
     let (start, end) = run.load();
     let mut records: BTreeMap<&TopicPartition, u64> = group.partitions.iter().map(|one| (one, 0)).collect();
@@ -165,11 +167,14 @@ fn offered(group: &Group<'_>, run: &FinishedRun<'_>, since: Instant) -> Instant 
     if config.fetch_min_bytes > 1 { stable.after(config.fetch_max_wait) } else { stable }
 }
 
-/// Whether records wait in a partition of which the group has got none since the faults ended: it is not slow there, but still
-/// waits for something, such as an answer from a broker that lost its power.
+/// Whether records wait in a partition of which the group has got none since the faults ended, or none at all: it is not slow
+/// there, but still waits for something, such as its first rebalance, or an answer from a broker that lost its power.
 pub(super) fn still_waits(group: &Group<'_>, run: &RunOutcome) -> bool {
-    let end = run.load().1;
-    let Some(calm) = last_fault_ended(run).filter(|_| group.table.quota.is_none()) else { return false };
+    if group.table.quota.is_some() {
+        return false;
+    }
+    let (start, end) = run.load();
+    let calm = last_fault_ended(run).unwrap_or(start);
     let given = group.lives.iter().flat_map(|life| {
         let since = life.deliveries.iter().filter(|one| (calm..=end).contains(&one.at));
         since.filter_map(|one| life.partition(one.partition))

@@ -74,6 +74,9 @@ pub struct GroupFigures {
     pub max_lag: Option<(u64, Duration)>,
     /// The lag at the end, in records; of many runs the largest.
     pub lag_at_end: Option<u64>,
+    /// The same without what is processed and only waits for auto-commit.
+    #[serde(default)]
+    pub unread_at_end: Option<u64>,
     /// Records by which it fell behind with no fault left; `None` if faults, or the wait for dead members, lasted for most of the
     /// load. Of many runs the most.
     #[serde(default)]
@@ -139,6 +142,7 @@ impl GroupFigures {
             (one, other) => one.or(other),
         };
         self.lag_at_end = self.lag_at_end.max(other.lag_at_end);
+        self.unread_at_end = self.unread_at_end.max(other.unread_at_end);
         self.fell_behind = self.fell_behind.max(other.fell_behind);
         self.too_slow_for = self.too_slow_for.max(other.too_slow_for);
         self.without_members = self.without_members.max(other.without_members);
@@ -246,6 +250,7 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
         // What is processed has been read, though its commit is not due yet.
         unread = unread.min(at_end(&Lag::of_work(group)));
     }
+    figures.unread_at_end = unread;
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
     let still_waits =

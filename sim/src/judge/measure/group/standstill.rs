@@ -59,7 +59,14 @@ fn of_the_whole(
         let is_it = config.fetch_min_bytes > 1 && half <= wait && longest.length() <= wait * 2;
         is_it.then_some(("fetch.max.wait.ms", wait))
     };
-    let cause = cause.or_else(waits_for_more);
+    let waits_for_members = || {
+        let delay = run.plan.cluster.config.group.initial_rebalance_delay;
+        let first = group.view?.rebalances.first()?;
+        let ended = first.ended.unwrap_or(run.end);
+        let is_it = ended.since(first.began) >= delay && ended.min(longest.end).since(longest.start) > half;
+        (is_it && half <= delay).then_some(("group.initial.rebalance.delay.ms", delay))
+    };
+    let cause = cause.or_else(waits_for_more).or_else(waits_for_members);
     let cause = cause.or_else(|| {
         let (name, timeout) = session?;
         let waited = waited_for_a_dead_owner(group, longest).max(waited_for_a_dead_member(group, longest));

@@ -26,10 +26,7 @@ use crate::run::workload::DeathGuard;
 use crate::run::workload::producer::{rest_after_refusal, told};
 use crate::run::workload::transactions::{Draft, Placed};
 use crate::runtime::SimPlatform;
-use crate::scenario::plan::{ConsumerPlan, config_of_writer};
-
-/// Bytes of the value of each record that a member writes.
-const SIZE: usize = 100;
+use crate::scenario::plan::{ConsumerPlan, OutputPlan, config_of_writer};
 
 /// What every boot of a member needs to write.
 #[derive(Clone)]
@@ -72,7 +69,7 @@ impl Output {
         };
         let now = platform.clock().now();
         let (topic, intended) = (self.topic.clone(), self.load.handle.now());
-        let draft = Draft { topic, intended, key, size: SIZE, timestamp: now.wall };
+        let draft = Draft { topic, intended, key, size: OutputPlan::VALUE_BYTES, timestamp: now.wall };
         let (record, wanted, placed) = self.load.hand_out(self.index, draft);
         self.load.derived(record, from);
         (record, wanted, placed)
@@ -86,7 +83,7 @@ impl Output {
         from: &ConsumedRecord,
     ) -> impl Future<Output = (RecordId, SendOutcome)> + use<> {
         let (record, wanted, placed) = self.draft(platform, from);
-        told(record, producer.send_placed(wanted, placed))
+        told(record, &self.config, producer.send_placed(wanted, placed))
     }
 }
 
@@ -202,7 +199,7 @@ pub(super) async fn exactly_once(
                 answers.during(worker.process(delivery..delivery + 1)).await;
                 let (record, wanted, placed) = output.draft(&platform, from);
                 output.load.sent_in(number, record);
-                answers.expect((), told(record, transaction.send_placed(wanted, placed)));
+                answers.expect((), told(record, &output.config, transaction.send_placed(wanted, placed)));
             }
             output.load.asks_for_commit(number);
             let commits = diary.commits(&committed_behind(&records, &positions));

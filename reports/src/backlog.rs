@@ -1,0 +1,37 @@
+//! Writes that heap up because the cluster takes fewer than its producers send.
+
+use crate::artifact::{RunArtifact, Variant};
+use crate::format;
+use crate::variant::{was_down, with};
+
+/// Whether so many of the acknowledged records wait, for their answer or for a reader, that it counts: a twentieth.
+#[must_use]
+pub fn heaped_up(late: u64, acked: u64) -> bool {
+    late > 0 && late.saturating_mul(20) >= acked
+}
+
+/// The share of the records, in thousandths, that did not get through while the load lasted, although no partition was ever down.
+pub(crate) fn backlog(variant: &Variant) -> u64 {
+    let figures = &variant.figures;
+    let counts = heaped_up(figures.acked_late, figures.acked) && !was_down(variant);
+    if counts { figures.acked_late.saturating_mul(1_000) / figures.acked.max(1) } else { 0 }
+}
+
+/// `got only 1 320 records a second through, and left 73 % of them waiting when the load ended`
+pub(crate) fn gets_through(variant: &Variant) -> String {
+    let figures = &variant.figures;
+    match backlog(variant) {
+        0 => "kept up with what its producers send".to_owned(),
+        _ => format!(
+            "got only {} a second through, and left {} waiting when the load ended",
+            format::plural(figures.acked_per_second, "record"),
+            format::share(figures.acked_late, figures.acked)
+        ),
+    }
+}
+
+/// The same as a sentence, of the variant with the largest backlog; `None` if none has one.
+pub(crate) fn falls_behind(artifact: &RunArtifact) -> Option<String> {
+    let worst = artifact.variants.iter().filter(|one| backlog(one) > 0).max_by_key(|one| backlog(one))?;
+    Some(format!("Producers{} {}.", with(worst), gets_through(worst)))
+}
