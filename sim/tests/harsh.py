@@ -258,7 +258,7 @@ def thin_out(draw, tables):
         tables["consumer"]["billing"]["config"]["isolation.level"] = "read_committed"
 
 
-def scenario(number, load, duration, wide, calm, sparse):
+def scenario(number, load, duration, wide, calm, sparse, far):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -288,6 +288,8 @@ def scenario(number, load, duration, wide, calm, sparse):
         interrupt(draw, tables, clients, "120s..200s" if sparse else "70s..78s")
     if sparse:
         thin_out(draw, tables)
+    if far:
+        cluster["latency"] = draw.choice(["10ms", "5ms..30ms", "40ms", "20ms..80ms", "100ms"])
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -319,6 +321,7 @@ def main():
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
     parser.add_argument("--calm", action="store_true", help="end the faults after 10s, go on under a light load, and perhaps add some after 70s")
     parser.add_argument("--sparse", action="store_true", help="like --calm, but with a few records a minute")
+    parser.add_argument("--far", action="store_true", help="let each message take 5 to 100 ms")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
@@ -338,12 +341,13 @@ def main():
 
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
-        file.write_text(scenario(number, asked.load, duration, asked.wide, asked.calm or asked.sparse, asked.sparse))
+        calm = asked.calm or asked.sparse
+        file.write_text(scenario(number, asked.load, duration, asked.wide, calm, asked.sparse, asked.far))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"
-        # 3 is a run that was too short to decide, 4 one that tested nothing: with a few records all of them may fail.
-        if ended.returncode not in (0, 3, 4 if asked.sparse else 0):
+        # 3 is a run that was too short to decide, 4 one that tested nothing: with a few records, or on a slow network, all may fail.
+        if ended.returncode not in (0, 3, 4 if asked.sparse or asked.far else 0):
             headline = ended.stdout.split("\n\n")[1:2] or [ended.stderr]
             return f"{file}: exit code {ended.returncode}\n{headline[0]}"
         return None

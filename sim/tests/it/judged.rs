@@ -1066,6 +1066,13 @@ fn a_limit_that_is_too_tight_allows_that_a_group_stands_still() {
 }
 
 #[test]
+fn a_session_that_the_network_outlasts_allows_that_brokers_are_fenced_again_and_again() {
+    let keys = r#"cluster = { latency = "100ms", config = { "broker.session.timeout.ms" = 500, "broker.heartbeat.interval.ms" = 200 } }"#;
+    let artifact = quiet_but_for(keys, &[("5m", "5s"), ("20/m", "5/s")]);
+    assert_eq!(allowed_by(&artifact.variants[0], "recovers"), "broker.session.timeout.ms=500");
+}
+
+#[test]
 fn a_copy_that_is_throttled_is_undecided_until_it_had_its_time() {
     let recovers = |settle: &str| {
         let keys = r#"cluster.config = { "follower.replication.throttled.rate" = 10000 }

@@ -91,7 +91,7 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
         let changes = keys.iter().map(|(key, change)| change(key.name, key.default)).collect();
         Some(Candidate { label, changes, is_named: true })
     });
-    let mut all: Vec<Candidate> = defaults.collect();
+    let mut all: Vec<Candidate> = defaults.map(|one| with_time_to_deliver(plan, one)).collect();
     all.extend(known);
     all.retain(|one| !one.changes.iter().any(|change| gives_up_copies(plan, change)));
     all.retain(|one| !needs_every_copy(plan, &one.changes));
@@ -114,6 +114,17 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     all.retain(|one| plan.with(&one.changes).is_some_and(|changed| !upsets(plan, &changed)));
     all.sort_by_key(|one| !one.is_named);
     all
+}
+
+/// Kafka refuses a `request.timeout.ms` above `delivery.timeout.ms`: who has lowered both gets both back.
+fn with_time_to_deliver(plan: &Plan, mut one: Candidate) -> Candidate {
+    const DELIVERY: Change = Change::Producer("delivery.timeout.ms", "120000");
+    let is_request = one.changes.contains(&Change::Producer("request.timeout.ms", "30000"));
+    if is_request && plan.writers().any(|writer| writer.config.delivery_timeout <= Duration::from_secs(30)) {
+        one.changes.insert(0, DELIVERY);
+        one.label.push_str(" and delivery.timeout.ms=120000");
+    }
+    one
 }
 
 /// Whether a change makes a limit too tight for ordinary work. A short trial need not show that.

@@ -215,6 +215,23 @@ mod tests {
     }
 
     #[test]
+    fn a_later_epoch_with_a_member_that_had_left_does_not_undo_that() {
+        let violated = |epoch: i32| {
+            let mut sample =
+                GroupSample::with(&[("\"session.timeout.ms\" = 10000", "\"group.protocol\" = \"consumer\"")]);
+            let (one, other) = (sample.life("billing-0", "a"), sample.life("billing-1", "b"));
+            sample.taken_up_in_epoch(5, 1, 2, &["a", "b"]);
+            sample.owns(one, 0, 2, (10, Some(60)));
+            sample.taken_up_in_epoch(19, 1, 3, &["b"]);
+            sample.owns(other, 0, 3, (20, None));
+            sample.taken_up_in_epoch(70, 1, epoch, &["a", "b"]);
+            sample.finish(SingleOwnerPerGeneration).violated()
+        };
+        assert_eq!(violated(4), 0, "it has joined again");
+        assert_eq!(violated(2), 1, "the coordinator has gone back");
+    }
+
+    #[test]
     fn a_log_that_forgets_a_handover_later_makes_no_two_owners_before() {
         let violated = |is_stored: bool, owns_again: bool| {
             let mut sample = GroupSample::new();

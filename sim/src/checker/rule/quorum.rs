@@ -116,7 +116,7 @@ impl FinishedRun<'_> {
     /// Excuses that the cluster has not come to rest at a time: sessions end between two heartbeats, and it has not had its time to
     /// recover since a broker was fenced.
     pub(in crate::checker) fn fenced_again_and_again(&self, at: Instant) -> Option<Excuse> {
-        if !self.plan.sessions_are_too_short() {
+        if !self.plan.sessions_may_be_too_short() {
             return None;
         }
         let mut earlier = self.view.happenings.iter().filter(|it| it.at <= at);
@@ -125,7 +125,7 @@ impl FinishedRun<'_> {
         (at.since(last.at) < self.plan.recovery_time()).then(|| {
             Excuse::new(
                 format!("broker.session.timeout.ms={session}"),
-                "The session of a broker ends before its next heartbeat (broker.heartbeat.interval.ms). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",
+                "The session of a broker ends before its next heartbeat has arrived (broker.heartbeat.interval.ms, and the network). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",
             )
         })
     }

@@ -1,5 +1,7 @@
 //! A timeout or size that is too tight for a cluster's ordinary work allows what it holds up, and nothing else.
 
+use std::collections::BTreeMap;
+
 use super::Excuse;
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
@@ -18,11 +20,15 @@ impl FinishedRun<'_> {
         counts: impl Fn(&TightLimit<'_>) -> bool,
     ) -> Option<Excuse> {
         let stops = |limit: &TightLimit<'_>| match limit.stops {
-            Stops::Cluster => true,
+            Stops::Cluster => limit.reached == Reached::Always,
             Stops::Table(name) => table == Some(name) && self.has_reached(name, limit.reached),
         };
-        let limit = self.plan.tight_limits().into_iter().find(|limit| counts(limit) && stops(limit))?;
-        Some(Excuse::new(limit.setting(), format!("It is too small: {}.", limit.why)))
+        // The run does not show which of several it was.
+        let limits = self.plan.tight_limits().into_iter().filter(|limit| counts(limit) && stops(limit));
+        let limits: BTreeMap<String, String> = limits.map(|limit| (limit.setting(), limit.why)).collect();
+        let (settings, reasons): (Vec<String>, Vec<String>) = limits.into_iter().unzip();
+        let sentence = format!("That is too small: {}.", reasons.join("; "));
+        (!settings.is_empty()).then(|| Excuse::new(settings.join(", "), sentence))
     }
 
     fn has_reached(&self, table: &str, reached: Reached) -> bool {
@@ -31,6 +37,7 @@ impl FinishedRun<'_> {
             (0..).zip(&self.history.sends).filter_map(|(index, sends)| Some((self.producer(index)?, sends)));
         match reached {
             Reached::Always => true,
+            Reached::Elsewhere => false,
             Reached::ByBacklog(most) => {
                 clients.filter(|(writer, _)| writer.name == table).any(|(_, sends)| {
                     sends.iter().filter(|send| send.acknowledged().is_none()).map(bytes).sum::<u64>() > most
@@ -64,8 +71,10 @@ mod tests {
     fn a_timeout_below_the_round_trip_explains_a_cluster_that_does_not_work() {
         let mut sample = Sample::new();
         let linger = sample.plan.cluster.config.quorum.append_linger;
-        let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2 + linger;
-        for (timeout, is_excused) in [(round_trip / 2, true), (round_trip, false)] {
+        let round_trip = sample.plan.cluster.network.latency.at(0.9) * 2;
+        // The answer waits for the other controllers, too.
+        let answered = round_trip * 3 + linger + Duration::from_millis(10);
+        for (timeout, is_excused) in [(round_trip + linger, true), (answered, false)] {
             sample.plan.cluster.config.controller_quorum_request_timeout = timeout;
             assert_eq!(sample.finished().stopped_by_a_limit(None).is_some(), is_excused);
         }

@@ -285,9 +285,16 @@ impl GroupView {
         let stored = self.assignments.last().map(|assigned| assigned.at);
         let (members, arrivals) = (&self.members, &mut self.arrivals);
         arrivals.retain(|arrival| {
-            stored.is_some_and(|stored| arrival.at <= stored) || members.contains_key(&arrival.member)
+            went_on
+                || stored.is_some_and(|stored| arrival.at <= stored)
+                || members.contains_key(&arrival.member)
         });
-        for member in self.members.keys().filter(|member| !before.contains_key(*member)) {
+        for (member, instance) in self.members.iter().filter(|(member, _)| !before.contains_key(*member)) {
+            if went_on {
+                // It has joined again, and has left all the same.
+                self.arrivals.push(Arrival { at, member: member.clone(), instance: instance.clone() });
+                continue;
+            }
             let undone = remove_last(&mut self.departures, |departure| departure.member == *member);
             let acted_on = undone.as_ref().filter(|left| stored.is_some_and(|stored| left.at <= stored));
             self.forgotten.extend(acted_on.map(|left| (member.clone(), left.at..at)));

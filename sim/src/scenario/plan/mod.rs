@@ -26,7 +26,7 @@ pub use load::{
     Commit, ConsumerPlan, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
 };
-pub(crate) use tight_limits::{RECORD_BYTES, Reached, Stops, TightLimit};
+pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
 pub const OPERATOR: &str = "operator";

@@ -41,6 +41,18 @@ pub(crate) enum Reached {
     ByBatch(u64),
     /// If so many bytes wait in one client of the table.
     ByBacklog(u64),
+    /// It is only warned of: what it does shows in the run, and other rules judge that.
+    Elsewhere,
+}
+
+/// Whose setting it is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Owner {
+    Brokers,
+    /// Of the table that it stops.
+    Consumer,
+    /// The same; a group may have one, too.
+    Producer,
 }
 
 /// What a limit may hold up.
@@ -57,8 +69,7 @@ pub(crate) enum Stops<'a> {
 pub(crate) struct TightLimit<'a> {
     pub(crate) name: &'static str,
     pub(crate) value: u128,
-    /// Whether it is set for the brokers, and not for the clients that it stops.
-    pub(crate) of_brokers: bool,
+    pub(crate) owner: Owner,
     pub(crate) stops: Stops<'a>,
     pub(crate) reached: Reached,
     /// What needs more: `a commit may take 610 ms with this network`.
@@ -70,22 +81,26 @@ impl TightLimit<'_> {
     pub(crate) fn setting(&self) -> String {
         format!("{}={}", self.name, self.value)
     }
+
+    fn judged_elsewhere(self) -> Self {
+        TightLimit { reached: Reached::Elsewhere, ..self }
+    }
 }
 
 /// Makes the limits of one owner that stop the same clients.
 #[derive(Clone, Copy)]
 struct Limits<'a> {
-    of_brokers: bool,
+    owner: Owner,
     stops: Stops<'a>,
 }
 
 impl<'a> Limits<'a> {
     fn of_brokers(stops: Stops<'a>) -> Limits<'a> {
-        Limits { of_brokers: true, stops }
+        Limits { owner: Owner::Brokers, stops }
     }
 
-    fn of_table(name: &'a str) -> Limits<'a> {
-        Limits { of_brokers: false, stops: Stops::Table(name) }
+    fn of_table(owner: Owner, name: &'a str) -> Limits<'a> {
+        Limits { owner, stops: Stops::Table(name) }
     }
 
     fn time(
@@ -112,14 +127,7 @@ impl<'a> Limits<'a> {
     }
 
     fn limit(self, name: &'static str, value: u128, why: String) -> TightLimit<'a> {
-        TightLimit {
-            name,
-            value,
-            of_brokers: self.of_brokers,
-            stops: self.stops,
-            reached: Reached::Always,
-            why,
-        }
+        TightLimit { name, value, owner: self.owner, stops: self.stops, reached: Reached::Always, why }
     }
 }
 
@@ -137,6 +145,18 @@ impl Plan {
             .chain(of_writers)
             .flatten()
             .collect()
+    }
+
+    /// Whether the session of a broker may end before its next heartbeat is heard. The one that lets it in waits for the controllers' log.
+    pub(crate) fn sessions_may_be_too_short(&self) -> bool {
+        let broker = &self.cluster.config;
+        broker.broker_session_timeout < broker.broker_heartbeat_interval + self.decision()
+    }
+
+    /// How long a request takes for which the controllers write to their log.
+    fn decision(&self) -> Duration {
+        let round_trips = if self.cluster.controllers > 1 { REPLICATED } else { 1 };
+        self.takes(round_trips) + self.cluster.config.quorum.append_linger
     }
 
     fn round_trip(&self) -> Duration {
@@ -158,20 +178,20 @@ impl Plan {
         self.round_trip() * round_trips + WORK
     }
 
-    fn of_controllers(&self) -> [Option<TightLimit<'_>>; 3] {
+    fn of_controllers(&self) -> [Option<TightLimit<'_>>; 4] {
         let (broker, limits) = (&self.cluster.config, Limits::of_brokers(Stops::Cluster));
         let (quorum, sync) = (&broker.quorum, self.cluster.disk.fsync.at(0.5));
         let in_an_election = |name, value, what, needs| {
             limits.time(name, value, what, needs).filter(|_| self.cluster.controllers > 1)
         };
         // A new leader syncs its vote and its first record, and so does a follower.
-        let first_decision = self.takes(REPLICATED) + quorum.append_linger + sync * 3;
+        let first_decision = self.decision() + sync * 3;
         [
             limits.time(
                 "controller.quorum.request.timeout.ms",
                 broker.controller_quorum_request_timeout,
                 "a request to a controller, with controller.quorum.append.linger.ms,",
-                self.round_trip() + quorum.append_linger,
+                self.decision(),
             ),
             in_an_election(
                 "controller.quorum.election.timeout.ms",
@@ -185,10 +205,20 @@ impl Plan {
                 "the first decision of a new leader",
                 first_decision,
             ),
+            // One that is shorter than the interval has a warning of its own.
+            limits
+                .time(
+                    "broker.session.timeout.ms",
+                    broker.broker_session_timeout,
+                    "the next heartbeat, with broker.heartbeat.interval.ms,",
+                    broker.broker_heartbeat_interval + self.decision(),
+                )
+                .filter(|_| !self.sessions_are_too_short())
+                .map(TightLimit::judged_elsewhere),
         ]
     }
 
-    fn of_replication(&self) -> [Option<TightLimit<'_>>; 2] {
+    fn of_replication(&self) -> [Option<TightLimit<'_>>; 3] {
         let (broker, limits) = (&self.cluster.config, Limits::of_brokers(Stops::Cluster));
         // A follower's fetch is held while there is nothing new. A transaction's markers wait for replicas.
         let fetched = (broker.replica_fetch_wait_max + self.round_trip()).max(self.stores(REPLICATED));
@@ -205,12 +235,21 @@ impl Plan {
                     fetched,
                 )
                 .filter(|_| self.cluster.brokers > 1),
+            limits
+                .time(
+                    "replica.lag.time.max.ms",
+                    broker.replica_lag_time_max,
+                    "a follower",
+                    self.stores(REPLICATED),
+                )
+                .filter(|_| self.cluster.brokers > 1)
+                .map(TightLimit::judged_elsewhere),
             limits.size("socket.request.max.bytes", broker.socket_request_max_bytes, "a fetch", fetch_bytes),
         ]
     }
 
     fn of_reader<'a>(&self, table: &'a ConsumerPlan) -> [Option<TightLimit<'a>>; 3] {
-        let (config, limits) = (&table.config, Limits::of_table(&table.name));
+        let (config, limits) = (&table.config, Limits::of_table(Owner::Consumer, &table.name));
         let (what, needs) = match (config.fetch_min_bytes > 1, &table.group) {
             (true, _) if config.fetch_max_wait + self.takes(1) > self.stores(REPLICATED) => {
                 ("a fetch, with fetch.max.wait.ms,", config.fetch_max_wait + self.takes(1))
@@ -241,7 +280,8 @@ impl Plan {
         let why = format!(
             "a batch may have {batch} bytes, and none is fetched that is above the quota of {seconds} s"
         );
-        let limit = Limits::of_table(&table.name).limit("consumer_byte_rate", quota.into(), why);
+        let limit =
+            Limits::of_table(Owner::Consumer, &table.name).limit("consumer_byte_rate", quota.into(), why);
         (most < batch).then_some(TightLimit { reached: Reached::ByBatch(most), ..limit })
     }
 
@@ -274,9 +314,12 @@ impl Plan {
         let Some(member) = table.config.membership.as_ref().filter(|_| table.group.is_some()) else {
             return Vec::new();
         };
-        let (broker, own) = (&self.cluster.config, Limits::of_table(&table.name));
+        let (broker, own) = (&self.cluster.config, Limits::of_table(Owner::Consumer, &table.name));
         let (group, of_brokers) = (&broker.group, Limits::of_brokers(own.stops));
         let stored = self.stores(REPLICATED);
+        // A commit is small, so the fetch that copies it may be held until there is more.
+        let is_held = i128::from(broker.replica_fetch_min_bytes) > i128::from(HEAD_BYTES);
+        let held = if is_held { broker.replica_fetch_wait_max } else { Duration::ZERO };
         let session = |limits: Limits<'a>, name, session, interval: Duration| {
             let heard = stored.max(interval + self.round_trip());
             limits.time(name, session, "a member's next sign of life", heard)
@@ -305,7 +348,7 @@ impl Plan {
                 "offsets.commit.timeout.ms",
                 group.offsets_commit_timeout,
                 "a coordinator's write",
-                self.stores(2),
+                self.stores(2) + held,
             ),
             match member.group_protocol {
                 GroupProtocol::Classic => {
@@ -327,8 +370,8 @@ impl Plan {
         limits.segment("transaction.state.log.segment.bytes", bytes, "__transaction_state")
     }
 
-    fn of_writer<'a>(&self, writer: &Writer<'a>) -> [Option<TightLimit<'a>>; 6] {
-        let (config, own) = (writer.config, Limits::of_table(writer.name));
+    fn of_writer<'a>(&self, writer: &Writer<'a>) -> [Option<TightLimit<'a>>; 7] {
+        let (config, own) = (writer.config, Limits::of_table(Owner::Producer, writer.name));
         let of_brokers = Limits::of_brokers(own.stops);
         let in_transactions = config.transactional_id.is_some();
         let written = match config.acks {
@@ -354,6 +397,13 @@ impl Plan {
                 "a write, with linger.ms,",
                 config.linger + written,
             ),
+            own.time(
+                "transaction.timeout.ms",
+                config.transaction_timeout,
+                "a transaction, with its offsets and its end,",
+                written + self.stores(2 * REPLICATED),
+            )
+            .filter(|_| in_transactions && !config.transaction_timeout.is_zero()),
             own.time("max.block.ms", config.max_block, "a step of a transaction", written)
                 .filter(|_| in_transactions),
             of_brokers
@@ -406,8 +456,11 @@ to = {{ topic = "invoices", config = {{ {writer} }} }}
         let of_reader = |setting: &str| tight("", setting, "");
         let of_writer = |setting: &str| tight("", "", setting);
         type Set<'a> = &'a dyn Fn(&str) -> Vec<String>;
-        let cases: [(Set<'_>, &str, u64, &str); 11] = [
-            (&of_brokers, "controller.quorum.request.timeout.ms", 225, ""),
+        let cases: [(Set<'_>, &str, u64, &str); 14] = [
+            (&of_brokers, "controller.quorum.request.timeout.ms", 635, ""),
+            (&of_brokers, "broker.session.timeout.ms", 2_635, ""),
+            (&of_brokers, "replica.lag.time.max.ms", 610, ""),
+            (&of_writer, "transaction.timeout.ms", 2_820, " stops billing"),
             (&of_brokers, "replica.socket.timeout.ms", 700, ""),
             (&of_brokers, "offsets.commit.timeout.ms", 410, " stops billing"),
             (&of_brokers, "offsets.topic.segment.bytes", 1_048_576, " stops billing"),

@@ -10,7 +10,7 @@ use tribunal_engine::time::Duration;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
-use super::super::plan::{Plan, Stops, TopicPlan};
+use super::super::plan::{Owner, Plan, Stops, TopicPlan};
 use super::Marks;
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
@@ -35,15 +35,26 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
 
 fn tight_limits(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     for limit in plan.tight_limits() {
-        let (mark, whose) = match limit.stops {
-            Stops::Table(name) if !limit.of_brokers => (mark_of(plan, name), format!(" of `{name}`")),
+        let (mark, whose) = match (limit.owner, limit.stops) {
+            (Owner::Producer, Stops::Table(name))
+                if plan.consumers.iter().any(|table| table.name == name) =>
+            {
+                (mark_of(plan, name), format!(" of the producer in `to` of `{name}`"))
+            }
+            (Owner::Producer | Owner::Consumer, Stops::Table(name)) => {
+                (mark_of(plan, name), format!(" of `{name}`"))
+            }
             _ => (format!("cluster.config.{}", limit.name), String::new()),
         };
         let message = format!("{}{whose} may be too small", limit.setting());
-        let problem = TextProblem::new(codes::TIGHT_LIMIT, 0..0, message).label("too small");
+        let label = if limit.owner == Owner::Brokers { "too small" } else { "has this setting" };
+        let problem = TextProblem::new(codes::TIGHT_LIMIT, 0..0, message).label(label);
+        // Of variants with the same value only the first is told.
+        let which =
+            if plan.label.is_empty() { String::new() } else { format!(" (first with {})", plan.label) };
         sink.push(
             marks.get(&mark).or_else(|| marks.get("cluster")).copied().unwrap_or_default(),
-            problem.help(format!("raise it: {}", limit.why)),
+            problem.help(format!("raise it: {}{which}", limit.why)),
         );
     }
 }
