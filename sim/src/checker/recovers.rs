@@ -140,11 +140,16 @@ fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
 /// Excuses that a partition is not level at the end: a group with a limit that is too tight still tries to write the same results.
 fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) -> Option<Excuse> {
     let last = run.partition(partition)?.appends.last()?;
-    let is_written = settled(run)?.since(last.at) <= run.plan.recovery_time() / 4;
+    let is_written = settled(run)?.since(last.at) <= lately(run);
     let writes_there =
         |table: &&ConsumerPlan| table.output.as_ref().is_some_and(|to| to.topic == partition.topic);
     let mut groups = run.plan.consumers.iter().filter(writes_there);
     groups.find_map(|table| run.stopped_by_a_limit(Some(&table.name))).filter(|_| is_written)
+}
+
+/// What moved within so long before the time to settle was over is not stuck.
+fn lately(run: &FinishedRun<'_>) -> Duration {
+    run.plan.recovery_time() / 4
 }
 
 /// When the time to settle was over.
@@ -171,7 +176,7 @@ enum Writes {
 /// for them in the last quarter of the time that recovery may take.
 fn writes(run: &FinishedRun<'_>, pending: &[Pending]) -> Option<Writes> {
     let over = settled(run)?;
-    let stretch = run.plan.recovery_time() / 4;
+    let stretch = lately(run);
     let is_recent = |at: Instant| at <= over && over.since(at) <= stretch;
     // Under a backlog the replicas are level only now and then, and the probe waits for such a moment.
     let probe_is_new = || {

@@ -291,7 +291,7 @@ impl GroupView {
         });
         for (member, instance) in self.members.iter().filter(|(member, _)| !before.contains_key(*member)) {
             if went_on {
-                // It has joined again, and has left all the same.
+                // The log has forgotten nothing: the member has joined anew, and its earlier departure stands.
                 self.arrivals.push(Arrival { at, member: member.clone(), instance: instance.clone() });
                 continue;
             }

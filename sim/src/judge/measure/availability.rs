@@ -17,12 +17,12 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::Span;
 use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
 use super::in_sync::steps;
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
+use super::{Span, Started};
 use crate::evidence::history::{History, Progress, RecordId, Send, TransactionEnd};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
@@ -224,13 +224,18 @@ fn waited(reads: &[Instant], outage: Span, timeout: Duration) -> bool {
 pub(super) type Found = (BTreeMap<TopicPartition, Availability>, BTreeMap<String, Availability>);
 
 /// Measures every partition that was written and every client that wrote.
-pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span, pauses: &Pauses) -> Found {
+pub(super) fn measure(
+    plan: &Plan,
+    run: &RunOutcome,
+    load: Span,
+    pauses: &Pauses,
+    started: &Started,
+) -> Found {
     let mut partitions: BTreeMap<TopicPartition, Observed> = BTreeMap::new();
     for topic in plan.topics.iter().filter(|topic| plan.writers().any(|one| *one.topic == topic.name)) {
         let names = (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index));
         partitions.extend(names.map(|name| (name, Observed::default())));
     }
-    let started = super::started(plan, run);
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
     let mut homeless: BTreeMap<&TopicName, Vec<_>> = BTreeMap::new();
     let leaderless = without_leader(&run.view);

@@ -59,8 +59,9 @@ const UNDER_WAY: Duration = Duration::from_millis(100);
 /// What a record may take besides the waits that settings ask for, and still be on its way.
 const ON_ITS_WAY: Duration = Duration::from_secs(1);
 
-/// A client's start takes no longer than this, these round trips and its `linger.ms`. What takes longer waits for the cluster.
-const START_MAX: (Duration, u32) = (Duration::from_secs(5), 30);
+/// The most that a client's start takes besides its round trips and its `linger.ms`. What takes longer waits for the cluster.
+const START_MAX: Duration = Duration::from_secs(5);
+const START_ROUND_TRIPS: u32 = 30;
 
 /// A stretch of virtual time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -266,7 +267,8 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let load = Span { start, end: load_end };
     let end = end_of(run);
     let pauses = Pauses::of(plan, run, end);
-    let (partitions, clients) = availability::measure(plan, run, load, &pauses);
+    let started = started(plan, run);
+    let (partitions, clients) = availability::measure(plan, run, load, &pauses, &started);
     let usual = recovery::usual(run);
     let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions));
     let recoveries = blame::with_late_outages(plan, run, at_once, &partitions, usual);
@@ -274,8 +276,8 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let mut measured = Measured {
         load,
         end,
-        counts: count(plan, run, &pauses),
-        latency: latency_of(plan, run, end, (&recoveries, &partitions)),
+        counts: count(plan, run, &pauses, &started),
+        latency: latency_of(plan, run, end, (&recoveries, &partitions), &started),
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),
@@ -300,12 +302,11 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     measured
 }
 
-fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses) -> Counts {
+fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &Started) -> Counts {
     let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
     let (_, load_end) = run.load();
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
-    let started = started(plan, run);
     let mut counts = Counts::default();
     let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
     for (producer, send) in run.history.load_sends() {
@@ -365,8 +366,11 @@ fn felt(
     Some(Span { end: whole.after(plan.cluster.config.replica_fetch_wait_max), ..span })
 }
 
-/// When each client got its first answer, if no fault struck before: until then it was starting.
-fn started(plan: &Plan, run: &RunOutcome) -> BTreeMap<u32, Instant> {
+/// When each client got its first answer: until then it was starting.
+type Started = BTreeMap<u32, Instant>;
+
+/// Without the clients that a fault struck before, and those that waited far longer than a start takes.
+fn started(plan: &Plan, run: &RunOutcome) -> Started {
     let struck = run.faults.iter().filter_map(|fault| fault.began).min();
     let mut started = BTreeMap::new();
     for (_, send) in run.history.load_sends() {
@@ -375,7 +379,7 @@ fn started(plan: &Plan, run: &RunOutcome) -> BTreeMap<u32, Instant> {
             *known = at.min(*known);
         }
     }
-    let longest = START_MAX.0 + plan.cluster.network.latency.at(0.9) * 2 * START_MAX.1;
+    let longest = START_MAX + plan.round_trip() * START_ROUND_TRIPS;
     started.retain(|client, at| {
         let linger = run.history.writer(plan, *client).map_or(Duration::ZERO, |writer| writer.config.linger);
         let first = run.history.sends[*client as usize].first().map_or(*at, |send| send.intended);
@@ -384,8 +388,13 @@ fn started(plan: &Plan, run: &RunOutcome) -> BTreeMap<u32, Instant> {
     started
 }
 
-fn latency_of(plan: &Plan, run: &RunOutcome, end: Instant, aftermath: Aftermath<'_>) -> ProduceLatency {
-    let started = started(plan, run);
+fn latency_of(
+    plan: &Plan,
+    run: &RunOutcome,
+    end: Instant,
+    aftermath: Aftermath<'_>,
+    started: &Started,
+) -> ProduceLatency {
     let faults: Vec<(&str, Span)> = run
         .faults
         .iter()

@@ -1,6 +1,6 @@
 //! Timeouts and sizes that leave too little room for what a cluster does in its ordinary work.
 //!
-//! Kafka takes each of them and then gets nowhere. `tribunal check` warns of them, they allow what they hold up, and advice tries
+//! Kafka accepts them, and may then get nowhere. `tribunal check` warns of them, they allow what they hold up, and advice tries
 //! their defaults first. What a step needs is counted generously, in round trips that nine of ten messages keep to: a value that is
 //! listed may still work, one that is not listed excuses nothing. How large batches get is not known before a run: there the run has
 //! to show that the limit was [`Reached`].
@@ -20,7 +20,7 @@ const REPLICATED: u32 = 3;
 /// The same in a transaction: before, the leader asks the coordinator, which writes to its own log. Both may have to connect.
 const IN_TRANSACTION: u32 = 8;
 
-/// The least `segment.bytes` of a topic. Kafka does not hold the settings for its own topics to it.
+/// The least `segment.bytes` of a topic. Brokers start with less for their own topics, and then cannot create them.
 const SEGMENT_BYTES_MIN: u64 = 1 << 20;
 /// What a request or a group's record has for each partition at most.
 const PARTITION_BYTES: u64 = 100;
@@ -37,9 +37,9 @@ const OFTEN_FLUSHED: i64 = 10;
 pub(crate) enum Reached {
     /// Whenever the step is taken.
     Always,
-    /// By a batch of so many bytes in a topic that the table reads.
+    /// By a batch of more than so many bytes in a topic that the table reads.
     ByBatch(u64),
-    /// If so many bytes wait in one client of the table.
+    /// If more than so many bytes wait in one client of the table.
     ByBacklog(u64),
     /// It is only warned of: what it does shows in the run, and other rules judge that.
     Elsewhere,
@@ -72,7 +72,7 @@ pub(crate) struct TightLimit<'a> {
     pub(crate) owner: Owner,
     pub(crate) stops: Stops<'a>,
     pub(crate) reached: Reached,
-    /// What needs more: `a commit may take 610 ms with this network`.
+    /// What needs more: `a fetch may have 10712 bytes`.
     pub(crate) why: String,
 }
 
@@ -132,7 +132,7 @@ impl<'a> Limits<'a> {
 }
 
 impl Plan {
-    /// All of them: first those that stop the cluster, and of each client first what it needs first.
+    /// Every setting of the plan that may be too small.
     pub(crate) fn tight_limits(&self) -> Vec<TightLimit<'_>> {
         let readers = self.consumers.iter();
         let of_readers =
@@ -147,10 +147,14 @@ impl Plan {
             .collect()
     }
 
-    /// Whether the session of a broker may end before its next heartbeat is heard. The one that lets it in waits for the controllers' log.
+    /// Whether the session of a broker may end before its next heartbeat is heard.
     pub(crate) fn sessions_may_be_too_short(&self) -> bool {
-        let broker = &self.cluster.config;
-        broker.broker_session_timeout < broker.broker_heartbeat_interval + self.decision()
+        self.cluster.config.broker_session_timeout < self.between_heartbeats()
+    }
+
+    /// The longest time between two heartbeats of a broker: the answer that unfences it waits for the controllers' log.
+    fn between_heartbeats(&self) -> Duration {
+        self.cluster.config.broker_heartbeat_interval + self.decision()
     }
 
     /// How long a request takes for which the controllers write to their log.
@@ -159,7 +163,8 @@ impl Plan {
         self.takes(round_trips) + self.cluster.config.quorum.append_linger
     }
 
-    fn round_trip(&self) -> Duration {
+    /// The round trip that nine of ten messages keep to.
+    pub(crate) fn round_trip(&self) -> Duration {
         self.cluster.network.latency.at(0.9) * 2
     }
 
@@ -211,7 +216,7 @@ impl Plan {
                     "broker.session.timeout.ms",
                     broker.broker_session_timeout,
                     "the next heartbeat, with broker.heartbeat.interval.ms,",
-                    broker.broker_heartbeat_interval + self.decision(),
+                    self.between_heartbeats(),
                 )
                 .filter(|_| !self.sessions_are_too_short())
                 .map(TightLimit::judged_elsewhere),
