@@ -9,12 +9,10 @@ use crate::artifact::{
     Figures, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Setting, Variant,
 };
 use crate::backlog::{backlog, gets_through, heaped_up};
-use crate::variant::{choice, outage};
+use crate::variant::{FIRST_QUESTION, choice, outage};
 use crate::{format, readers};
 use std::cmp::Reverse;
 
-/// The guarantee people ask about first; it leads the headline when several are affected alike.
-pub(crate) const FIRST_QUESTION: &str = "no-acked-record-lost";
 /// The one that tells of records that consumer groups skipped.
 pub(crate) const SKIPPED: &str = "at-least-once-processing";
 /// The one that counts the results of records.
@@ -645,7 +643,8 @@ fn lost(variant: &Variant) -> String {
         true => String::new(),
         false => format!(", but {}", without_success(variant)),
     };
-    match (variant.figures.lost, hit) {
+    let Some(lost) = variant.lost() else { return format!("could not be read at the end{price}") };
+    match (lost, hit) {
         (0, _) => {
             let luck = unpromised(variant, FIRST_QUESTION);
             format!("lost nothing in {}{luck}{price}", format::plural(variant.seeds, "seed"))
@@ -737,7 +736,7 @@ pub fn price_of(latency: Option<[(u64, u64); 2]>, (outage, other): (u64, u64)) -
 #[must_use]
 pub fn price_line(artifact: &RunArtifact) -> Option<String> {
     let measured = || artifact.variants.iter().filter(|variant| variant.figures.latency.all.samples > 0);
-    let safe = measured().filter(|variant| variant.figures.lost == 0).min_by_key(|variant| p50(variant))?;
+    let safe = measured().filter(|variant| variant.lost() == Some(0)).min_by_key(|variant| p50(variant))?;
     // The dearest of the unsafe ones is the neighbour: the step a reader thinks about taking.
     let unsafe_one =
         measured().filter(|variant| variant.figures.lost > 0).max_by_key(|variant| p50(variant))?;

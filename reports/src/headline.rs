@@ -9,9 +9,9 @@ use crate::artifact::{
     RunArtifact, TransactionFigures, Variant,
 };
 use crate::comparison::{
-    ATOMIC, FAILED_MIN, FIRST_QUESTION, SKIPPED, by_retention, compare, failed_of, failed_share, main_refusal,
+    ATOMIC, FAILED_MIN, SKIPPED, by_retention, compare, failed_of, failed_share, main_refusal,
 };
-use crate::variant::{OUTAGE_MIN, with};
+use crate::variant::{FIRST_QUESTION, OUTAGE_MIN, with};
 use crate::{backlog, costs, format, readers};
 
 /// What the run says in three sentences.
@@ -88,8 +88,10 @@ fn undecided(artifact: &RunArtifact) -> Option<String> {
     })
 }
 
-/// The first expectation that is not met: the gravest is a promise that broke, then the order is that of the file.
-fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
+/// The first expectation that is not met: the gravest is a promise that broke, then the order is that of the file. With it the verdict
+/// that it speaks of, if that guarantee was violated.
+#[must_use]
+pub fn first_unmet(artifact: &RunArtifact) -> Option<(&Expectation, Option<(&Variant, &GuaranteeVerdict)>)> {
     let missed = || artifact.expectations.iter().filter(|one| one.status == ExpectationStatus::NotMet);
     let about = |expectation: &Expectation| {
         let word = |word: &str| expectation.text.split([' ', '(', ')']).any(|one| one == word);
@@ -104,7 +106,11 @@ fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
     let broken =
         missed().find(|one| about(one).is_some_and(|(_, verdict)| verdict.outcome == Outcome::Broken));
     let first = broken.or_else(|| missed().next())?;
-    let case = about(first);
+    Some((first, about(first)))
+}
+
+fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
+    let (first, case) = first_unmet(artifact)?;
     let cause = case.map_or_else(String::new, |(variant, verdict)| {
         // The sentence of an expectation counts seeds.
         let number = match counts_records(verdict) {
@@ -441,8 +447,9 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     let luck =
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
     if let Some(setting) = luck {
+        let copies = if setting.starts_with("replication.factor") { "three replicas, " } else { "" };
         text.push_str(&format!(
-            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 and unclean.leader.election.enable=false."
+            " No record was lost here, but with {setting} that is not promised: it takes {copies}acks=all, min.insync.replicas=2 and unclean.leader.election.enable=false."
         ));
     }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();

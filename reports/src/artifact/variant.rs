@@ -55,7 +55,7 @@ pub struct Figures {
     pub longest_outage: Option<LongestOutage>,
     /// How long each fault took to recover from.
     pub recovery_times: Vec<RecoveryTime>,
-    /// Acknowledged records per second of load, over all seeds, without those that were late.
+    /// Acknowledged records per second of load, over all seeds, without those that were late or only sent after the load.
     pub acked_per_second: u64,
     /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them.
     #[serde(default)]

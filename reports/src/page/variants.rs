@@ -16,7 +16,7 @@ enum Best {
 /// One row of the table: name, value (absent if nothing was measured), how it prints, which end is good.
 struct Row {
     name: &'static str,
-    value: fn(&Figures) -> Option<u64>,
+    value: fn(&Variant) -> Option<u64>,
     print: fn(u64) -> String,
     best: Best,
 }
@@ -24,55 +24,50 @@ struct Row {
 const ROWS: &[Row] = &[
     Row {
         name: "acknowledged records",
-        value: |figures| Some(figures.acked),
+        value: |Variant { figures, .. }| Some(figures.acked),
         print: format::count,
         best: Best::None,
     },
     Row {
         name: "failed records",
-        value: |figures| Some(figures.failed),
+        value: |Variant { figures, .. }| Some(figures.failed),
         print: format::count,
         best: Best::Lowest,
     },
     Row {
         name: "records of unknown fate",
-        value: |figures| Some(figures.unknown),
+        value: |Variant { figures, .. }| Some(figures.unknown),
         print: format::count,
         best: Best::Lowest,
     },
-    Row {
-        name: "lost acknowledged records",
-        value: |figures| Some(figures.lost),
-        print: format::count,
-        best: Best::Lowest,
-    },
+    Row { name: "lost acknowledged records", value: Variant::lost, print: format::count, best: Best::Lowest },
     Row {
         name: "committed transactions",
-        value: |figures| figures.transactions.as_ref().map(|counts| counts.committed),
+        value: |Variant { figures, .. }| figures.transactions.as_ref().map(|counts| counts.committed),
         print: format::count,
         best: Best::None,
     },
     Row {
         name: "transactions that could not be committed",
-        value: |figures| figures.transactions.as_ref().map(|counts| counts.failed),
+        value: |Variant { figures, .. }| figures.transactions.as_ref().map(|counts| counts.failed),
         print: format::count,
         best: Best::Lowest,
     },
     Row {
         name: "produce p50 outside faults",
-        value: |figures| percentile(figures, |all| all.p50_ns),
+        value: |Variant { figures, .. }| percentile(figures, |all| all.p50_ns),
         print: format::duration,
         best: Best::Lowest,
     },
     Row {
         name: "produce p99 outside faults",
-        value: |figures| percentile(figures, |all| all.p99_ns),
+        value: |Variant { figures, .. }| percentile(figures, |all| all.p99_ns),
         print: format::duration,
         best: Best::Lowest,
     },
     Row {
         name: "longest outage",
-        value: |figures| {
+        value: |Variant { figures, .. }| {
             figures.longest_outage.as_ref().map(|outage| outage.end_ns.saturating_sub(outage.start_ns))
         },
         print: format::duration,
@@ -80,7 +75,7 @@ const ROWS: &[Row] = &[
     },
     Row {
         name: "longest wait for a readable record",
-        value: |figures| {
+        value: |Variant { figures, .. }| {
             figures.longest_read_outage.as_ref().map(|outage| outage.end_ns.saturating_sub(outage.start_ns))
         },
         print: format::duration,
@@ -88,13 +83,13 @@ const ROWS: &[Row] = &[
     },
     Row {
         name: "unread at the end, without a group",
-        value: |figures| figures.unread.values().max().copied(),
+        value: |Variant { figures, .. }| figures.unread.values().max().copied(),
         print: format::count,
         best: Best::None,
     },
     Row {
         name: "throughput (acknowledged)",
-        value: |figures| Some(figures.acked_per_second),
+        value: |Variant { figures, .. }| Some(figures.acked_per_second),
         print: format::rate,
         best: Best::Highest,
     },
@@ -169,7 +164,7 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
 /// Records that failed nowhere need no row, nor does what no variant has, as transactions; that none was lost is news.
 fn says_something(row: &Row, variants: &[Variant]) -> bool {
     let is_count = ["failed records", "records of unknown fate"].contains(&row.name);
-    let mut values = variants.iter().filter_map(|variant| (row.value)(&variant.figures));
+    let mut values = variants.iter().filter_map(row.value);
     values.any(|value| !is_count || value > 0)
 }
 
@@ -180,7 +175,7 @@ struct Cell {
 }
 
 fn cells(row: &Row, variants: &[Variant]) -> Vec<Cell> {
-    let values: Vec<Option<u64>> = variants.iter().map(|variant| (row.value)(&variant.figures)).collect();
+    let values: Vec<Option<u64>> = variants.iter().map(row.value).collect();
     let known = || values.iter().flatten().copied();
     let (best, word) = match row.best {
         Best::Lowest => (known().min(), "lowest"),

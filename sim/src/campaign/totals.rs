@@ -140,6 +140,7 @@ impl Totals {
         self.counts.consumed += counts.consumed;
         self.counts.requests += counts.requests;
         self.counts.late += counts.late;
+        self.counts.afterwards += counts.afterwards;
         self.costs.add(&other.costs);
         self.latency.add(&other.latency);
         self.load += other.load;

@@ -17,6 +17,7 @@ use crate::evidence::history::{History, RecordId};
 use crate::evidence::view::{ClusterView, Happening};
 use crate::scenario::{Guarantee, Plan};
 
+mod backlog;
 mod found;
 pub mod group;
 pub mod high_watermark_never_back;

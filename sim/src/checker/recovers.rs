@@ -9,26 +9,23 @@
 //! A run that had less time to settle and is not done is undecided. How long it took is measured, not judged (a scenario can demand it with
 //! `rto`). Nothing is demanded while faults last.
 //!
-//! No setting says how long a backlog of writes takes. If nothing else is pending and they still get through, the run is
-//! undecided, too. Sends that were only just made are no backlog: a group that works off its input may always have some.
+//! No setting says how long a backlog of writes takes. If nothing else is pending and they still get through, to the leader or to a
+//! follower, the run is undecided, too. Sends that were only just made are no backlog: a group that works off its input may always have some.
 //!
 //! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::id::{NodeId, TopicPartition};
-use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
 use tribunal_engine::variant::Flushes;
 
+use super::backlog::{Ending, Writes, settled, waiting_within_quota};
 use super::found::Found;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation, rule};
-use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::{GroupView, Phase, What, holds};
+use crate::evidence::view::{GroupView, Phase, What};
 use crate::scenario::Guarantee;
-use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES, TopicPlan};
+use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
 const SYNCS_TO_ROLL: i64 = 4;
@@ -47,19 +44,21 @@ impl Checker for Recovers {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut found = Found::default();
         let partitions = run.view.partitions.len() as u64;
-        let pending = match run.recovery {
+        let ending = Ending::of(run);
+        let writes = |pending: &[Pending]| ending.as_ref()?.writes(pending);
+        let mut pending = match run.recovery {
             Recovery::After(_) => Vec::new(),
             Recovery::Pending(pending) => pending.clone(),
             // Whoever sends more than its quota waits for longer and longer, in a cluster that is well.
-            Recovery::Unanswered(_) if over_quota(run) => Vec::new(),
-            Recovery::Unanswered(_) if writes(run, &[]) == Some(Writes::KeepUp) => Vec::new(),
+            Recovery::Unanswered(_) if waiting_within_quota(run).is_empty() => Vec::new(),
+            Recovery::Unanswered(_) if writes(&[]) == Some(Writes::KeepUp) => Vec::new(),
             Recovery::Unanswered(sends) => vec![Pending::Sends(*sends)],
         };
         let (given, needed) = (
             run.plan.settle_max(),
             run.plan.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
         );
-        if let Some(first) = pending.first().filter(|_| given < needed || writes(run, &pending).is_some()) {
+        if let Some(first) = pending.first().filter(|_| given < needed || writes(&pending).is_some()) {
             let why = match given < needed {
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
                 false => "writes have heaped up and are still being worked off".to_owned(),
@@ -69,6 +68,12 @@ impl Checker for Recovers {
                 undecided: Some(reason),
                 ..found.finding(self.guarantee(), partitions, "partitions")
             };
+        }
+        // Something else is stuck, and may have its excuse. A backlog that moves beside it needs none.
+        let (moving, stuck): (Vec<Pending>, _) =
+            pending.iter().cloned().partition(|what| ending.as_ref().is_some_and(|it| it.is_under_way(what)));
+        if !moving.is_empty() && writes(&moving) == Some(Writes::HeapedUp) {
+            pending = stuck;
         }
         for what in pending {
             found.add(|| {
@@ -129,7 +134,7 @@ impl Checker for Recovers {
 
 /// Excuses the sends without an outcome if each is of a client that has a limit which is too tight.
 fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
-    let waiting = waiting_within_quota(run, settled(run).unwrap_or(run.end));
+    let waiting = waiting_within_quota(run);
     let tables: BTreeSet<Option<&str>> =
         waiting.iter().map(|send| Some(run.producer(send.record.producer)?.name)).collect();
     let excuses: Option<Vec<Excuse>> =
@@ -140,111 +145,19 @@ fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
 /// Excuses that a partition is not level at the end: a group with a limit that is too tight still tries to write the same results.
 fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) -> Option<Excuse> {
     let last = run.partition(partition)?.appends.last()?;
-    let is_written = settled(run)?.since(last.at) <= lately(run);
+    let is_written = Ending::of(run)?.is_late(last.at);
     let writes_there =
         |table: &&ConsumerPlan| table.output.as_ref().is_some_and(|to| to.topic == partition.topic);
     let mut groups = run.plan.consumers.iter().filter(writes_there);
     groups.find_map(|table| run.stopped_by_a_limit(Some(&table.name))).filter(|_| is_written)
 }
 
-/// What moved within so long before the time to settle was over is not stuck.
-fn lately(run: &FinishedRun<'_>) -> Duration {
-    run.plan.recovery_time() / 4
-}
-
-/// When the time to settle was over.
-fn settled(run: &FinishedRun<'_>) -> Option<Instant> {
-    run.view.happenings.iter().rfind(|it| it.what == What::Phase(Phase::FinalRead)).map(|it| it.at)
-}
-
-/// Whether a send had no outcome at a time. It may get one during the final read.
-fn was_open(send: &Send, at: Instant) -> bool {
-    send.invoked <= at
-        && (send.outcome == SendOutcome::Pending || send.completed.is_some_and(|ended| ended > at))
-}
-
-/// How it stood with writes that still got through when the time to settle was over.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Writes {
-    /// Every send without an outcome was only just made.
-    KeepUp,
-    /// Some had waited for long, behind others.
-    HeapedUp,
-}
-
-/// `None` if something is pending that writes under way do not explain, or if any of them were stuck: nothing had moved
-/// for them in the last quarter of the time that recovery may take.
-fn writes(run: &FinishedRun<'_>, pending: &[Pending]) -> Option<Writes> {
-    let over = settled(run)?;
-    let stretch = lately(run);
-    let is_recent = |at: Instant| at <= over && over.since(at) <= stretch;
-    // Under a backlog the replicas are level only now and then, and the probe waits for such a moment.
-    let probe_is_new = || {
-        let mut probes = run.history.sends.iter().flatten().filter(|send| !run.history.is_load(send.record));
-        probes.next().is_some_and(|first| is_recent(first.invoked))
-    };
-    // A lag is no standstill if the high watermark has moved, or if the first batch that waits has only just been written.
-    let moves = |name: &TopicPartition, first: Offset| {
-        let Some(state) = run.partition(name) else { return false };
-        let leader = state.legitimate_leader().map(|(leader, _)| leader);
-        let written =
-            state.appends.iter().rfind(|it| Some(it.broker) == leader && holds(&it.batch, first, None));
-        state.readable.iter().any(|(at, _)| is_recent(*at)) || written.is_some_and(|it| is_recent(it.at))
-    };
-    let is_under_way = |what: &Pending| match what {
-        Pending::Sends(_) => true,
-        Pending::Probe => probe_is_new(),
-        Pending::Behind { partition, follower: (_, first), .. }
-        | Pending::Uncommitted { partition, high_watermark: first, .. } => moves(partition, *first),
-        Pending::NoLeader(_) | Pending::OutOfSync(..) | Pending::Rebalance(_) | Pending::Operation(_) => {
-            false
-        }
-    };
-    if !pending.iter().all(is_under_way) {
-        return None;
-    }
-    let sends = || run.history.load_sends().map(|(_, send)| send);
-    let answered =
-        || sends().filter(|send| send.acknowledged().is_some() && send.completed.is_some_and(is_recent));
-    let mut served: BTreeSet<_> = answered()
-        .flat_map(|send| [(send.record.producer, send.placed), (send.record.producer, None)])
-        .collect();
-    // A broker takes the requests of a connection one by one. Behind the backlog of one partition, the retries for its others
-    // may time out again and again.
-    let backlogs: BTreeSet<_> = answered()
-        .filter(|send| !is_recent(send.invoked))
-        .filter_map(|send| Some((send.record.producer, send.acknowledged()?.0)))
-        .collect();
-    let leader = |name: &TopicPartition| Some(run.partition(name)?.legitimate_leader()?.0);
-    for (producer, busy) in backlogs {
-        let beside =
-            run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
-        served.extend(beside.map(|it| (producer, Some(it.partition))));
-    }
-    let mut state = Writes::KeepUp;
-    for send in waiting_within_quota(run, over) {
-        // An old send must be in a queue that moves. A new one may be its client's first for the partition.
-        let is_old = !is_recent(send.invoked);
-        if !served.contains(&(send.record.producer, send.placed.filter(|_| is_old))) {
-            return None;
-        }
-        if is_old {
-            state = Writes::HeapedUp;
-        }
-    }
-    // Without a backlog it is the cluster that took so long.
-    (state == Writes::HeapedUp || !pending.contains(&Pending::Probe)).then_some(state)
-}
-
 /// How long it may take to copy all that was written to topics with throttled replicas, to every replica; nothing if no
 /// such copy is pending.
 fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     let throttle = &run.plan.cluster.config.throttle;
-    let is_throttled = |topic: &&TopicPlan| {
-        [LEADER_THROTTLED, FOLLOWER_THROTTLED].iter().any(|name| topic.properties.contains_key(*name))
-    };
     let copies: BTreeMap<_, _> =
-        run.plan.topics.iter().filter(is_throttled).map(|it| (&it.name, it.replication)).collect();
+        run.plan.topics.iter().filter(|it| it.is_throttled()).map(|it| (&it.name, it.replication)).collect();
     let is_copied = |what: &Pending| match what {
         Pending::OutOfSync(partition, _) => copies.contains_key(&partition.topic),
         Pending::Operation(_) => true,
@@ -285,29 +198,16 @@ fn time_for_syncs(run: &FinishedRun<'_>) -> Duration {
     work.saturating_sub(run.plan.run.duration)
 }
 
-/// Whether all sends without an outcome are of clients that send more than their quota.
-fn over_quota(run: &FinishedRun<'_>) -> bool {
-    waiting_within_quota(run, settled(run).unwrap_or(run.end)).is_empty()
-}
-
-/// The sends that had no outcome at a time, but for those of clients that send more than their quota.
-fn waiting_within_quota<'a>(run: &'a FinishedRun<'_>, at: Instant) -> Vec<&'a Send> {
-    let is_over = |table: &str| {
-        let own = run.plan.producers.iter().find(|producer| producer.name == table);
-        own.is_some_and(|producer| producer.exceeded_quota().is_some())
-    };
-    let waiting = run.history.load_sends().filter(|(_, send)| was_open(send, at));
-    waiting.filter(|(info, _)| !info.table.as_deref().is_some_and(is_over)).map(|(_, send)| send).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use tribunal_engine::id::PartitionIndex;
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
+    use tribunal_engine::time::Instant;
 
     use super::*;
     use crate::checker::sample::Sample;
+    use crate::evidence::history::SendOutcome;
     use crate::evidence::view::Happening;
 
     fn orders() -> TopicPartition {
@@ -469,6 +369,35 @@ mod tests {
             assert_eq!(violated(lag, [48, 49]), 0);
             assert_eq!(violated(lag, [21, 49]), 1, "only what heaps up behind it is new");
         }
+    }
+
+    #[test]
+    fn a_backlog_that_moves_is_no_violation_beside_what_is_stuck() {
+        let violated = |served: u64| {
+            let pending = vec![behind(1, 2), Pending::Rebalance("billing".to_owned())];
+            with_an_open_send(Recovery::Pending(pending), served, 5, 0)
+        };
+        assert_eq!((violated(48), violated(20)), ((1, false), (2, false)));
+    }
+
+    #[test]
+    fn a_follower_out_of_sync_is_stuck_unless_it_copies_what_has_waited() {
+        let violated = |written: u64, copied: [u64; 3]| {
+            let mut sample =
+                open_send(Recovery::Pending(vec![Pending::OutOfSync(orders(), NodeId(2))]), 20, 55, 0);
+            sample.elect(1, 0, &[1]);
+            (1..4).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            (1..4).for_each(|offset| sample.append(2, offset, offset, 0, false));
+            let appends = &mut sample.view.partitions.get_mut(&orders()).expect("the sample's").appends;
+            for (append, second) in appends.iter_mut().zip([[10, 10, written], copied].concat()) {
+                append.at = Instant::START.after(Duration::from_secs(second));
+            }
+            sample.finish(Recovers).violated()
+        };
+        assert_eq!(violated(10, [20, 32, 49]), 0);
+        assert_eq!(violated(10, [18, 20, 32]), 1, "it has stopped");
+        assert_eq!(violated(10, [47, 48, 49]), 1, "it was stuck until just now");
+        assert_eq!(violated(48, [20, 32, 49]), 1, "it keeps up, and is not let in");
     }
 
     #[test]

@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 use std::ptr;
 
 use clap::Args;
-use tribunal_reports::artifact::{
-    Figures, GroupFigures, Outcome, Percentiles, RunArtifact, Setting, Variant,
-};
+use tribunal_reports::artifact::{GroupFigures, Outcome, Percentiles, RunArtifact, Setting, Variant};
 use tribunal_reports::{GROUP_FIGURES, format, headline};
 
 use super::style::{Style, pad};
@@ -177,13 +175,17 @@ fn settings(before: &RunArtifact, after: &RunArtifact) -> Vec<[String; 3]> {
 /// What is compared, and how it prints.
 type Figure<T> = (&'static str, fn(&T) -> Option<String>);
 
-const FIGURES: &[Figure<Figures>] = &[
-    ("acknowledged records", |figures| Some(format::count(figures.acked))),
-    ("lost records", |figures| Some(format::count(figures.lost))),
-    ("failed records", |figures| Some(format::count(figures.failed))),
-    ("produce p50 outside faults", |figures| time(&figures.latency.outside_faults, |times| times.p50_ns)),
-    ("produce p99 outside faults", |figures| time(&figures.latency.outside_faults, |times| times.p99_ns)),
-    ("longest outage", |figures| {
+const FIGURES: &[Figure<Variant>] = &[
+    ("acknowledged records", |Variant { figures, .. }| Some(format::count(figures.acked))),
+    ("lost records", |variant| variant.lost().map(format::count)),
+    ("failed records", |Variant { figures, .. }| Some(format::count(figures.failed))),
+    ("produce p50 outside faults", |Variant { figures, .. }| {
+        time(&figures.latency.outside_faults, |times| times.p50_ns)
+    }),
+    ("produce p99 outside faults", |Variant { figures, .. }| {
+        time(&figures.latency.outside_faults, |times| times.p99_ns)
+    }),
+    ("longest outage", |Variant { figures, .. }| {
         let outage = figures.longest_outage.as_ref()?;
         Some(format::duration(outage.end_ns.saturating_sub(outage.start_ns)))
     }),
@@ -197,7 +199,7 @@ fn figures(pairs: &[Pair<'_>]) -> Vec<[String; 3]> {
     let mut rows = Vec::new();
     for pair in pairs {
         let (before, after) = (&pair.0.figures, &pair.1.figures);
-        let mut found = differing(FIGURES.iter().copied(), before, after);
+        let mut found = differing(FIGURES.iter().copied(), pair.0, pair.1);
         found.extend(group_figures(&before.groups, &after.groups));
         rows.extend(found.into_iter().map(|[name, was, is]| [named(pair, &name), was, is]));
     }
@@ -286,6 +288,8 @@ fn first_event(
 
 #[cfg(test)]
 mod tests {
+    use tribunal_reports::artifact::Figures;
+
     use super::*;
 
     fn variant(label: &str, seeds: u64, figures: Figures) -> Variant {

@@ -11,7 +11,7 @@ use crate::checker;
 use crate::evidence::history::DIED;
 use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
-use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts};
+use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::stored;
 use crate::run::RunOutcome;
@@ -180,7 +180,18 @@ impl RunSummary {
     }
 }
 
-/// Judges a run and keeps what a campaign needs of it.
+/// Measures a run, judges it, and sums it up.
+pub(crate) fn judge<'r>(
+    scenario: &Scenario,
+    plan: &'r Plan,
+    run: &'r RunOutcome,
+) -> (Measured, Vec<Judgement<'r>>, RunSummary) {
+    let (measured, judgements) = (measure(plan, run), promise::judge_all(plan, run));
+    let summary = summarise(scenario, plan, run, &measured, &judgements);
+    (measured, judgements, summary)
+}
+
+/// Keeps what a campaign needs of a run.
 #[must_use]
 pub fn summarise(
     scenario: &Scenario,

@@ -1161,3 +1161,112 @@ fault.k = { at = "5s", for = "12s", action = "crash", target = "leader(orders/0)
     let artifact = quiet_but_for(keys, &changes);
     assert_eq!(allowed_by(&artifact.variants[0], "recovers"), "socket.request.max.bytes=10000");
 }
+
+#[test]
+fn a_group_that_cannot_join_before_the_load_skips_what_was_written_meanwhile() {
+    let late = r#"fault.k = { at = "5s", action = "add", target = "broker 3" }"#;
+    let changes =
+        [("5m", "20s"), ("20/m", "5/s"), ("replication = 3", "replication = 2"), ("earliest", "latest")];
+    let artifact = quiet_but_for(late, &changes);
+    assert_eq!(allowed_by(&artifact.variants[0], "at-least-once-processing"), "auto.offset.reset=latest");
+    let in_time = quiet_but_for("", &changes);
+    assert_eq!(verdict(&in_time.variants[0], "at-least-once-processing").outcome, Outcome::Held);
+}
+
+#[test]
+fn nobody_knows_what_was_lost_of_a_partition_that_cannot_be_read() {
+    let keys = r#"fault.move = { at = "2s", action = "reassign", partition = "orders/0", replicas = [1] }
+fault.wipe = { at = "6s", for = "2s", action = "replace-disk", target = "broker 1" }
+[topic.orders]"#;
+    let changes = [("5m", "20s"), ("20/m", "5/s"), ("[topic.orders]", keys)];
+    assert_eq!(judged("quiet.toml", &changes, &[1]).variants[0].lost(), None);
+    assert_says(&advice("quiet.toml", &changes), "they may be gone all the same");
+    assert_eq!(judged("quiet.toml", &changes[..2], &[1]).variants[0].lost(), Some(0));
+}
+
+#[test]
+fn a_throttle_that_was_left_on_decides_the_outage_of_a_rolling_restart() {
+    let with_rate = |rate: u64| {
+        let keys = format!(
+            r#"cluster.config = {{ "follower.replication.throttled.rate" = {rate} }}
+fault.k = {{ at = "2s", for = "10s", stagger = "25s", action = "restart", target = "all-brokers" }}"#
+        );
+        let throttled = "\"follower.replication.throttled.replicas\" = \"*\", \"min.insync";
+        let changes =
+            [("5m", "90s"), ("\"20/m\"", "\"20/s\"\nvalue-size = \"5kB\""), ("\"min.insync", throttled)];
+        setting_of_outage(&quiet_but_for(&keys, &changes))
+    };
+    assert_eq!(with_rate(50_000), "follower.replication.throttled.rate=50000");
+    assert!(!with_rate(20_000_000).contains("throttled"));
+}
+
+#[test]
+fn records_that_have_waited_for_too_long_name_the_limit_of_their_age() {
+    let keys = r#"fault.k = { at = "2s", for = "12s", action = "crash", target = "leader(orders/0)" }
+[topic.orders]"#;
+    let limit = ("\"min.insync", "\"message.timestamp.before.max.ms\" = 3000, \"min.insync");
+    let told = advice("quiet.toml", &[("5m", "20s"), ("20/m", "20/s"), limit, ("[topic.orders]", keys)]);
+    assert_says(&told, "no limit in message.timestamp.before.max.ms (Kafka's default). Checked");
+}
+
+#[test]
+fn a_consumer_without_a_group_and_without_a_reset_is_told_why_it_reads_nothing() {
+    let artifact =
+        quiet_but_for("", &[("5m", "10s"), ("20/m", "5/s"), ("members = 1", ""), ("earliest", "none")]);
+    assert_says(&headline(&artifact).cause, "auto.offset.reset=none");
+}
+
+#[test]
+fn throughput_counts_what_was_sent_during_the_load_and_only_its_time() {
+    let per_second = |keys: &str, transaction: &str| {
+        let producer = format!("\"50/s\"\ntransaction = {transaction}");
+        quiet_but_for(keys, &[("5m", "10s"), ("\"20/m\"", &producer)]).variants[0].figures.acked_per_second
+    };
+    // Five records, then half a second of something else.
+    let slow = per_second("", r#"{ records = 5, wait = "500ms" }"#);
+    assert!((8..=10).contains(&slow), "{slow}");
+    let restart = r#"producer.other = { topic = "orders", rate = "50/s" }
+fault.k = { at = "5s", action = "restart", target = "producer shop" }"#;
+    let waiting = per_second(restart, r#"{ records = 5, wait = "50s" }"#);
+    assert!((49..=51).contains(&waiting), "{waiting}");
+}
+
+/// Each batch takes a round trip of its own, so the load of five seconds takes about as long as the run has to settle.
+#[test]
+fn a_backlog_that_ends_with_the_time_to_settle_breaks_no_promise() {
+    let seeds: Vec<u64> = (1..=6).collect();
+    let artifact = judged("backlog-until-the-end.toml", &[], &seeds);
+    let recovers = verdict(&artifact.variants[0], "recovers");
+    assert!(recovers.seeds_affected == 0 && recovers.undecided > 0, "{recovers:?}");
+    // With more of them the follower leaves the ISR, and comes back about then.
+    let longer = judged("backlog-until-the-end.toml", &[("5s", "12s")], &seeds[..3]);
+    let recovers = verdict(&longer.variants[0], "recovers");
+    assert!(recovers.seeds_affected == 0 && recovers.undecided > 0, "{recovers:?}");
+}
+
+#[test]
+fn a_pause_that_a_record_has_outlived_is_not_what_lost_it() {
+    let keys = r#"fault.nap = { at = "1s", for = "50ms", action = "pause", target = "leader(orders/0)" }
+fault.wipe = { at = "4s", for = "1s", action = "replace-disk", target = "leader(orders/0)" }"#;
+    let artifact =
+        quiet_but_for(keys, &[("5m", "6s"), ("20/m", "5/s"), ("replication = 3", "replication = 1")]);
+    assert_says(&artifact.campaign.signatures[0].signature, "leader crashed");
+}
+
+#[test]
+fn rot_that_brokers_find_after_a_clean_stop_allows_what_the_last_leader_has_lost() {
+    let artifact = judged("rot-during-clean-restarts.toml", &[], &[2, 14, 15]);
+    assert_eq!(allowed_by(&artifact.variants[0], "no-acked-record-lost"), "disk-corrupt (rare hardware)");
+}
+
+#[test]
+fn a_group_waits_for_an_operator_if_rot_has_emptied_the_log_of_its_offsets() {
+    let artifact = judged("offsets-rot-on-every-broker.toml", &[], &[7]);
+    assert_eq!(allowed_by(&artifact.variants[0], "groups-progress"), "protocol=longest-log-leads");
+}
+
+#[test]
+fn a_transaction_may_stay_open_while_brokers_are_fenced_again_and_again() {
+    let artifact = judged("transaction-while-brokers-are-fenced.toml", &[], &[12]);
+    assert_eq!(allowed_by(&artifact.variants[0], "transactions-end"), "broker.session.timeout.ms=600");
+}

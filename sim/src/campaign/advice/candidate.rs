@@ -46,7 +46,7 @@ impl Candidate {
             "max.message.bytes" | "max.request.size" => {
                 said(&["TOO_LARGE", "max.message.bytes", "max.request.size"])
             }
-            "max.block.ms" => said(&[name]),
+            "max.block.ms" | "message.timestamp.before.max.ms" => said(&[name]),
             "segment.bytes" => said(&["RECORD_LIST_TOO_LARGE"]),
             _ => true,
         })

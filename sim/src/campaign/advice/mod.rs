@@ -18,9 +18,9 @@ use tribunal_reports::artifact::Advice;
 use tribunal_reports::format;
 
 use super::{Campaign, Runner, VariantResult, pool};
-use crate::judge::measure::{Measured, ProduceLatency, measure};
+use crate::judge::measure::ProduceLatency;
 use crate::judge::promise::{TOO_SOON, Verdict, risks};
-use crate::judge::summary::RunSummary;
+use crate::judge::summary::{self, RunSummary};
 use crate::scenario::plan::{Change, Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan, Scenario};
 use candidate::{Candidate, candidates, larger_groups, named};
@@ -96,6 +96,8 @@ struct Trial<'a> {
     seeds: Vec<u64>,
     /// Acknowledged records that were lost as it was: no change may lose more.
     lost: u64,
+    /// Whether the partitions could be read at the end as it was. Otherwise nobody knows what was lost.
+    was_read: bool,
     /// Sends that failed as it was.
     unsent: u64,
     runner: &'a Runner<'a>,
@@ -140,8 +142,23 @@ pub fn advise(
         let tried = || hit.iter().take(seeds.len());
         let (lost, unsent) =
             (tried().map(|summary| summary.lost).sum(), tried().map(|summary| summary.unsent).sum());
-        let trial =
-            Trial { scenario, plan, problem, candidates, seeds, lost, unsent, runner, jobs, stop, progress };
+        let was_read = tried().all(|run| {
+            run.acked == 0 || run.judged(Guarantee::NoAckedRecordLost).is_none_or(|it| it.checked > 0)
+        });
+        let trial = Trial {
+            scenario,
+            plan,
+            problem,
+            candidates,
+            seeds,
+            lost,
+            was_read,
+            unsent,
+            runner,
+            jobs,
+            stop,
+            progress,
+        };
         trial.advice()
     });
     let mut advice: Vec<Advice> = Vec::new();
@@ -322,10 +339,7 @@ impl Trial<'_> {
         let plan = changed.as_ref().unwrap_or(self.plan);
         let runs = pool::each(self.jobs, self.seeds.len(), self.stop, &|place| {
             let outcome = (self.runner)(plan, self.seeds[place]);
-            let measured: Measured = measure(plan, &outcome);
-            let judgements = crate::judge::promise::judge_all(plan, &outcome);
-            let summary =
-                crate::judge::summary::summarise(self.scenario, plan, &outcome, &measured, &judgements);
+            let (measured, _, summary) = summary::judge(self.scenario, plan, &outcome);
             (self.progress)(1);
             let outage = u64::try_from(summary.outage.as_nanos()).unwrap_or(u64::MAX);
             let groups = measured.groups.values();
@@ -387,15 +401,23 @@ impl Trial<'_> {
     /// Nothing is advised, but the change that ends the problem is named with what it loses.
     fn told_of_a_loss(&self, changes: &[usize], lost: u64, tried: u64) -> Advice {
         let changes: Vec<&str> = changes.iter().map(|index| self.candidates[*index].label.as_str()).collect();
+        let (more, losses) = match self.was_read {
+            true => (" more", format!("rose from {} to {}", format::count(self.lost), format::count(lost))),
+            false => (
+                "",
+                format!(
+                    "was {}; as it is, a partition cannot be read, so they may be gone all the same",
+                    format::count(lost)
+                ),
+            ),
+        };
         let sentence = format!(
-            "Against {}{}: nothing helped without losing more records. With {} {} in {}, but the number of acknowledged records that were lost rose from {} to {} ({} tried).",
+            "Against {}{}: nothing helped without losing{more} records. With {} {} in {}, but the number of acknowledged records that were lost {losses} ({} tried).",
             self.problem.name,
             super::verdict::with(&self.plan.label),
             changes.join(" and "),
             self.problem.solved,
             format::plural(self.seeds.len() as u64, "run"),
-            format::count(self.lost),
-            format::count(lost),
             format::plural(tried, "change"),
         );
         Advice {
@@ -533,8 +555,11 @@ impl Trial<'_> {
             ));
         }
         if after.is_behind() {
+            let is_limited =
+                self.plan.consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
+            let quota = if is_limited { "a higher quota, " } else { "" };
             notes.push_str(&format!(
-                " A group is still too slow for what is written: it fell {} behind. It needs more members (and partitions for them), or less work for each record.",
+                " A group is still too slow for what is written: it fell {} behind. It needs {quota}more members (and partitions for them), or less work for each record.",
                 format::plural(after.unread.0, "record")
             ));
         }

@@ -257,7 +257,8 @@ pub(super) const PROBLEMS: &[Problem] = &[
         is_there: |case| {
             violated(case, &[Guarantee::CommitsNeverRegress, Guarantee::AcknowledgedCommitSurvives])
         },
-        changes: &[OFFSETS_ON_THREE, OFFSETS_ON_TWO, FLUSHED_BY_BROKERS],
+        // A commit goes back with a log that has lost its end, too.
+        changes: &[OFFSETS_ON_THREE, OFFSETS_ON_TWO, FLUSHED_BY_BROKERS, THREE_REPLICAS_AND_TWO_IN_SYNC],
     },
     Problem {
         name: "groups that stand still",
@@ -342,6 +343,10 @@ pub(super) const PROBLEMS: &[Problem] = &[
                 ],
             ),
             ("buffer.memory=268435456", &[Change::Producer("buffer.memory", "268435456")]),
+            (
+                "no limit in message.timestamp.before.max.ms",
+                &[Change::Topic("message.timestamp.before.max.ms", "9223372036854775807")],
+            ),
             ("max.block.ms=60000", &[Change::Producer("max.block.ms", "60000")]),
             ("max.block.ms=300000", &[Change::Producer("max.block.ms", "300000")]),
             // It lets records be lost that a larger one keeps: nothing else may have helped.

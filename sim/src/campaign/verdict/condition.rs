@@ -59,6 +59,9 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     let Some((seed, decisive)) = decisive(condition, &known) else {
         let why = match condition.quantities().as_slice() {
             [(Quantity::Rto(_), _)] => "the fault did not fire, or nobody wrote to its partitions afterwards",
+            [(Quantity::Lost | Quantity::LostWindow, _)] => {
+                "no record was acknowledged, or the partitions could not be read at the end"
+            }
             _ => "nothing of the kind happened",
         };
         return Answer {

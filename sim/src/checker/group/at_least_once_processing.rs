@@ -7,7 +7,8 @@
 //!
 //! Why not stricter: what a member still works on when the run ends is not skipped. With `auto.offset.reset=latest` what lies
 //! below the first position of the group was never asked for, unless it was written later, to a log that had become shorter. A group
-//! whose first member died before it had a position began where the log ended then. A member that has lost the partition to another
+//! whose first member died before it had a position began where the log ended then, and one that could not join before the load
+//! where it ended when the load began. A member that has lost the partition to another
 //! does not move the group by reading on.
 //! Records that were lost from the log cannot be missed: losing them is another guarantee, and so is a group that never
 //! gets to a record. Processing one twice is what at least once means.
@@ -25,7 +26,7 @@ use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::succession::Succession;
 use super::{Group, groups};
 use crate::evidence::history::{Progress, RecordId, Send};
-use crate::evidence::view::ClusterView;
+use crate::evidence::view::{ClusterView, Phase};
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
 
@@ -234,7 +235,7 @@ impl Passed {
         let (first, placed) = match group.table.config.auto_offset_reset {
             OffsetReset::Earliest => (Some(Offset::ZERO), None),
             OffsetReset::Latest | OffsetReset::None => {
-                let began = never_placed(group, partition, view);
+                let began = kept_waiting(group, view).or_else(|| never_placed(group, partition, view));
                 let positions = || jumps().chain(deliveries().map(|one| (one.at, one.offset))).chain(began);
                 (positions().map(|(_, offset)| offset).min(), positions().map(|(at, _)| at).min())
             }
@@ -315,6 +316,14 @@ fn progress(run: &FinishedRun<'_>, group: &Group<'_>, partition: &TopicPartition
         }
     }
     [lasting, all].map(|steps| Progress::of(steps.iter().map(|step| (step.at, step.to))))
+}
+
+/// When the load began, and the start of the log, if members were running by then and no coordinator had let any of them in: all that was
+/// written was there for the group.
+fn kept_waiting(group: &Group<'_>, view: &ClusterView) -> Option<(Instant, Offset)> {
+    let load = view.began(Phase::Load)?;
+    let has_joined = group.view.and_then(|view| view.arrivals.first()).is_some_and(|first| first.at <= load);
+    (!has_joined && group.lives.iter().any(|life| life.began < load)).then_some((load, Offset::ZERO))
 }
 
 /// When a member got the partition that died before it knew where to begin, and where the log ended then: what was written until

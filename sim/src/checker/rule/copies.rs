@@ -14,7 +14,7 @@ use tribunal_engine::variant::EligibleLeaders;
 use super::super::{FinishedRun, Violation};
 use super::restart::{Loss, Taken};
 use super::{Excuse, ROT, TOO_SOON, broken_disk};
-use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
+use crate::evidence::view::{Append, Cut, Happening, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
 
@@ -333,8 +333,19 @@ impl FinishedRun<'_> {
             let epoch = stood.or_else(|| all.max_by_key(|batch| batch.epoch)).map(|batch| batch.epoch);
             copies.retain(|it| Some(it.batch.epoch) == epoch);
             let Some(written) = copies.first() else { return false };
-            let stops = happenings().filter(|it| {
-                written.at <= it.at && it.at <= elected && matches!(it.what, What::Crashed | What::PowerLost)
+            // A broker that cuts a rotten log after a clean stop does not say that it stopped cleanly.
+            let found_rot = |stop: &Happening| {
+                let mut later =
+                    self.view.happenings.iter().filter(|it| it.node == stop.node && stop.at <= it.at);
+                let start = later.find(|it| it.what == What::Started).map(|it| it.at);
+                self.view
+                    .rot
+                    .iter()
+                    .any(|rot| Some(rot.node) == stop.node && Some(rot.at) <= start && rot.is_in_a_log())
+            };
+            let stops = happenings().filter(|it| (written.at..=elected).contains(&it.at)).filter(|it| {
+                matches!(it.what, What::Crashed | What::PowerLost)
+                    || it.what == What::Stopped && found_rot(it)
             });
             // Who copied the log when compaction or retention had removed the record stands for it all the same.
             let came_later = |node: &NodeId| {

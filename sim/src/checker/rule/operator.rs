@@ -112,7 +112,7 @@ impl FinishedRun<'_> {
                 let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
                 self.lost_files(wanted, *broker, *at).is_some()
                     || self.set_aside_for_rot(wanted, *broker, *at).is_some()
-                    || *end == Offset::ZERO && dark.contains(broker)
+                    || *end == Offset::ZERO && (dark.contains(broker) || self.rotted(wanted, *broker, *at))
             })
         };
         !is_led && asks && in_sync.iter().chain(eligible_since_then).all(has_lost)

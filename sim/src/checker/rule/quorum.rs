@@ -7,12 +7,12 @@ use std::ops::RangeInclusive;
 use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::quorum::QUORUM_STATE;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{Case, Finding, FinishedRun, Pending, Violation};
 use super::coordinator::brokers_struck;
 use super::{Excuse, ROT, blame_disk};
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{Happening, Phase, What};
 use crate::scenario::Guarantee;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
@@ -128,6 +128,20 @@ impl FinishedRun<'_> {
                 "The session of a broker ends before its next heartbeat has arrived (broker.heartbeat.interval.ms, and the network). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",
             )
         })
+    }
+
+    /// The same, if brokers were fenced so often after the load that the cluster never had this much time.
+    pub(in crate::checker) fn never_calm_for(&self, needed: Duration) -> Option<Excuse> {
+        let healed = self.view.began(Phase::Settle)?;
+        let fencings = self
+            .view
+            .happenings
+            .iter()
+            .filter(|it| healed <= it.at && matches!(it.what, What::Event(Event::BrokerFenced { .. })));
+        let times: Vec<Instant> =
+            [healed].into_iter().chain(fencings.map(|it| it.at)).chain([self.end]).collect();
+        self.fenced_again_and_again(self.end)
+            .filter(|_| times.windows(2).all(|pair| pair[1].since(pair[0]) < needed))
     }
 
     /// Most controllers, or the only one, have lost their disks.

@@ -42,10 +42,11 @@ impl Checker for TransactionsEnd {
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        match &violation.case {
+        let own = match &violation.case {
             Case::Unfinished(id, state) => transaction::stays_unfinished(run, id, state),
             _ => transaction::hangs(run, violation.partition.as_ref()?, violation.offset?),
-        }
+        };
+        own.or_else(|| run.never_calm_for(run.plan.transactions_end_within()))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

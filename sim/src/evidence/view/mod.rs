@@ -495,9 +495,14 @@ pub struct Rot {
 }
 
 impl Rot {
-    /// Whether it struck the records of a log, on any broker.
+    /// Whether it struck records.
+    pub(crate) fn is_in_a_log(&self) -> bool {
+        self.file.name.contains(".log")
+    }
+
+    /// Whether it struck the records of this log, on any broker.
     pub(crate) fn is_in_records(&self, log: &TopicPartition) -> bool {
-        self.file.name.contains(".log") && self.file.directory == directory_of(log)
+        self.is_in_a_log() && self.file.directory == directory_of(log)
     }
 
     /// Whether it struck the file that says to which topic a broker's log belongs.
@@ -588,6 +593,15 @@ impl ClusterView {
             _ => None,
         });
         told.next().unwrap_or(false)
+    }
+
+    /// When a phase of the run began.
+    pub(crate) fn began(&self, phase: Phase) -> Option<Instant> {
+        let is_it = |it: &&Happening| it.what == What::Phase(phase);
+        // The search ends soon from the end that is nearer.
+        let mut all = self.happenings.iter();
+        if matches!(phase, Phase::Boot | Phase::Load) { all.find(is_it) } else { all.rfind(is_it) }
+            .map(|it| it.at)
     }
 
     /// True if every partition is led with the controller's word.

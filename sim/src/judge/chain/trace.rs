@@ -108,7 +108,10 @@ impl<'a> Trace<'a> {
             Some(_) => (None, Vec::new()),
             None => (election, cuts),
         };
-        let until = election.map(|election| election.at).or(cuts.first().map(|cut| cut.at));
+        // The only copy is gone before its broker is elected again.
+        let own_cut = cuts.iter().find(|cut| Some(cut.broker) == leader).map(|cut| cut.at);
+        let until = election.map(|election| own_cut.map_or(election.at, |cut| cut.min(election.at)));
+        let until = until.or(cuts.first().map(|cut| cut.at));
         // A record that no broker is known to have had was on its way: only what struck then matters.
         let until = until.or(given.is_none().then(|| since.after(IN_TRANSIT)));
         let struck = leader.filter(|_| deletion.is_none());
@@ -310,11 +313,18 @@ fn fault(run: &RunOutcome, broker: NodeId, since: Instant, until: Option<Instant
         |what: &What| matches!(what, What::Crashed | What::Stopped | What::PowerLost | What::Paused);
     let runs = |what: &What| matches!(what, What::Started | What::Resumed);
     let own = || run.view.happenings.iter().filter(before).filter(|happening| happening.node == Some(broker));
-    let mut earlier = own().filter(|happening| happening.at < since);
-    let already = earlier.rfind(|happening| stopped(&happening.what) || runs(&happening.what));
-    let already = already.filter(|happening| stopped(&happening.what));
-    let process =
-        already.or_else(|| own().find(|happening| happening.at >= since && stopped(&happening.what)));
+    let mut stops: Vec<&Happening> = Vec::new();
+    let mut is_running = true;
+    for happening in own().filter(|happening| stopped(&happening.what) || runs(&happening.what)) {
+        let was_running = std::mem::replace(&mut is_running, runs(&happening.what));
+        if happening.at < since {
+            stops = if is_running { Vec::new() } else { vec![happening] };
+        } else if !is_running && (was_running || stops.last().is_some_and(|last| last.what == What::Paused)) {
+            stops.push(happening);
+        }
+    }
+    // The record has outlived all but the last before its loss.
+    let process = if until.is_some() { stops.last() } else { stops.first() }.copied();
     let name = format!("broker {broker}");
     let mut active: Vec<&Happening> = Vec::new();
     for happening in run.view.happenings.iter().filter(before) {

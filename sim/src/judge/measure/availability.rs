@@ -13,6 +13,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -187,7 +188,16 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                     let is_it = span.length() >= KEPT_MIN && !faults.any(|fault| fault.overlaps(&span));
                     table.quota.filter(|_| is_it).map(|quota| format!("consumer_byte_rate={quota}"))
                 };
-                of_transaction().or_else(of_quota).or_else(of_replicas).or_else(of_request)
+                // Without a group it has no committed offset to begin at.
+                let of_position = || {
+                    (reads.is_empty() && table.config.auto_offset_reset == OffsetReset::None)
+                        .then(|| table.offset_reset())
+                };
+                of_position()
+                    .or_else(of_transaction)
+                    .or_else(of_quota)
+                    .or_else(of_replicas)
+                    .or_else(of_request)
             });
             let name = match setting {
                 Some(setting) => format!("{}: {setting}", reader.name),

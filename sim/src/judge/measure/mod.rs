@@ -117,6 +117,9 @@ pub struct Counts {
     /// `linger.ms` aside.
     #[serde(default)]
     pub late: u64,
+    /// Of those that were acknowledged, the ones that were only sent after the load, by clients that worked off what was left.
+    #[serde(default)]
+    pub afterwards: u64,
 }
 
 /// Produce latency of one run or of many.
@@ -304,7 +307,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
 
 fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &Started) -> Counts {
     let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
-    let (_, load_end) = run.load();
+    let (start, load_end) = run.load();
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
     let mut counts = Counts::default();
@@ -314,7 +317,9 @@ fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &Started) -> C
             answers.insert((send.record.producer, at));
             // A client that starts at the end of the load waits for its connection, not behind others.
             let is_start = || started.get(&send.record.producer) == Some(&at);
-            if in_time < at && pauses.since(&producer.name, send) < load_end && !is_start() {
+            if send.intended.since(start) >= plan.run.duration {
+                counts.afterwards += 1;
+            } else if in_time < at && pauses.since(&producer.name, send) < load_end && !is_start() {
                 counts.late += 1;
                 last_answer = last_answer.max(at);
             }

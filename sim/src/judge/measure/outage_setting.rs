@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::broker::partition_of_group;
+use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
@@ -28,7 +29,7 @@ use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::plan::Action;
+use crate::scenario::plan::{Action, RECORD_BYTES, TopicPlan};
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
@@ -85,6 +86,11 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
     }
     let ended_by = awaited.ended_by(plan, &steps, outage);
+    let throttled =
+        || awaited.waits_for_all.then(|| throttle(plan, run, (topic, partition), &steps, outage))?;
+    if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
+        return throttled().or(ended_by);
+    }
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
         // The copy may have been moved since.
@@ -130,7 +136,7 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return Some(format!("producer_byte_rate={quota}"));
     }
     let waited = request <= outage.length() && outage.length() <= request + request / 5;
-    waited.then(|| format!("request.timeout.ms={}", request.as_millis()))
+    waited.then(|| format!("request.timeout.ms={}", request.as_millis())).or_else(throttled)
 }
 
 /// `min.insync.replicas=2`, if readers of a partition waited because it had too few replicas in sync. With acks=1 writes go on then.
@@ -148,6 +154,43 @@ pub(super) fn below_minimum(
         waits_for_all: true,
     };
     awaited.ended_by(plan, steps, wait).filter(|setting| setting.starts_with(awaited.least.0))
+}
+
+/// The throttled rates at which a replica that was running again needed at least half of an outage for what it had missed. Writes wait
+/// for it if too few others are in sync, and also while it was in sync less than `replica.lag.time.max.ms` ago.
+fn throttle(
+    plan: &Plan,
+    run: &RunOutcome,
+    (topic, partition): (&TopicPlan, &TopicPartition),
+    steps: &[Step<'_>],
+    outage: Span,
+) -> Option<String> {
+    if !topic.is_throttled() {
+        return None;
+    }
+    let before = &steps[..steps.partition_point(|step| step.at <= outage.start.after(UNDER_WAY))];
+    let replicas = run.view.partitions.get(partition)?.replicas.keys();
+    let running =
+        replicas.filter(|replica| too_few(&run.view, &[**replica], 1, outage) < outage.length() / 2);
+    let out_since =
+        |replica: &NodeId| before.iter().rev().take_while(|step| !step.isr.contains(replica)).last();
+    let left = running.filter_map(out_since).map(|step| step.at).min()?;
+    let missed = run.history.load_sends().filter(|(_, send)| {
+        send.acknowledged().is_some_and(|(to, _)| to == partition)
+            && (left..outage.start).contains(&send.invoked)
+    });
+    let bytes: u64 = missed.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
+    let rates = &plan.cluster.config.throttle;
+    let sides = [
+        (LEADER_THROTTLED, "leader", rates.leader_rate),
+        (FOLLOWER_THROTTLED, "follower", rates.follower_rate),
+    ];
+    let is_slow = |rate: u64| Duration::from_secs(bytes / rate.max(1)) >= outage.length() / 2;
+    let slow =
+        sides.into_iter().filter(|(list, _, rate)| topic.properties.contains_key(*list) && is_slow(*rate));
+    let slow: Vec<String> =
+        slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
+    (!slow.is_empty()).then(|| slow.join(" with "))
 }
 
 /// Whether a new leader waited for much of the outage for followers that it had in its ISR. They rest after a fetch that came before it

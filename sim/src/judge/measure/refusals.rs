@@ -93,14 +93,18 @@ fn shared_ids(plan: &Plan) -> BTreeMap<String, (String, usize)> {
         .collect()
 }
 
-/// Too few replicas are a matter of `min.insync.replicas`: that is said with them.
+/// Some errors are a matter of a setting of the topic: that is said with them.
 fn explained(plan: &Plan, topic: Option<&tribunal_engine::id::TopicName>, why: &str) -> String {
-    let topic = plan.topics.iter().find(|one| Some(&one.name) == topic);
-    match topic.filter(|_| why.contains("NOT_ENOUGH_REPLICAS")) {
-        Some(topic) => format!(
-            "{why} (min.insync.replicas={} of {} replicas)",
-            topic.config.min_insync_replicas, topic.replication
-        ),
-        None => why.to_owned(),
+    let Some(topic) = plan.topics.iter().find(|one| Some(&one.name) == topic) else { return why.to_owned() };
+    if why.contains("NOT_ENOUGH_REPLICAS") {
+        let (least, replicas) = (topic.config.min_insync_replicas, topic.replication);
+        format!("{why} (min.insync.replicas={least} of {replicas} replicas)")
+    } else if why.contains("INVALID_TIMESTAMP") && topic.config.log.timestamp_before_max_millis < i64::MAX {
+        format!(
+            "{why} (they had waited for longer than message.timestamp.before.max.ms={})",
+            topic.config.log.timestamp_before_max_millis
+        )
+    } else {
+        why.to_owned()
     }
 }

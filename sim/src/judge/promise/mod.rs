@@ -14,7 +14,7 @@
 //! | | acks=all, as many replicas as `min.insync.replicas` lost their unsynced bytes with their machines' power | allowed: `min.insync.replicas` if that is 1, else the flush settings (broken with `flush.messages=1`); if a flush had failed or lied there before, that fault of the disk |
 //! | | acks=all, fewer replicas did, even the only one in sync | broken: those that left the ISR are eligible to lead (KIP-966) |
 //! | | acks=all, as many replicas as `min.insync.replicas` stopped uncleanly (by a crash of the process alone, too) before one was back in sync, and the last known leader, elected then, had lost its copy with the power | allowed: the flush settings (KIP-966) |
-//! | | acks=all, the same with copies that were cut because bits had rotted | allowed: `disk-corrupt` |
+//! | | acks=all, the same with copies that were cut because bits had rotted, also after a clean stop | allowed: `disk-corrupt` |
 //! | | any acks, the offset of its batch rotted on a leader's disk, or that of an earlier one to a later place | allowed: `disk-corrupt`, also where readers skip it or disagree |
 //! | | acks=all, a full, slow, stalled or unreadable disk | broken: an error is told before anything is acknowledged |
 //! | | acks=all otherwise | broken |
@@ -82,8 +82,8 @@
 //! | | a node is missed that cannot start, because rot, or flushes that lied or failed, have spoiled the files of its controller | allowed: that fault of the disk |
 //! | | most controllers lost their disks | allowed: `controllers` |
 //! | | a broker cannot register again, because controllers depose every idle leader | allowed: `controller.quorum.fetch.timeout.ms` |
-//! | | brokers are fenced between two heartbeats | allowed: `broker.session.timeout.ms`, also where groups stand still or rebalance without end |
-//! | | writes have heaped up and still get through | undecided: raise `settle` |
+//! | | brokers are fenced between two heartbeats | allowed: `broker.session.timeout.ms`, also where groups stand still, rebalance without end, or transactions stay open |
+//! | | writes have heaped up and still get through, or did until the probe began | undecided: raise `settle` |
 //! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
 //! | | otherwise | broken: all other faults are healed by then |

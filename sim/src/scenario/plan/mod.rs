@@ -12,6 +12,7 @@ mod tight_limits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
 use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::variant::ProtocolVariant;
@@ -246,6 +247,13 @@ pub struct TopicPlan {
     pub properties: Properties,
     /// The settings in force: its own over the cluster's.
     pub config: TopicConfig,
+}
+
+impl TopicPlan {
+    /// Whether some of its replicas are copied only at the brokers' throttled rate while they are out of sync.
+    pub(crate) fn is_throttled(&self) -> bool {
+        [LEADER_THROTTLED, FOLLOWER_THROTTLED].iter().any(|name| self.properties.contains_key(*name))
+    }
 }
 
 /// One Kafka setting in force.
