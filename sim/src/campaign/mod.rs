@@ -15,6 +15,7 @@ mod advice;
 mod ended;
 mod pool;
 mod shard;
+pub(crate) mod shrink;
 mod totals;
 pub mod verdict;
 

@@ -15,7 +15,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::ended::{Claim, claim};
 use super::{CampaignOptions, End, Ended, Progress, Rank, Runner, Totals};
-use crate::judge::{exhibit, promise, summary};
+use crate::judge::{exhibit, summary};
 use crate::run::Interrupted;
 use crate::scenario::Scenario;
 
@@ -76,11 +76,8 @@ impl Shared<'_> {
         while !self.stop.load(Ordering::Relaxed) {
             let next = self.next.fetch_add(1, Ordering::Relaxed);
             let Some(run) = self.runs.get(next).copied() else { return };
-            let end = match catch_unwind(AssertUnwindSafe(|| self.run_one(run))) {
-                Ok(end) => end,
-                Err(panic) if panic.is::<Interrupted>() => return,
-                Err(panic) => End::Failed(text_of(&*panic)),
-            };
+            let Some(end) = unless_it_panics(|| self.run_one(run)) else { return };
+            let end = end.unwrap_or_else(End::Failed);
             let judged = match &end {
                 End::Judged { summary, .. } => Some((summary.rank, summary.simulated_ns)),
                 End::Failed(_) => None,
@@ -104,9 +101,7 @@ impl Shared<'_> {
         let plan = &self.scenario.variants[self.options.variants[slot]];
         let seed = self.seeds[place];
         let outcome = (self.runner)(plan, seed);
-        let measured = crate::judge::measure::measure(plan, &outcome);
-        let judgements = promise::judge_all(plan, &outcome);
-        let summary = summary::summarise(self.scenario, plan, &outcome, &measured, &judgements);
+        let (measured, judgements, summary) = summary::judge(self.scenario, plan, &outcome);
         let claim = claim(place, &summary);
         let wanted = lock(&self.shown[slot]).is_none_or(|shown| claim < shown);
         let exhibit = wanted.then(|| {
@@ -145,6 +140,32 @@ pub(super) fn each<T: Send>(
         run();
     });
     results.into_iter().map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
+}
+
+/// The first of `count` jobs that gives something, and its number: the same with any number of threads. Nothing if there is none, or
+/// if the stop flag was raised.
+pub(super) fn first<T: Send>(
+    jobs: usize,
+    count: usize,
+    stop: &AtomicBool,
+    work: &(dyn Fn(usize) -> Option<T> + Sync),
+) -> Option<(usize, T)> {
+    let earliest = AtomicUsize::new(count);
+    let unless_one_came_before = |job: usize| {
+        let given = (job < earliest.load(Ordering::Relaxed)).then(|| work(job))??;
+        earliest.fetch_min(job, Ordering::Relaxed);
+        Some((job, given))
+    };
+    each(jobs, count, stop, &unless_one_came_before)?.into_iter().flatten().next()
+}
+
+/// What a run gives, or what it panicked with; nothing if it was interrupted.
+pub(super) fn unless_it_panics<T>(run: impl FnOnce() -> T) -> Option<Result<T, String>> {
+    match catch_unwind(AssertUnwindSafe(run)) {
+        Ok(given) => Some(Ok(given)),
+        Err(panic) if panic.is::<Interrupted>() => None,
+        Err(panic) => Some(Err(text_of(&*panic))),
+    }
 }
 
 fn text_of(panic: &(dyn Any + Send)) -> String {

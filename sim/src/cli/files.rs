@@ -1,7 +1,7 @@
 //! The files of a run.
 
 use std::fs;
-use std::io;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use tribunal_reports::artifact::RunArtifact;
@@ -65,6 +65,23 @@ pub(super) fn write(folder: &Path, artifact: &RunArtifact, junit: &str) -> io::R
 /// Writes one file.
 pub(super) fn put(path: &Path, text: &str) -> io::Result<()> {
     fs::write(path, text).map_err(|error| named(path, &error))
+}
+
+/// Sees whether [`put_new`] can write there: not after an hour of runs.
+pub(super) fn check_new(path: &Path) -> io::Result<()> {
+    put_new(path, "")?;
+    fs::remove_file(path).map_err(|error| named(path, &error))
+}
+
+/// Writes one file, and replaces none.
+pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
+    let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => {
+            io::Error::other(format!("{} is there already; choose another name", path.display()))
+        }
+        _ => named(path, &error),
+    })
 }
 
 /// An error that names its file.

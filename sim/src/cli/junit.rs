@@ -2,19 +2,26 @@
 //!
 //! Cases of guarantees never fail by themselves: whether a broken one is a failure is what expectations say, and a
 //! promise nobody spoke of has an expectation of its own. No times: they would be virtual.
+//!
+//! A document is green only if the exit code is 0. If no expectation explains another code, a case with an error does.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_reports::artifact::{Expectation, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact};
 
+use crate::campaign::verdict::Exit;
 use crate::report;
 
-/// The suites of one campaign.
-pub(super) fn suites(artifact: &RunArtifact) -> Vec<TestSuite> {
+/// The suites of one campaign. `replayed` is the file from which its cases can be run again, if there is one.
+pub(super) fn suites(artifact: &RunArtifact, exit: Exit, replayed: Option<&str>) -> Vec<TestSuite> {
     let file = &artifact.scenario.file;
     let mut suites = Vec::new();
     let mut expectations = TestSuite::new(format!("{file}: expectations"));
     for expectation in &artifact.expectations {
-        expectations.add_test_case(of_expectation(artifact, expectation));
+        expectations.add_test_case(of_expectation(artifact, expectation, replayed));
+    }
+    let is_told = exit == Exit::NotMet || exit == Exit::Inconclusive && expectations.errors > 0;
+    if exit != Exit::Met && !is_told {
+        expectations.add_test_case(without_verdict(exit));
     }
     suites.push(expectations);
     for variant in &artifact.variants {
@@ -28,6 +35,19 @@ pub(super) fn suites(artifact: &RunArtifact) -> Vec<TestSuite> {
     suites
 }
 
+/// The suite of a scenario that did not run.
+pub(super) fn not_run(file: &str, exit: Exit) -> TestSuite {
+    let mut suite = TestSuite::new(format!("{file}: expectations"));
+    suite.add_test_case(without_verdict(exit));
+    suite
+}
+
+fn without_verdict(exit: Exit) -> TestCase {
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+    status.set_message(format!("exit {}: {}", exit.code(), exit.meaning()));
+    TestCase::new("the scenario runs to a verdict", status)
+}
+
 /// The document of all suites.
 pub(super) fn document(suites: Vec<TestSuite>) -> String {
     let mut report = Report::new("tribunal");
@@ -35,18 +55,22 @@ pub(super) fn document(suites: Vec<TestSuite>) -> String {
     report.to_string().unwrap_or_else(|error| format!("<!-- {error} -->\n"))
 }
 
-fn of_expectation(artifact: &RunArtifact, expectation: &Expectation) -> TestCase {
+fn of_expectation(artifact: &RunArtifact, expectation: &Expectation, replayed: Option<&str>) -> TestCase {
     let failed = |kind| {
         let mut status = TestCaseStatus::non_success(kind);
         status.set_message(&expectation.sentence);
-        let place = format!("{}:{}", artifact.scenario.file, expectation.line);
+        let mut lines = vec![expectation.sentence.clone()];
+        // A promise of which the scenario does not speak has no line.
+        lines.extend(
+            (expectation.line > 0)
+                .then(|| format!("expected at {}:{}", artifact.scenario.file, expectation.line)),
+        );
         let own = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
         // What is undecided has no run of its own.
-        let again = own
-            .or_else(|| report::leading_case(artifact))
-            .map(|(label, seed)| report::replay_command("report.html", &label, seed))
-            .unwrap_or_default();
-        status.set_description(format!("{}\nexpected at {place}\nreplay: {again}", expectation.sentence));
+        if let Some((file, (label, seed))) = replayed.zip(own.or_else(|| report::leading_case(artifact))) {
+            lines.push(format!("replay: {}", report::replay_command(file, &label, seed)));
+        }
+        status.set_description(lines.join("\n"));
         status
     };
     let status = match expectation.status {

@@ -4,11 +4,11 @@
 
 use std::fs;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::outcome::{self, Output};
+use super::outcome::{self, Output, Places};
 use super::shard_file::{Reader, shard_of};
 use super::{Streams, files};
 use crate::campaign::verdict::Exit;
@@ -26,7 +26,8 @@ Examples:
   tribunal merge from-machine-1 from-machine-2 --out report
 
 The result is the same, byte for byte, as that of one `tribunal run` with all seeds: report, files, text and exit code. If
-something went wrong, some seeds run again here with other settings, as `tribunal run` does, unless --no-advice is given.")]
+something went wrong, some seeds run again here with other settings, as `tribunal run` does, unless --no-advice is given. With
+--no-report, commands that repeat a case name the file of a shard if the scenario is not on this machine.")]
 pub(super) struct Arguments {
     /// Folders with the files that `tribunal run --shard` wrote
     #[arg(required = true, value_name = "DIR")]
@@ -87,8 +88,12 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let stop = outcome::stop_on_interrupt();
     output.check(output.out.as_deref())?;
     let mut suites = Vec::new();
-    let folder = output.out.clone();
-    let exit = outcome::judge(output, folder, &loaded, gathered.campaign(), &stop, &mut suites, streams)?;
+    // This machine may have another file of that name, or none.
+    let is_here = first.scenario != "-"
+        && scenario::find(Path::new(&first.scenario)).is_ok_and(|(here, _)| here.source == first.source);
+    let file = if is_here { first.scenario.clone() } else { first_path.display().to_string() };
+    let places = Places { folder: output.out.clone(), scenario: Some(file) };
+    let exit = outcome::judge(output, places, &loaded, gathered.campaign(), &stop, &mut suites, streams)?;
     outcome::conclude(output, exit, &stop, suites)
 }
 

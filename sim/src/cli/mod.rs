@@ -4,6 +4,7 @@
 //! to stderr. Files are only written under `--out`. The exit codes are those of [`Exit`]. Commands write to the
 //! streams they are given, so that they can be tested; this file opens the real ones.
 
+mod case;
 mod check;
 mod compare;
 mod cost;
@@ -26,6 +27,7 @@ mod select;
 mod serve;
 mod shard;
 mod shard_file;
+mod shrink;
 mod style;
 mod text;
 mod words;
@@ -97,6 +99,8 @@ enum Command {
     Check(check::Arguments),
     /// Run one case again, from a report or a scenario
     Replay(replay::Arguments),
+    /// Make a case that fails smaller, until only what it needs is left
+    Shrink(shrink::Arguments),
     /// Say what is different between two runs
     Compare(compare::Arguments),
     /// Prove that runs are deterministic, or name the first event that differs
@@ -140,7 +144,7 @@ pub fn main() -> ExitCode {
         Ok(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => Exit::Met,
         Ok(Err(error)) => {
             // If stderr is gone, too, there is nobody to tell.
-            let _ = writeln!(io::stderr(), "tribunal: {error}");
+            let _ = writeln!(streams.err, "tribunal: {error}");
             Exit::Usage
         }
         Err(_) => {
@@ -160,6 +164,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::New(arguments) => new::new(&arguments, streams),
         Command::Check(arguments) => check::execute(&arguments, streams),
         Command::Replay(arguments) => replay::execute(&arguments, streams),
+        Command::Shrink(arguments) => shrink::execute(&arguments, streams),
         Command::Compare(arguments) => compare::execute(&arguments, streams),
         Command::Doctor(arguments) => doctor::execute(&arguments, streams),
         Command::Serve(arguments) => serve::execute(&arguments, streams),

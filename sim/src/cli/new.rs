@@ -75,18 +75,7 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
         Ok(text) => text,
         Err(problem) => return super::refuse(streams, &problem),
     };
-    match fs::File::create_new(&path) {
-        Ok(mut file) => {
-            io::Write::write_all(&mut file, text.as_bytes()).map_err(|error| files::named(&path, &error))?;
-        }
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-            return super::refuse(
-                streams,
-                &format!("{} is there already; choose another name", path.display()),
-            );
-        }
-        Err(error) => return Err(files::named(&path, &error)),
-    }
+    files::put_new(&path, &text)?;
     let file = crate::report::quoted(&path.to_string_lossy());
     writeln!(
         streams.out,

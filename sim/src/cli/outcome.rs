@@ -8,15 +8,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, ValueEnum};
-use tribunal_reports::artifact::{Advice, RunArtifact};
+use tribunal_reports::artifact::Advice;
 use tribunal_reports::format;
 
-use super::progress::Advising;
+use super::progress::Trying;
 use super::{Loaded, Streams, files, junit, new, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
 use crate::report;
-use crate::scenario::{Diagnostic, Scenario};
+use crate::scenario::Scenario;
 
 /// What somebody wants to have of a campaign.
 #[derive(Args, Clone, Default, Debug)]
@@ -90,34 +90,66 @@ pub(super) fn stop_on_interrupt() -> Arc<AtomicBool> {
     stop
 }
 
-/// Writes and prints what came of a campaign; its files go to `folder` if somebody said so.
+/// Where the files of a campaign go, and where its scenario is.
+pub(super) struct Places {
+    /// The folder for the report, if somebody named one.
+    pub(super) folder: Option<PathBuf>,
+    /// A file from which a case can be run again if no report is written.
+    pub(super) scenario: Option<String>,
+}
+
+/// Writes and prints what came of a campaign.
 pub(super) fn judge(
     output: &Output,
-    folder: Option<PathBuf>,
+    places: Places,
     (scenario, warnings): &Loaded,
     mut campaign: Campaign,
     stop: &AtomicBool,
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    if !output.no_advice {
-        campaign.advice = advice(scenario, output.jobs(), &campaign, stop, streams.err_style.terminal);
+    let mut is_cut_short = false;
+    if !output.no_advice && !campaign.partial {
+        let advice = advice(scenario, output.jobs(), &campaign, stop, streams.err_style.terminal);
+        // Half of the trials would give other advice than all of them.
+        is_cut_short = stop.load(Ordering::Relaxed);
+        campaign.advice = if is_cut_short { Vec::new() } else { advice };
     }
     let artifact = report::artifact(scenario, warnings, &campaign);
     let exit = verdict::exit(scenario, &campaign, &artifact.expectations);
-    report_failures(scenario, &campaign, streams)?;
-    let junit = junit::suites(&artifact);
+    let exit = if is_cut_short { exit.gravest(Exit::Interrupted) } else { exit };
     let mut report = None;
     if !output.no_report {
-        let folder = folder.unwrap_or_else(|| files::folder_of(&artifact));
-        let written = files::write(&folder, &artifact, &junit::document(junit.clone()))?;
-        report = Some(written.report);
+        let folder = places.folder.unwrap_or_else(|| files::folder_of(&artifact));
+        let beside_it = junit::document(junit::suites(&artifact, exit, Some("report.html")));
+        report = Some(files::write(&folder, &artifact, &beside_it)?.report);
     }
-    suites.extend(junit);
+    let replayed = report.as_ref().map(|report| report.display().to_string()).or(places.scenario);
+    report_failures(scenario, &campaign, replayed.as_deref(), streams)?;
+    suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
     if output.json {
         streams.out.write_all(artifact.to_json().as_bytes())?;
     } else {
-        print(scenario, warnings, &artifact, report.as_deref(), exit, streams)?;
+        let meaning = match exit {
+            Exit::Interrupted if is_cut_short => {
+                Some("interrupted; the verdict is whole, but there is no advice")
+            }
+            // Nobody wrote the expectations of a trial.
+            Exit::Met if scenario.file_name == new::TRIAL => {
+                Some("the cluster did what its settings promise")
+            }
+            _ => None,
+        };
+        let page = text::Page {
+            artifact: &artifact,
+            file: &scenario.file_name,
+            report: report.as_deref(),
+            replayed: replayed.as_deref(),
+            exit,
+            meaning,
+            warnings: warnings.len(),
+        };
+        write!(streams.out, "{}", page.draw(streams.style))?;
     }
     if let Some(report) = report.filter(|_| output.open == Open::Yes) {
         open(&report, streams)?;
@@ -146,7 +178,7 @@ fn advice(
     stop: &AtomicBool,
     terminal: bool,
 ) -> Vec<Advice> {
-    let shown = Advising::new(terminal);
+    let shown = Trying::new("trying what would have prevented it", terminal);
     let runner = crate::run::run_for_campaign;
     let advice = campaign::advise(scenario, campaign, jobs, &runner, &|runs| shown.show(runs), stop);
     shown.finish();
@@ -154,7 +186,12 @@ fn advice(
 }
 
 /// Says which runs a bug of ours ended: of those that say the same the first, and how to see it again.
-fn report_failures(scenario: &Scenario, campaign: &Campaign, streams: &mut Streams<'_>) -> io::Result<()> {
+fn report_failures(
+    scenario: &Scenario,
+    campaign: &Campaign,
+    replayed: Option<&str>,
+    streams: &mut Streams<'_>,
+) -> io::Result<()> {
     let mut alike: BTreeMap<&str, Vec<(usize, u64)>> = BTreeMap::new();
     for (variant, seed, text) in campaign.failures() {
         alike.entry(text).or_default().push((variant, seed));
@@ -171,31 +208,17 @@ fn report_failures(scenario: &Scenario, campaign: &Campaign, streams: &mut Strea
             "tribunal: a bug in tribunal, seed {seed}{}{others}: {text}",
             verdict::with(label)
         )?;
-        let command = report::replay_command(&scenario.file_name, label, *seed);
-        writeln!(streams.err, "          to see it again: {command}")?;
+        if let Some(file) = replayed {
+            writeln!(
+                streams.err,
+                "          to see it again: {}",
+                report::replay_command(file, label, *seed)
+            )?;
+            let shrink = report::command("shrink", file, label, *seed);
+            writeln!(streams.err, "          to make it smaller: {shrink}")?;
+        }
     }
     Ok(())
-}
-
-fn print(
-    scenario: &Scenario,
-    warnings: &[Diagnostic],
-    artifact: &RunArtifact,
-    report: Option<&Path>,
-    exit: Exit,
-    streams: &mut Streams<'_>,
-) -> io::Result<()> {
-    let page = text::Page {
-        artifact,
-        file: &scenario.file_name,
-        report,
-        exit,
-        // Nobody wrote the expectations of a trial.
-        meaning: (scenario.file_name == new::TRIAL && exit == Exit::Met)
-            .then_some("the cluster did what its settings promise"),
-        warnings: warnings.len(),
-    };
-    write!(streams.out, "{}", page.draw(streams.style))
 }
 
 fn open(report: &Path, streams: &mut Streams<'_>) -> io::Result<()> {

@@ -1,5 +1,6 @@
 //! How far a campaign is, on stderr: a bar for a person, a line for each tenth for a log.
 
+use std::fmt::Display;
 use std::io::Write as _;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -63,17 +64,15 @@ impl Shown {
     }
 }
 
-/// Shows that settings are tried, to a person only: nobody knows how many runs it takes.
-pub(super) struct Advising(Option<ProgressBar>);
+/// Shows that something is tried, to a person only: nobody knows how many runs it takes.
+pub(super) struct Trying(Option<ProgressBar>);
 
-impl Advising {
+impl Trying {
     /// Shows nothing until the first run ends.
-    pub(super) fn new(terminal: bool) -> Advising {
-        Advising(terminal.then(|| {
-            let bar = ProgressBar::new_spinner();
-            let style = ProgressStyle::with_template(
-                "  {spinner} trying what would have prevented it: {pos} runs, {elapsed}",
-            );
+    pub(super) fn new(what: &str, terminal: bool) -> Trying {
+        Trying(terminal.then(|| {
+            let bar = ProgressBar::new_spinner().with_prefix(what.to_owned());
+            let style = ProgressStyle::with_template("  {spinner} {prefix}: {pos} runs, {elapsed}{wide_msg}");
             bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
             bar
         }))
@@ -83,6 +82,14 @@ impl Advising {
     pub(super) fn show(&self, runs: usize) {
         if let Some(bar) = &self.0 {
             bar.inc(runs as u64);
+        }
+    }
+
+    /// So many runs have ended in all, and this has come of them.
+    pub(super) fn say(&self, runs: usize, result: &dyn Display) {
+        if let Some(bar) = &self.0 {
+            bar.set_position(runs as u64);
+            bar.set_message(format!("; {result}"));
         }
     }
 

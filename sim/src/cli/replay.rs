@@ -5,7 +5,6 @@
 //! both verdicts.
 
 use std::io::{self, Write as _};
-use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use clap::{Args, ValueEnum};
@@ -13,14 +12,15 @@ use tribunal_engine::event::Event;
 use tribunal_reports::artifact::{Exhibit, RunArtifact};
 use tribunal_reports::{format, headline};
 
-use super::{Streams, files, select, text};
+use super::case::{Opened, Which};
+use super::{Streams, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, CampaignOptions};
 use crate::evidence::view::{Happening, What};
 use crate::report;
 use crate::run::RunOptions;
 use crate::scenario::seeds::SeedSet;
-use crate::scenario::{self, Diagnostic, Scenario};
+use crate::scenario::{Diagnostic, Scenario};
 
 /// The arguments of `tribunal replay`.
 #[derive(Args, Debug)]
@@ -33,15 +33,8 @@ Examples:
 
 From a report, without --variant and --seed: the case it leads with. The answer says whether the run was identical.")]
 pub(super) struct Arguments {
-    /// A report (html), an artifact (json), a scenario (toml) or a name of the library
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
-    /// The variant
-    #[arg(long, value_name = "LABEL")]
-    variant: Option<String>,
-    /// The seed
-    #[arg(long, value_name = "N")]
-    seed: Option<u64>,
+    #[command(flatten)]
+    which: Which,
     /// Print what happens: state changes (short) or every event (full)
     #[arg(long, value_enum, default_value = "off", value_name = "HOW MUCH")]
     log: Log,
@@ -75,15 +68,8 @@ struct Case {
 
 /// Runs the case.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let case = match find(arguments, streams)? {
-        Ok(case) => case,
-        Err(problem) => {
-            if !problem.is_empty() {
-                writeln!(streams.err, "tribunal: {problem}")?;
-            }
-            return Ok(Exit::Usage);
-        }
-    };
+    let Some(opened) = arguments.which.open(streams)? else { return Ok(Exit::Usage) };
+    let case = find(&arguments.which, opened)?;
     let plan = &case.scenario.variants[case.variant];
     let options = CampaignOptions {
         seeds: SeedSet::Range(case.seed, case.seed),
@@ -173,6 +159,7 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
         artifact,
         file: &case.file,
         report: None,
+        replayed: Some(&case.file),
         exit,
         meaning: is_same.then_some("the run is the same as in the report"),
         warnings: case.warnings.len(),
@@ -182,50 +169,35 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
     Ok(exit)
 }
 
-/// The case, or a sentence why there is none (empty if it was said already).
-fn find(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<Case, String>> {
-    let path = &arguments.file;
-    let artifact = files::artifact(path)?;
-    match artifact {
-        None => {
-            let Some((scenario, warnings)) = super::load(path, streams)? else {
-                return Ok(Err(String::new()));
-            };
-            Ok(of_scenario(arguments, scenario, warnings))
-        }
-        Some(Err(error)) => Ok(Err(format!("{}: {error}", path.display()))),
-        Some(Ok(artifact)) => Ok(of_artifact(arguments, &artifact)),
-    }
-}
-
-fn of_scenario(arguments: &Arguments, scenario: Scenario, warnings: Vec<Diagnostic>) -> Result<Case, String> {
-    let variant =
-        select::variant(&scenario, arguments.variant.as_deref()).map_err(|problem| problem.to_string())?;
-    let seed = arguments.seed.or_else(|| scenario.run.seeds.iter().next()).unwrap_or(1);
-    let file = scenario.file_name.clone();
-    Ok(Case { file, scenario, warnings, variant, seed, hash: None, from_report: false, made_by: None })
-}
-
-fn of_artifact(arguments: &Arguments, artifact: &RunArtifact) -> Result<Case, String> {
-    let file = arguments.file.display();
+/// The case that the command line means.
+fn find(which: &Which, opened: Opened) -> io::Result<Case> {
+    let leading = opened.artifact.as_ref().and_then(report::leading_case);
+    let variant = which.variant(&opened, leading.as_ref().map(|(label, _)| label.as_str()))?;
+    let Opened { file, loaded: (scenario, warnings), seeds, artifact } = opened;
+    let Some(artifact) = artifact else {
+        let seed = which.seed.or_else(|| seeds.iter().next()).unwrap_or(1);
+        return Ok(Case {
+            file,
+            scenario,
+            warnings,
+            variant,
+            seed,
+            hash: None,
+            from_report: false,
+            made_by: None,
+        });
+    };
     let made_by = (artifact.run.engine_version != report::ENGINE_VERSION).then(|| {
-        let said = headline(artifact);
+        let said = headline(&artifact);
         (artifact.run.engine_version.clone(), format!("{} {}: {}", said.glyph, said.word, said.sentence))
     });
-    let (scenario, warnings) = scenario::parse(&artifact.scenario.file, &artifact.scenario.source)
-        .map_err(|problems| format!("the scenario in {file} does not load:\n{problems}"))?;
-    let leading = report::leading_case(artifact);
-    let wanted = arguments.variant.clone().or_else(|| leading.map(|(label, _)| label));
-    let wanted = wanted.filter(|label| !label.is_empty());
-    let variant = select::variant(&scenario, wanted.as_deref()).map_err(|problem| problem.to_string())?;
     let label = scenario.variants[variant].label.clone();
-    let shown = exhibit(artifact, &label);
-    let seed = arguments.seed.or_else(|| shown.map(|exhibit| exhibit.seed)).unwrap_or(1);
+    let shown = exhibit(&artifact, &label);
+    let seed = which.seed.or_else(|| shown.map(|exhibit| exhibit.seed)).unwrap_or(1);
     let hash = shown.filter(|exhibit| exhibit.seed == seed).map(|exhibit| exhibit.event_hash.clone());
     let mut failed = artifact.expectations.iter().filter_map(|expectation| expectation.case.as_ref());
     let failed = failed.find(|case| case.variant == label && case.seed == seed);
     let hash = hash.or_else(|| Some(failed?.event_hash.clone())).filter(|_| made_by.is_none());
-    let file = file.to_string();
     Ok(Case { file, scenario, warnings, variant, seed, hash, from_report: true, made_by })
 }
 

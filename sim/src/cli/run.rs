@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use clap::Args;
 
 use super::cost::Cost;
-use super::outcome::{self, Output};
+use super::outcome::{self, Output, Places};
 use super::progress::Shown;
 use super::scheduler::Asked;
-use super::{Loaded, Streams, files, select, shard};
+use super::{Loaded, Streams, files, junit, new, select, shard};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, Campaign, CampaignOptions};
 use crate::scenario::Scenario;
@@ -82,9 +82,14 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         });
         exit = exit.gravest(match super::load(file, streams)? {
             Some(loaded) => judge(how, folder, &loaded, &stop, &mut suites, streams)?,
-            None => Exit::Usage,
+            None => {
+                suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
+                Exit::Usage
+            }
         });
         if stop.load(Ordering::Relaxed) {
+            let others = arguments.files[index + 1..].iter();
+            suites.extend(others.map(|file| junit::not_run(&file.to_string_lossy(), Exit::Interrupted)));
             break;
         }
     }
@@ -129,14 +134,22 @@ fn judge(
     let scenario = &loaded.0;
     let options = match options(how, scenario) {
         Ok(options) => options,
-        Err(problem) => return super::refuse(streams, &problem.to_string()),
+        Err(problem) => {
+            suites.push(junit::not_run(&scenario.file_name, Exit::Usage));
+            return super::refuse(streams, &problem.to_string());
+        }
     };
     how.output.check(folder.as_deref())?;
     if let Some(warning) = Cost::of(scenario, &options).warning() {
         writeln!(streams.err, "tribunal: {warning}")?;
     }
     let campaign = run_campaign(scenario, &options, stop, streams.err_style.terminal);
-    outcome::judge(&how.output, folder, loaded, campaign, stop, suites, streams)
+    // The scenario of a trial is in no file, nor is one from standard input.
+    let places = Places {
+        folder,
+        scenario: Some(scenario.file_name.clone()).filter(|name| name != new::TRIAL && name != "-"),
+    };
+    outcome::judge(&how.output, places, loaded, campaign, stop, suites, streams)
 }
 
 fn options(how: &How, scenario: &Scenario) -> Result<CampaignOptions, select::BadSelection> {

@@ -2,10 +2,11 @@
 //!
 //! The first line says what is run ([`Head`]), each other line is a run that ended. A line is a gzip member of its own and is
 //! written when its run ends, so a process that is killed loses only the runs that are under way. The checksums tell which lines
-//! are whole. Behind the first that is not, nothing is trusted.
+//! are whole. Behind the first that is not, nothing is trusted. A file that was unpacked and packed again has all its lines in one
+//! member, and is read, too.
 
 use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{self, BufRead as _, BufReader, Cursor, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
@@ -87,6 +88,8 @@ pub(super) struct Reader {
     file: BufReader<File>,
     /// Where the lines end that are whole.
     whole: u64,
+    /// The lines of the last member that were not asked for yet.
+    ahead: Cursor<Vec<u8>>,
     /// Whether something follows that is not.
     pub(super) is_damaged: bool,
 }
@@ -107,7 +110,13 @@ impl Reader {
     }
 
     fn of(path: &Path, file: File) -> Reader {
-        Reader { path: path.to_owned(), file: BufReader::new(file), whole: 0, is_damaged: false }
+        Reader {
+            path: path.to_owned(),
+            file: BufReader::new(file),
+            whole: 0,
+            ahead: Cursor::default(),
+            is_damaged: false,
+        }
     }
 
     /// The first line; `None` if it is not whole.
@@ -129,27 +138,40 @@ impl Reader {
         self.line()
     }
 
+    /// The numbers of the runs that stay if the file is cut behind its last member that is whole.
+    fn runs_of_whole_members(&mut self) -> io::Result<Vec<usize>> {
+        let (mut runs, mut of_member) = (Vec::new(), Vec::new());
+        while let Some(ended) = self.run()? {
+            of_member.push(ended.run);
+            if self.ahead.fill_buf()?.is_empty() {
+                runs.append(&mut of_member);
+            }
+        }
+        Ok(runs)
+    }
+
     fn line<T: DeserializeOwned>(&mut self) -> io::Result<Option<T>> {
         let failed = |error: io::Error| named(&self.path, &error);
-        if self.is_damaged || self.file.fill_buf().map_err(failed)?.is_empty() {
-            return Ok(None);
+        if self.ahead.fill_buf()?.is_empty() {
+            if self.is_damaged || self.file.fill_buf().map_err(failed)?.is_empty() {
+                return Ok(None);
+            }
+            let mut text = Vec::new();
+            let damage =
+                [io::ErrorKind::UnexpectedEof, io::ErrorKind::InvalidInput, io::ErrorKind::InvalidData];
+            match GzDecoder::new(&mut self.file).read_to_end(&mut text) {
+                Ok(_) => self.ahead = Cursor::new(text),
+                Err(error) if damage.contains(&error.kind()) => {}
+                Err(error) => return Err(failed(error)),
+            }
         }
         let mut text = Vec::new();
-        let read = GzDecoder::new(&mut self.file).read_to_end(&mut text);
-        let is_damage = |error: &io::Error| {
-            matches!(
-                error.kind(),
-                io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidInput | io::ErrorKind::InvalidData
-            )
-        };
-        let line = match read {
-            Ok(_) => serde_json::from_slice(&text).ok(),
-            Err(error) if is_damage(&error) => None,
-            Err(error) => return Err(failed(error)),
-        };
-        match line {
-            Some(_) => self.whole = self.file.stream_position().map_err(failed)?,
-            None => self.is_damaged = true,
+        self.ahead.read_until(b'\n', &mut text)?;
+        let line = serde_json::from_slice(&text).ok();
+        if line.is_none() {
+            (self.is_damaged, self.ahead) = (true, Cursor::default());
+        } else if self.ahead.fill_buf()?.is_empty() {
+            self.whole = self.file.stream_position().map_err(failed)?;
         }
         Ok(line)
     }
@@ -189,10 +211,15 @@ impl Writer {
                         path.display()
                     )));
                 }
-                while let Some(ended) = reader.run()? {
-                    runs.push(ended.run);
+                if known.shard != head.shard {
+                    return Err(io::Error::other(format!(
+                        "{} has the runs of shard {}; give it its name, {}, or remove it",
+                        path.display(),
+                        known.shard,
+                        name_of(known.shard)
+                    )));
                 }
-                whole = reader.whole;
+                (runs, whole) = (reader.runs_of_whole_members()?, reader.whole);
             }
         }
         file.set_len(whole).map_err(failed)?;
@@ -220,6 +247,8 @@ impl Writer {
     /// Makes sure that everything is on the disk: some file systems say only now that there was no room.
     pub(super) fn finish(self) -> io::Result<PathBuf> {
         self.file.sync_all().map_err(|error| named(&self.path, &error))?;
+        // Writes to a file that somebody has removed succeed, too.
+        std::fs::metadata(&self.path).map_err(|error| named(&self.path, &error))?;
         Ok(self.path)
     }
 }
@@ -281,6 +310,43 @@ mod tests {
         drop(writer);
         assert_eq!(fs::read(&path).expect("written"), bytes);
         fs::remove_dir_all(folder).expect("removed");
+    }
+
+    #[test]
+    fn a_file_that_was_unpacked_and_packed_again_is_the_same() {
+        let (folder, head) = case("packed");
+        let path = written(&folder, &head, &[2, 3]);
+        let mut text = Vec::new();
+        flate2::read::MultiGzDecoder::new(File::open(&path).expect("written"))
+            .read_to_end(&mut text)
+            .expect("gzip");
+        let pack = |text: &[u8]| {
+            let mut packed = GzEncoder::new(Vec::new(), Compression::best());
+            packed.write_all(text).expect("in memory");
+            fs::write(&path, packed.finish().expect("in memory")).expect("written");
+        };
+        let resumed = || {
+            let (mut writer, known) = Writer::open(&folder, &head, true).expect("the same campaign");
+            writer.add(&ended(8)).expect("written");
+            (known, read(&path))
+        };
+        pack(&text);
+        assert_eq!(resumed(), (vec![2, 3], (vec![2, 3, 8], false)));
+        pack(&text[..text.len() - 5]);
+        assert_eq!(resumed(), (vec![], (vec![8], false)), "runs count only if they stay in the file");
+        fs::remove_dir_all(folder).expect("removed");
+    }
+
+    #[test]
+    fn a_file_that_is_another_shards_or_is_gone_is_an_error() {
+        let (folder, head) = case("other");
+        let third = Head { shard: Shard::new(3, 3).expect("a shard"), ..head.clone() };
+        fs::rename(written(&folder, &head, &[2]), folder.join(name_of(third.shard))).expect("renamed");
+        let problem = Writer::open(&folder, &third, true).err().expect("refused").to_string();
+        assert!(problem.contains("has the runs of shard 2/3"), "{problem}");
+        let (writer, _) = Writer::open(&folder, &head, false).expect("a new file");
+        fs::remove_dir_all(folder).expect("removed");
+        assert!(writer.finish().is_err());
     }
 
     #[test]

@@ -25,6 +25,8 @@ pub(super) struct Page<'a> {
     pub(super) file: &'a str,
     /// The page, if one was written.
     pub(super) report: Option<&'a Path>,
+    /// The file from which a case can be run again, if there is one.
+    pub(super) replayed: Option<&'a str>,
     pub(super) exit: Exit,
     /// What the exit code says, if it is not what it usually says.
     pub(super) meaning: Option<&'a str>,
@@ -55,7 +57,10 @@ impl Page<'_> {
         let seeds = match artifact.campaign.seeds.as_slice() {
             [] => "no seed".to_owned(),
             [only] => format!("seed {only}"),
-            [first, .., last] => format!("{} seeds ({first}..{last})", artifact.campaign.seeds.len()),
+            all @ [first, .., last] if all.is_sorted_by(|one, next| one.checked_add(1) == Some(*next)) => {
+                format!("{} seeds ({first}..{last})", all.len())
+            }
+            all => format!("{} seeds", all.len()),
         };
         let variants = format::plural(artifact.variants.len() as u64, "variant");
         let protocol = match artifact.run.protocol_variant.as_str() {
@@ -122,9 +127,9 @@ impl Page<'_> {
                 expectation.text.clone()
             };
             drawn.push_str(&format!("  {}\n", style.faint(&place)));
-            // The leading case has its command at the end.
+            // The first failure has its command at the end.
             let case = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
-            let own = case.filter(|case| Some(case) != report::leading_case(self.artifact).as_ref());
+            let own = case.filter(|case| Some(case) != report::first_failure(self.artifact).as_ref());
             if let Some(command) = own.and_then(|case| self.replay(&case)) {
                 drawn.push_str(&format!("  {command}\n"));
             }
@@ -193,11 +198,9 @@ impl Page<'_> {
         drawn
     }
 
-    /// The command that runs a variant with a seed again. `trial` without a report leaves nothing to replay.
+    /// The command that runs a variant with a seed again.
     fn replay(&self, (label, seed): &(String, u64)) -> Option<String> {
-        let file = self.report.map_or_else(|| self.file.to_owned(), |report| report.display().to_string());
-        (self.report.is_some() || self.file != super::new::TRIAL)
-            .then(|| report::replay_command(&file, label, *seed))
+        self.replayed.map(|file| report::replay_command(file, label, *seed))
     }
 
     /// What to do next; with the answer once more if its first lines have scrolled away.
@@ -206,8 +209,12 @@ impl Page<'_> {
         if let Some(report) = self.report {
             drawn.push_str(&format!("report   {}\n", report.display()));
         }
-        if let Some(command) = report::leading_case(self.artifact).and_then(|case| self.replay(&case)) {
-            drawn.push_str(&format!("replay   {command}\n"));
+        if let Some((file, (label, seed))) = self.replayed.zip(report::first_failure(self.artifact)) {
+            drawn.push_str(&format!("replay   {}\n", report::replay_command(file, &label, seed)));
+            if let Some(what) = report::to_shrink(self.artifact) {
+                let command = report::command("shrink", file, &label, seed);
+                drawn.push_str(&format!("shrink   {command} --of {}\n", report::quoted(what)));
+            }
         }
         if again {
             let headline = headline(self.artifact);

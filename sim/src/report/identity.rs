@@ -1,10 +1,12 @@
 //! Who ran, and how to run it again.
 
 use tribunal_reports::artifact::{ExpectationStatus, RunArtifact};
+use tribunal_reports::first_unmet;
 
 use crate::campaign::Campaign;
 use crate::campaign::verdict::worst;
 use crate::scenario::Scenario;
+use crate::scenario::expect::Claim;
 
 /// Version of this binary and the build it is (`build.rs`), as it stands in every artifact: a replay is only promised for the
 /// same one.
@@ -27,6 +29,28 @@ pub fn run_id(scenario: &Scenario, campaign: &Campaign) -> String {
     let labels: Vec<&str> = labels.collect();
     let hash = fnv(&[&scenario.source, ENGINE_VERSION, &seeds.join(","), &labels.join(";")]);
     format!("{:08x}", (hash >> 32) ^ (hash & 0xffff_ffff))
+}
+
+/// The run that shows the first expectation that is not met; without one the [`leading_case`].
+pub(crate) fn first_failure(artifact: &RunArtifact) -> Option<(String, u64)> {
+    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.clone());
+    failed.map(|case| (case.variant, case.seed)).or_else(|| leading_case(artifact))
+}
+
+/// What `tribunal shrink --of` is to be given for the [`first_failure`]; `None` if it fails because something does not happen, or if it is
+/// about a measure and has no faults to take away.
+pub(crate) fn to_shrink(artifact: &RunArtifact) -> Option<&str> {
+    let (expectation, violated) = first_unmet(artifact)?;
+    match Claim::parse(&expectation.text) {
+        Ok(Claim::Condition(_)) => {
+            let has_faults =
+                artifact.scenario.marks.iter().any(|mark| mark.what.starts_with("fault ") && mark.fired > 0);
+            has_faults.then_some(&expectation.text)
+        }
+        Ok(Claim::Breaks { .. } | Claim::MayBreak(_) | Claim::Happens(_)) => None,
+        // What a promise expects of which the scenario does not speak is no text of the format.
+        Ok(Claim::Holds(_)) | Err(_) => violated.map(|(_, verdict)| verdict.guarantee.as_str()),
+    }
 }
 
 /// The case a report leads with: that of the first expectation that is not met, if it is about some variants; otherwise of the

@@ -16,7 +16,9 @@ use tribunal_reports::artifact::{
 
 pub use guarantee::how_checked;
 pub use identity::{ENGINE_VERSION, leading_case, run_id};
+pub(crate) use identity::{first_failure, to_shrink};
 
+pub(crate) use crate::judge::exhibit::command;
 pub use crate::judge::exhibit::{exhibit, hash_text, quoted, replay_command};
 
 use crate::campaign::verdict;

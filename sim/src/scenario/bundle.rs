@@ -83,6 +83,11 @@ impl Bundle {
         bundle
     }
 
+    /// The text of a scenario with the files that it carries, and no others.
+    pub(crate) fn carried_by(text: &str) -> Bundle {
+        Bundle::read(text, &|_| Err("it is not part of this text".to_owned()))
+    }
+
     fn add(&mut self, name: String, read: &dyn Fn(&str) -> Result<String, String>) {
         let found = if self.files.len() >= FILES_MAX {
             Err(format!("a scenario has at most {FILES_MAX} files"))

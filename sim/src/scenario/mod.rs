@@ -16,6 +16,7 @@ pub mod codes;
 pub mod diagnostic;
 pub mod disk_fault;
 pub mod distribution;
+pub(crate) mod draft;
 pub mod expect;
 pub mod expr;
 mod file;
@@ -64,7 +65,7 @@ pub fn parse(file_name: &str, text: &str) -> Result<(Scenario, Vec<Diagnostic>),
     if text.len() > FILE_MAX {
         return Err(unreadable(file_name, "", 0, "it is larger than 256 KiB"));
     }
-    parse_with(file_name, text, &|_| Err("it is not part of this text".to_owned()))
+    parse_bundle(file_name, &Bundle::carried_by(text))
 }
 
 /// The same, with what `read` finds under the names that the text has.
@@ -94,7 +95,7 @@ fn parse_bundle(file_name: &str, bundle: &Bundle) -> Result<(Scenario, Vec<Diagn
 /// The scenario of a text that is right, consumer groups among what may be in it.
 #[cfg(test)]
 pub(crate) fn planned(text: &str) -> Scenario {
-    let bundle = Bundle::read(text, &|_| Err("it is not part of this text".to_owned()));
+    let bundle = Bundle::carried_by(text);
     let mut sink = Sink::of(&bundle);
     let root = include::merged(&bundle, &mut sink);
     let scenario = validate::scenario(&mut sink, &root, "planned.toml", &bundle.text);

@@ -27,6 +27,7 @@ use crate::scenario::{Plan, Scenario};
 
 pub use groups::figures as group_figures;
 pub use percentiles::percentiles;
+pub(crate) use replay::command;
 pub use replay::{hash_text, quoted, replay_command};
 
 /// Windows the charts over time divide a run into.

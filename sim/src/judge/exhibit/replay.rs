@@ -9,8 +9,13 @@ pub fn hash_text(hash: u64) -> String {
 /// The command that runs one case again.
 #[must_use]
 pub fn replay_command(file: &str, label: &str, seed: u64) -> String {
+    command("replay", file, label, seed)
+}
+
+/// A command that takes one case.
+pub(crate) fn command(name: &str, file: &str, label: &str, seed: u64) -> String {
     let variant = if label.is_empty() { String::new() } else { format!(" --variant {}", quoted(label)) };
-    format!("tribunal replay {}{variant} --seed {seed}", quoted(file))
+    format!("tribunal {name} {}{variant} --seed {seed}", quoted(file))
 }
 
 /// A word for a shell: in quotes if it has to be.

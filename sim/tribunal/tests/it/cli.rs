@@ -358,3 +358,17 @@ fn junit_has_a_case_for_each_expectation_and_guarantee() {
     assert!(document.contains("name=\"rto(nap) &lt; 1ms\"") && document.contains("<failure"), "{document}");
     assert!(document.contains("name=\"changed.toml [acks=1]\""), "{document}");
 }
+
+#[test]
+fn junit_is_green_only_if_the_exit_code_is_zero() {
+    let junit = |scenario: &Path| {
+        let file = scenario.with_file_name("junit.xml");
+        let output =
+            tribunal(&["run", shown(scenario), "--no-report", "--seed", "1", "--junit", shown(&file)]);
+        (code(&output), fs::read_to_string(file).expect("written"))
+    };
+    let (exit, wrong) = junit(&changed("junit-wrong", "brokers = 3", "brokers = 0"));
+    assert!(exit == 2 && wrong.contains("<error message=\"exit 2"), "{wrong}");
+    let (exit, silent) = junit(&changed("junit-silent", "at = \"1s\"", "when = \"acked > 9000\""));
+    assert!(exit == 4 && silent.contains("<error message=\"exit 4"), "{silent}");
+}

@@ -2,8 +2,10 @@
 
 mod anywhere;
 mod cli;
+mod command;
 mod examples;
 mod explanations;
 mod manual;
 mod serve;
 mod shards;
+mod shrink;

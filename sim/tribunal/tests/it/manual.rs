@@ -127,6 +127,11 @@ fn read_the_report() {
 }
 
 #[test]
+fn shrink() {
+    run("shrink.md");
+}
+
+#[test]
 fn ci() {
     run("ci.md");
 }

@@ -1,41 +1,10 @@
 //! A campaign in shares: what `merge` makes of them is what one run gives, to the last byte.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Command;
 
-/// An empty folder in which one test works.
-fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("shards").join(name);
-    if folder.exists() {
-        fs::remove_dir_all(&folder).expect("an old folder goes");
-    }
-    fs::create_dir_all(&folder).expect("a folder");
-    folder
-}
-
-fn tribunal(folder: &Path, command: &str) -> Output {
-    let arguments = command.split_whitespace();
-    let mut tribunal = Command::new(env!("CARGO_BIN_EXE_tribunal"));
-    tribunal.args(arguments).current_dir(folder).env_remove("COLUMNS").output().expect("the binary runs")
-}
-
-/// Runs a command that ends with 0.
-fn done(folder: &Path, command: &str) -> String {
-    let output = tribunal(folder, command);
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert_eq!(output.status.code(), Some(0), "{command}\n{out}{err}");
-    out.into_owned()
-}
-
-/// Runs a command that refuses its work, and gives its one line.
-fn refused(folder: &Path, command: &str) -> String {
-    let output = tribunal(folder, command);
-    let problem = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0), "{command}\n{problem}");
-    assert_eq!(problem.lines().count(), 1, "{problem}");
-    problem
-}
+use crate::command::{done, folder, refused, tribunal};
 
 const FILES: [&str; 4] = ["out/report.html", "out/run.json", "out/junit.xml", "more.xml"];
 
@@ -126,4 +95,33 @@ fn the_job_of_the_manual_runs_every_shard() {
     }
     done(&folder, "merge shards --out report --no-advice");
     assert!(folder.join("report/report.html").is_file());
+}
+
+/// Writes with acks=1 are lost in seed 1, and the scenario expects none.
+fn failing(folder: &Path) {
+    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    let text = text.replace("expect = [", "expect = [{ that = \"holds no-acked-record-lost\" },");
+    fs::write(folder.join("failing.toml"), text).expect("written");
+}
+
+#[test]
+fn the_command_that_repeats_a_failure_works_where_only_the_shards_are() {
+    let folder = folder("only-shards");
+    failing(&folder);
+    done(&folder, "run failing.toml --variant acks=1 --seed 1 --shard 1/1 --out shards");
+    let again = || {
+        let merged = tribunal(&folder, "merge shards --no-report --no-advice --junit junit.xml");
+        let text = String::from_utf8_lossy(&merged.stdout).into_owned();
+        let command =
+            text.lines().find_map(|line| line.strip_prefix("replay   tribunal ")).expect("a command");
+        assert!(
+            fs::read_to_string(folder.join("junit.xml")).expect("written").contains(command),
+            "{command}"
+        );
+        assert_eq!(tribunal(&folder, command).status.code(), Some(1), "{command}");
+        command.to_owned()
+    };
+    assert_eq!(again(), "replay failing.toml --variant acks=1 --seed 1");
+    fs::write(folder.join("failing.toml"), "format = 1").expect("written");
+    assert_eq!(again(), "replay shards/shard-1-of-1.jsonl.gz --variant acks=1 --seed 1");
 }

@@ -1,0 +1,117 @@
+//! What goes wrong in a run, so that it can be looked for in another.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use crate::campaign::RunSummary;
+use crate::judge::promise::Verdict;
+use crate::scenario::expect::{Claim, Seeds};
+use crate::scenario::{Guarantee, Plan, Scenario};
+
+/// The name of a run that a bug of ours ends.
+pub(crate) const PANIC: &str = "panic";
+
+/// One thing that goes wrong.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Symptom {
+    pub(super) kind: Kind,
+    /// Whether the scenario fails because of it.
+    pub(crate) is_unexpected: bool,
+}
+
+/// What it is.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    /// A bug of ours ends the run with this message. It has no numbers: they differ from run to run.
+    Panic(String),
+    /// A promise is broken.
+    Broken(Guarantee),
+    /// A guarantee is violated, and settings allow it.
+    Allowed {
+        guarantee: Guarantee,
+        /// As in `acks=1`. No other setting may be the reason instead.
+        settings: BTreeSet<String>,
+    },
+    /// An expectation that is a condition is false.
+    False(String),
+}
+
+impl Symptom {
+    pub(super) fn of_panic(message: &str) -> Symptom {
+        let words: Vec<&str> =
+            message.split(|c: char| c.is_ascii_digit()).filter(|it| !it.is_empty()).collect();
+        Symptom { kind: Kind::Panic(words.join("N")), is_unexpected: true }
+    }
+
+    /// All that a run has, the gravest first: what the scenario does not expect, and of that broken promises.
+    pub(super) fn all_of(scenario: &Scenario, plan: &Plan, run: &RunSummary) -> Vec<Symptom> {
+        let violated = run.judged.iter().filter_map(|judged| {
+            let guarantee = judged.guarantee;
+            let claims = plan.expectations.iter().map(|index| &scenario.expectations[*index].claim);
+            let claims: Vec<&Claim> = claims.filter(|claim| claim.guarantee() == Some(guarantee)).collect();
+            let should_hold = claims.contains(&&Claim::Holds(guarantee));
+            match &judged.verdict {
+                Verdict::Broken => Some(Symptom {
+                    kind: Kind::Broken(guarantee),
+                    is_unexpected: should_hold || claims.is_empty(),
+                }),
+                Verdict::Allowed { setting, .. } => {
+                    let settings = setting.split(", ").map(str::to_owned).collect();
+                    Some(Symptom { kind: Kind::Allowed { guarantee, settings }, is_unexpected: should_hold })
+                }
+                Verdict::Held | Verdict::Undecided { .. } | Verdict::NotTested { .. } => None,
+            }
+        });
+        let unmet = run.answers.iter().filter(|answer| answer.holds == Some(false));
+        let unmet = unmet.map(|answer| &scenario.expectations[answer.expectation]);
+        let unmet = unmet.filter(|it| matches!(it.claim, Claim::Condition(_)));
+        let unmet = unmet.map(|it| Symptom { kind: Kind::False(it.text.clone()), is_unexpected: true });
+        let mut all: Vec<Symptom> = violated.chain(unmet).collect();
+        all.sort_by_key(|it| (!it.is_unexpected, !matches!(it.kind, Kind::Broken(_))));
+        all
+    }
+
+    /// Whether what another run has is this again.
+    pub(super) fn is(&self, other: &Symptom) -> bool {
+        match (&self.kind, &other.kind) {
+            (Kind::Allowed { guarantee, settings }, Kind::Allowed { guarantee: its, settings: reasons }) => {
+                guarantee == its && reasons.is_subset(settings)
+            }
+            (own, its) => own == its,
+        }
+    }
+
+    /// What people choose it by: the name of the guarantee, or the text of the expectation.
+    pub(crate) fn name(&self) -> &str {
+        match &self.kind {
+            Kind::Panic(_) => PANIC,
+            Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => guarantee.name(),
+            Kind::False(text) => text,
+        }
+    }
+
+    /// What the smaller scenario expects. So it fails if this was a failure, and passes if this was a lesson.
+    pub(super) fn expectation(&self) -> Option<String> {
+        let guarantee = match &self.kind {
+            Kind::Panic(_) => return None,
+            Kind::False(text) => return Some(text.clone()),
+            Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => *guarantee,
+        };
+        let lesson = Claim::Breaks { guarantee, seeds: Seeds::Some };
+        Some(if self.is_unexpected { Claim::Holds(guarantee) } else { lesson }.to_string())
+    }
+}
+
+impl fmt::Display for Symptom {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.kind {
+            Kind::Panic(message) => write!(formatter, "a bug in tribunal ends the run ({message})"),
+            Kind::Broken(guarantee) => write!(formatter, "{guarantee} is promised and breaks"),
+            Kind::Allowed { guarantee, settings } => {
+                let settings: Vec<&str> = settings.iter().map(String::as_str).collect();
+                write!(formatter, "{guarantee} does not hold (allowed by {})", settings.join(", "))
+            }
+            Kind::False(text) => write!(formatter, "`{text}` is not met"),
+        }
+    }
+}
