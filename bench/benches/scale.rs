@@ -1,6 +1,6 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
-//! records a second; and as more and more records are lost (`losses.toml`). A run is timed whole: boot, load, final read, checkers,
-//! verdicts and figures. Prints a table and draws the cost of an event.
+//! records a second; and as a run gets longer, with more power losses, restarts of clients or deleted segments. A run is timed whole:
+//! boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
 
 #![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
 
@@ -16,6 +16,7 @@ use tribunal_bench::table;
 use tribunal_sim::judge::{self, promise::Verdict};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
+use tribunal_sim::scenario::plan::Action;
 use tribunal_sim::scenario::units::Rate;
 
 /// Of so many runs the median counts.
@@ -27,7 +28,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 4] = [
+const AXES: [Axis; 6] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -53,12 +54,26 @@ const AXES: [Axis; 4] = [
     Axis {
         name: "power losses",
         sizes: &[2, 8, 32, 128],
-        grow: |plan, size| {
-            *plan = steady::plan_of("losses.toml");
-            plan.run.duration = Duration::from_secs(30) * size.into();
-        },
+        grow: |plan, size| *plan = lasting("losses.toml", Duration::from_secs(30) * size.into()),
+    },
+    Axis {
+        name: "client restarts",
+        sizes: &[64, 256, 1_024, 4_096],
+        grow: |plan, size| *plan = lasting("restarts.toml", Duration::from_secs(size.into())),
+    },
+    Axis {
+        name: "deleted segments",
+        sizes: &[64, 256, 1_024, 4_096],
+        grow: |plan, size| *plan = lasting("deletions.toml", Duration::from_secs(size.into())),
     },
 ];
+
+/// The plan of a scenario of `bench/`, with a load of this length.
+fn lasting(file: &str, duration: Duration) -> Plan {
+    let mut plan = steady::plan_of(file);
+    plan.run.duration = duration;
+    plan
+}
 
 struct Point {
     size: u16,
@@ -78,8 +93,9 @@ fn measure(axis: &Axis, size: u16) -> Point {
     let seconds = start.elapsed().as_secs_f64();
     let acknowledged = outcome.history.load_sends().filter(|(_, send)| send.acknowledged().is_some()).count();
     let is_quiet = outcome.findings.iter().all(|finding| finding.violations.is_empty());
-    let is_sound =
-        is_quiet == plan.faults.is_empty() && judgements.iter().all(|one| one.verdict != Verdict::Broken);
+    let loses_power =
+        plan.faults.iter().flat_map(|fault| &fault.strikes).any(|it| it.action == Action::PowerLoss);
+    let is_sound = is_quiet != loses_power && judgements.iter().all(|one| one.verdict != Verdict::Broken);
     assert!(acknowledged > 2_000 && is_sound, "{size} {}: {acknowledged} records acknowledged", axis.name);
     let (events, speed) = (outcome.event_count, plan.run.duration.as_secs_f64() / seconds);
     Point { size, events, speed, micros_per_event: seconds * 1e6 / events as f64 }
@@ -93,10 +109,10 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (1440, 320)).into_drawing_area();
+    let picture = SVGBackend::new(file, (1200, 640)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
-    for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((1, AXES.len()))) {
+    for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {
         let sizes = f64::from(axis.sizes[0])..f64::from(axis.sizes[axis.sizes.len() - 1]);
         let mut chart = ChartBuilder::on(&area)
             .margin(20)

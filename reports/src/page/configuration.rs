@@ -3,6 +3,7 @@
 use super::parts::{self, words};
 use crate::artifact::{RunArtifact, Setting, Warning};
 use maud::{Markup, html};
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 /// Both tables, and the settings as a properties text.
@@ -32,11 +33,12 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
 }
 
 fn table(caption: &str, settings: &[&Setting], artifact: &RunArtifact) -> Markup {
+    let mut named = BTreeSet::new();
     let body = html! {
         tbody {
-            @for (index, setting) in settings.iter().enumerate() {
+            @for setting in settings {
                 // Advice stands beside the first row of its setting, not beside each variant.
-                @let first = settings[..index].iter().all(|earlier| earlier.name != setting.name);
+                @let first = named.insert(&setting.name);
                 (row(setting, if first { &artifact.warnings } else { &[] }))
             }
         }

@@ -1,5 +1,7 @@
 //! Settings with their origins, and the loader's advice.
 
+use std::collections::BTreeMap;
+
 use tribunal_reports::artifact::{Setting as Shown, Warning};
 
 use super::file_of;
@@ -14,11 +16,15 @@ pub(super) fn settings(scenario: &Scenario, campaign: &Campaign) -> Vec<Shown> {
     let file = file_of(scenario);
     let place = (file.as_str(), scenario.source.as_str());
     let mut shown = Vec::new();
+    let by_name = plans.iter().map(|plan| {
+        let named = plan.settings.iter().map(|setting| ((&setting.table, setting.name), setting));
+        (&plan.label, named.collect())
+    });
+    let by_name: Vec<(&String, BTreeMap<_, &Setting>)> = by_name.collect();
     for setting in &first.settings {
-        let same = |other: &&Setting| other.table == setting.table && other.name == setting.name;
-        let others = plans.iter().map(|plan| (&plan.label, plan.settings.iter().find(same)));
+        let name = (&setting.table, setting.name);
         let others: Vec<(&String, &Setting)> =
-            others.filter_map(|(label, found)| Some((label, found?))).collect();
+            by_name.iter().filter_map(|(label, own)| Some((*label, *own.get(&name)?))).collect();
         if others.iter().all(|(_, other)| other.value == setting.value) {
             shown.push(one(setting, place, None));
         } else {

@@ -403,6 +403,7 @@ impl Flows {
                 led_here.push(Rc::clone(flow));
             }
         }
+        // Each end of a process looks at all flows, so they must not heap up.
         let forgotten: Vec<u64> =
             self.flows.values().filter(|flow| self.is_over(flow)).map(|flow| flow.key()).collect();
         for key in forgotten {
@@ -411,12 +412,40 @@ impl Flows {
         led_here
     }
 
-    fn is_over(&self, flow: &Flow) -> bool {
-        flow.gone.get() && self.flows.get(&key(flow.to, flow.from)).is_none_or(|back| back.gone.get())
+    /// Whether nothing more can come of a connection: it was reset, or both sides have closed it and neither a socket nor a packet
+    /// holds on to it.
+    fn is_over(&self, flow: &Rc<Flow>) -> bool {
+        let back = self.flows.get(&key(flow.to, flow.from));
+        let is_done = |flow: &Rc<Flow>| flow.finished.get() && Rc::strong_count(flow) == 1;
+        flow.gone.get() && back.is_none_or(|back| back.gone.get())
+            || is_done(flow) && back.is_some_and(is_done)
     }
 }
 
 /// Hosts and ports in one word: ordered by sender, then receiver.
 fn key(from: Socket, to: Socket) -> u64 {
     from.host.number() << 48 | u64::from(from.port) << 32 | to.host.number() << 16 | u64::from(to.port)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_is_forgotten_when_both_sides_have_closed_it_and_nothing_holds_on_to_it() {
+        let [client, server, other] =
+            [0, 1, 2].map(|index| Socket { host: HostId::from_index(index), port: 9092 });
+        let mut flows = Flows::default();
+        let left = |flows: &mut Flows| {
+            flows.close_all_of(other.host, true);
+            flows.between(client.host, server.host).len()
+        };
+        flows.open(client, server).finished.set(true);
+        assert_eq!(left(&mut flows), 2, "the server has not closed it");
+        let on_its_way = flows.get(server, client);
+        on_its_way.finished.set(true);
+        assert_eq!(left(&mut flows), 2, "its last packet has not arrived");
+        drop(on_its_way);
+        assert_eq!(left(&mut flows), 0);
+    }
 }
