@@ -391,7 +391,7 @@ impl<'a> Decision<'a> {
 /// Whether a variant never came to test what went wrong with another, like a group that reads nothing: that does not make it better.
 fn evades(artifact: &RunArtifact, variant: &Variant) -> bool {
     MEASURES.iter().filter_map(|measure| measure.guarantee).any(|guarantee| {
-        verdict(variant, guarantee).is_some_and(|verdict| verdict.outcome == Outcome::NotTested)
+        variant.verdict(guarantee).is_some_and(|verdict| verdict.outcome == Outcome::NotTested)
             && artifact.variants.iter().any(|other| cases(other, guarantee) > 0)
     })
 }
@@ -399,7 +399,7 @@ fn evades(artifact: &RunArtifact, variant: &Variant) -> bool {
 /// Whether what went wrong with a variant has to do with what it is: a promise broke, or it has another value of the setting that
 /// allows it.
 fn is_of_choice(artifact: &RunArtifact, measure: &Measure, variant: &Variant) -> bool {
-    let found = measure.guarantee.and_then(|guarantee| verdict(variant, guarantee));
+    let found = measure.guarantee.and_then(|guarantee| variant.verdict(guarantee));
     let allowed = found.and_then(|verdict| verdict.allowed_by.as_deref());
     let Some(allowed) = allowed.or((measure.decided_by)(variant)) else { return true };
     allowed.split(", ").any(|one| {
@@ -424,7 +424,7 @@ fn is_of_choice(artifact: &RunArtifact, measure: &Measure, variant: &Variant) ->
 
 /// The setting because of which it was luck if nothing was lost.
 fn luck(variant: &Variant) -> Option<&String> {
-    verdict(variant, FIRST_QUESTION)?.luck.as_ref()
+    variant.verdict(FIRST_QUESTION)?.luck.as_ref()
 }
 
 /// A risk that only matters when machines lose their power, or several fail at once: it is told with the answer.
@@ -464,7 +464,7 @@ fn price_for_groups(best: &Variant, other: &Variant) -> String {
     }
     let again = repeated(best);
     // Where results are counted, a record that is processed again is no matter.
-    if again > repeated(other) && verdict(best, EXACTLY_ONCE).is_none() {
+    if again > repeated(other) && best.verdict(EXACTLY_ONCE).is_none() {
         let (records, with) = (format::plural(again, "record"), choice(best));
         price.push_str(&format!(" With {with} groups processed {records} again."));
     }
@@ -552,7 +552,7 @@ fn rank(
 ) -> (u64, u64, u8, bool, Reverse<u64>, u64, bool, u64) {
     let failed = failed_share(&variant.figures);
     let (some_failed, _) = failed_of(&variant.figures);
-    let own_luck = measure.guarantee.and_then(|name| verdict(variant, name)?.luck.as_ref());
+    let own_luck = measure.guarantee.and_then(|name| variant.verdict(name)?.luck.as_ref());
     let lucky = u8::from(luck(variant).is_some()) + u8::from(own_luck.is_some());
     let failed = if failed < FAILED_MIN { 0 } else { failed };
     let value = (measure.value)(variant);
@@ -582,19 +582,15 @@ fn copies(artifact: &RunArtifact, variant: &Variant) -> u64 {
     copies.filter_map(|setting| setting.value.parse().ok()).min().unwrap_or(0)
 }
 
-fn verdict<'a>(variant: &'a Variant, guarantee: &str) -> Option<&'a GuaranteeVerdict> {
-    variant.verdicts.iter().find(|verdict| verdict.guarantee == guarantee)
-}
-
 /// `, which acks=1 does not promise`, if it was luck that a guarantee held.
 fn unpromised(variant: &Variant, guarantee: &str) -> String {
-    let luck = verdict(variant, guarantee).and_then(|verdict| verdict.luck.as_ref());
+    let luck = variant.verdict(guarantee).and_then(|verdict| verdict.luck.as_ref());
     luck.map_or_else(String::new, |setting| format!(", which {setting} does not promise"))
 }
 
 /// Acknowledged records that are gone and should not be: what retention deletes is not lost.
 fn lost_records(variant: &Variant) -> u64 {
-    let deleted = verdict(variant, FIRST_QUESTION).is_some_and(by_retention);
+    let deleted = variant.verdict(FIRST_QUESTION).is_some_and(by_retention);
     if deleted { 0 } else { variant.figures.lost }
 }
 
@@ -604,7 +600,7 @@ fn behind(variant: &Variant) -> u64 {
 }
 
 fn is_overtaken(variant: &Variant) -> bool {
-    let skips = [SKIPPED, "no-skipped-records"].into_iter().filter_map(|name| verdict(variant, name));
+    let skips = [SKIPPED, "no-skipped-records"].into_iter().filter_map(|name| variant.verdict(name));
     skips
         .filter_map(|one| one.allowed_by.as_deref())
         .any(|settings| settings.split(", ").any(are_of_retention))
@@ -612,13 +608,13 @@ fn is_overtaken(variant: &Variant) -> bool {
 
 /// How often a guarantee did not hold.
 fn cases(variant: &Variant, guarantee: &str) -> u64 {
-    verdict(variant, guarantee).map_or(0, |verdict| verdict.occurrences)
+    variant.verdict(guarantee).map_or(0, |verdict| verdict.occurrences)
 }
 
 /// `skipped nothing in 4 seeds`, or `skipped 12 records in 2 of 4`: what is said if a guarantee held, and around the number of records
 /// if not.
 fn tells(variant: &Variant, guarantee: &str, held: &str, (did, what): (&str, &str)) -> String {
-    match verdict(variant, guarantee).filter(|verdict| verdict.occurrences > 0) {
+    match variant.verdict(guarantee).filter(|verdict| verdict.occurrences > 0) {
         None => {
             let luck = unpromised(variant, guarantee);
             format!("{held} in {}{luck}", format::plural(variant.seeds, "seed"))
@@ -637,20 +633,24 @@ fn p50(variant: &Variant) -> u64 {
 }
 
 fn lost(variant: &Variant) -> String {
-    let hit = verdict(variant, FIRST_QUESTION);
+    let hit = variant.verdict(FIRST_QUESTION);
     let failed = failed_share(&variant.figures);
     let price = match failed < FAILED_MIN {
         true => String::new(),
         false => format!(", but {}", without_success(variant)),
     };
     let Some(lost) = variant.lost() else { return format!("could not be read at the end{price}") };
+    let unchecked = match variant.unchecked() {
+        0 => String::new(),
+        records => format!(" ({} could not be read at the end)", format::plural(records, "record")),
+    };
     match (lost, hit) {
         (0, _) => {
             let luck = unpromised(variant, FIRST_QUESTION);
-            format!("lost nothing in {}{luck}{price}", format::plural(variant.seeds, "seed"))
+            format!("lost nothing in {}{unchecked}{luck}{price}", format::plural(variant.seeds, "seed"))
         }
         (lost, Some(hit)) => format!(
-            "lost {} in {} of {}",
+            "lost {} in {} of {}{unchecked}",
             format::plural(lost, "record"),
             format::count(hit.seeds_affected),
             format::count(variant.seeds)

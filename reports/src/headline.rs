@@ -187,7 +187,7 @@ fn nothing_written(artifact: &RunArtifact) -> Option<Lead> {
     if variants.any(has_tried) {
         return None;
     }
-    let verdict = first.verdicts.iter().find(|verdict| verdict.guarantee == FIRST_QUESTION)?;
+    let verdict = first.verdict(FIRST_QUESTION)?;
     let cause = artifact.warnings.first().map_or_else(
         || format::sentence(&verdict.explanation),
         |warning| format!("A warning may say why: {}.", warning.text.trim_end_matches('.')),
@@ -447,9 +447,8 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     let luck =
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
     if let Some(setting) = luck {
-        let copies = if setting.starts_with("replication.factor") { "three replicas, " } else { "" };
         text.push_str(&format!(
-            " No record was lost here, but with {setting} that is not promised: it takes {copies}acks=all, min.insync.replicas=2 and unclean.leader.election.enable=false."
+            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 with as many replicas or more, and unclean.leader.election.enable=false."
         ));
     }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();

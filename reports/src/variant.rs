@@ -1,6 +1,6 @@
 //! What several kinds of sentences ask of a variant: its name, its losses and its longest outage.
 
-use crate::artifact::{Outcome, Variant};
+use crate::artifact::{GuaranteeVerdict, Variant};
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
 pub(crate) const FIRST_QUESTION: &str = "no-acked-record-lost";
@@ -23,12 +23,22 @@ pub(crate) fn choice(variant: &Variant) -> String {
 }
 
 impl Variant {
-    /// How many acknowledged records were lost; `None` if no run could look for them.
+    /// Its verdict on the guarantee with this id.
+    #[must_use]
+    pub fn verdict(&self, guarantee: &str) -> Option<&GuaranteeVerdict> {
+        self.verdicts.iter().find(|verdict| verdict.guarantee == guarantee)
+    }
+
+    /// Acknowledged records that could not be looked for at the end of their run: any of them may be lost.
+    #[must_use]
+    pub fn unchecked(&self) -> u64 {
+        self.verdict(FIRST_QUESTION).map_or(0, |verdict| self.figures.acked.saturating_sub(verdict.checked))
+    }
+
+    /// How many acknowledged records were lost, of those that are not [`unchecked`](Variant::unchecked); `None` if all are.
     #[must_use]
     pub fn lost(&self) -> Option<u64> {
-        let verdict = self.verdicts.iter().find(|verdict| verdict.guarantee == FIRST_QUESTION);
-        let is_unknown = self.figures.acked > 0 && verdict.is_some_and(|it| it.outcome == Outcome::NotTested);
-        (!is_unknown).then_some(self.figures.lost)
+        (self.figures.acked == 0 || self.unchecked() < self.figures.acked).then_some(self.figures.lost)
     }
 }
 

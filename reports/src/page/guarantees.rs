@@ -79,7 +79,7 @@ fn table(artifact: &RunArtifact, caption: &str, rows: &[(Outcome, &Guarantee)]) 
 }
 
 fn verdict_of<'a>(variant: &'a Variant, guarantee: &Guarantee) -> Option<&'a GuaranteeVerdict> {
-    variant.verdicts.iter().find(|verdict| verdict.guarantee == guarantee.id)
+    variant.verdict(&guarantee.id)
 }
 
 /// The worst outcome over the variants. A variant without a verdict did not test it.

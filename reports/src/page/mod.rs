@@ -117,7 +117,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
     let shown = principal(artifact);
     html! {
         (verdict::section(artifact, headline))
-        (verdict::next_steps(artifact, shown.map(|(_, _, exhibit)| exhibit)))
+        (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
         (contents(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))

@@ -1,7 +1,7 @@
 //! The verdict bar, and what to do next.
 
 use super::parts::{self, numbers, words};
-use crate::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact};
+use crate::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
 use crate::format;
 use crate::headline::Headline;
 use maud::{Markup, html};
@@ -30,15 +30,21 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
 }
 
 /// The command that shows it again, and how the expectations came out.
-pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<&Exhibit>) -> Markup {
-    let again = shown.map(|exhibit| exhibit.reproduce.as_str()).filter(|command| !command.is_empty());
+pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhibit)>) -> Markup {
+    let again = shown.map(|(_, exhibit)| exhibit.reproduce.as_str()).filter(|command| !command.is_empty());
     let again = again.unwrap_or(&artifact.run.reproduce);
+    let went_wrong =
+        shown.is_some_and(|(variant, _)| variant.verdicts.iter().any(|verdict| verdict.seeds_affected > 0));
     html! {
         section.next aria-labelledby="next" {
             h2 id="next" { "Do this next" }
             @if !again.is_empty() {
                 p { "Run the case on this page again:" }
                 (parts::command(again))
+                @if let Some(arguments) = again.strip_prefix("tribunal replay ").filter(|_| went_wrong) {
+                    p { "Find out which of its faults and settings it needs:" }
+                    (parts::command(&format!("tribunal shrink {arguments}")))
+                }
             }
             (expectations(artifact))
             (not_tested(artifact))

@@ -110,7 +110,7 @@ impl Shared<'_> {
             *shown = Some(shown.map_or(claim, |shown| shown.min(claim)));
             Box::new(exhibit)
         });
-        let figures = Box::new(Totals::of(place, measured, &summary));
+        let figures = Box::new(Totals::of(place, plan, measured, &summary));
         End::Judged { summary: Box::new(summary), figures, exhibit }
     }
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RunSummary;
 use crate::judge::measure::{Counts, GroupFigures, Measured, ProduceLatency, Span, TransactionCounts};
+use crate::scenario::Plan;
 
 /// The longest outage, and where it was.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -95,7 +96,7 @@ pub struct Totals {
 
 impl Totals {
     /// The figures of one run; `place` is the place of its seed in the campaign.
-    pub(super) fn of(place: usize, measured: Measured, summary: &RunSummary) -> Totals {
+    pub(super) fn of(place: usize, plan: &Plan, measured: Measured, summary: &RunSummary) -> Totals {
         let found = |who: String, span: Span, setting: Option<String>| {
             let fault = measured.fault_behind(span).map(str::to_owned);
             OutageFound { seed: summary.seed, span, who, fault, setting, place }
@@ -125,7 +126,8 @@ impl Totals {
             transactions: measured.transactions,
             recovery,
             groups: measured.groups,
-            load: measured.load.length(),
+            // The phase lasts longer if its end waits for a process that is stopping.
+            load: measured.load.length().min(plan.run.duration),
             simulated_ns: summary.simulated_ns,
         }
     }

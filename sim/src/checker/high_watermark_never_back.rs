@@ -116,8 +116,9 @@ impl HighWatermarkNeverBack {
         if let Some(start) = begins {
             (watch.epoch, watch.start) = (epoch, start);
             // What retention has deleted, nobody has to have: a former leader may keep its own records there.
-            let is_deleted =
-                |last: &BatchId| state.deletions.iter().any(|one| one.took(last.last) == Some(last.epoch));
+            let is_deleted = |last: &BatchId| {
+                state.deletions_past(last.last).iter().any(|one| one.took(last.last) == Some(last.epoch))
+            };
             watch.last = watch.last.filter(|last| !is_deleted(last));
             let batch_at = |offset| replica.batch_at(offset).copied();
             // No checksum covers the epoch of a batch: a follower copies a rotten one, and has the same records all the same.

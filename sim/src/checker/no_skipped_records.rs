@@ -145,9 +145,8 @@ fn deleted(
     offsets: Range<Offset>,
     read_committed: bool,
 ) -> Option<(Offset, Excuse)> {
-    run.history.load_sends().find_map(|(_, send)| {
-        let (own, offset) = send.acknowledged()?;
-        let offset = offset.filter(|offset| own == partition && offsets.contains(offset))?;
+    run.partition(partition).filter(|state| offsets.start < state.log_start)?;
+    run.acknowledged_within(partition, offsets).into_iter().find_map(|(offset, send)| {
         let counts =
             || run.transaction_of(send.record).is_none_or(|(_, one)| one.end == TransactionEnd::Committed);
         Some((offset, (!read_committed || counts()).then(|| run.retention(partition, offset, send))??))

@@ -134,8 +134,7 @@ fn named((before, after): &Pair<'_>, what: &str) -> String {
 
 fn verdicts(pairs: &[Pair<'_>]) -> Vec<[String; 3]> {
     let outcome = |variant: &Variant, guarantee: &str| {
-        let judged = variant.verdicts.iter().find(|judged| judged.guarantee == guarantee);
-        judged.map_or(Outcome::NotTested, |judged| judged.outcome)
+        variant.verdict(guarantee).map_or(Outcome::NotTested, |judged| judged.outcome)
     };
     let mut rows = Vec::new();
     for pair in pairs {
@@ -177,7 +176,10 @@ type Figure<T> = (&'static str, fn(&T) -> Option<String>);
 
 const FIGURES: &[Figure<Variant>] = &[
     ("acknowledged records", |Variant { figures, .. }| Some(format::count(figures.acked))),
-    ("lost records", |variant| variant.lost().map(format::count)),
+    ("lost records", |variant| {
+        let bound = if variant.unchecked() > 0 { "at least " } else { "" };
+        variant.lost().map(|lost| format!("{bound}{}", format::count(lost)))
+    }),
     ("failed records", |Variant { figures, .. }| Some(format::count(figures.failed))),
     ("produce p50 outside faults", |Variant { figures, .. }| {
         time(&figures.latency.outside_faults, |times| times.p50_ns)

@@ -358,7 +358,7 @@ fn group_rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
 }
 
 fn verdict_cell(variant: &Variant, guarantee: &str, notes: &[String]) -> (Option<Outcome>, String) {
-    let Some(verdict) = variant.verdicts.iter().find(|verdict| verdict.guarantee == guarantee) else {
+    let Some(verdict) = variant.verdict(guarantee) else {
         return (Some(Outcome::NotTested), "? not tested".to_owned());
     };
     let share = format!("{}/{}", verdict.with_outcome().seeds, variant.seeds);

@@ -22,17 +22,13 @@ pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
         Some(AxisValue { axis: axis.name.clone(), value: value.clone(), of_faults })
     });
     let faults: Vec<&str> = plan.faults.iter().map(|fault| fault.name.as_str()).collect();
-    let seeds = result.summaries().count();
-    // The phase of the load lasts longer if its end waits for a process that is stopping.
-    let load =
-        result.totals.load.min(plan.run.duration.saturating_mul(u32::try_from(seeds).unwrap_or(u32::MAX)));
     Variant {
         label: plan.label.clone(),
         axes: axes.collect(),
-        seeds: seeds as u64,
+        seeds: result.summaries().count() as u64,
         simulated_ns: result.totals.simulated_ns,
         verdicts: verdict::guarantees(result),
-        figures: Figures { costs: costs(&result.totals, plan), ..figures(&result.totals, load, &faults) },
+        figures: Figures { costs: costs(&result.totals, plan), ..figures(&result.totals, &faults) },
         exhibit: result.exhibit.clone(),
     }
 }
@@ -59,8 +55,8 @@ fn is_of_faults(scenario: &Scenario, axis: &str) -> bool {
     alike.next() == Some(true) && alike.all(|is_same| is_same)
 }
 
-fn figures(totals: &Totals, load: Duration, faults: &[&str]) -> Figures {
-    let load_ms = u64::try_from(load.as_millis()).unwrap_or(u64::MAX);
+fn figures(totals: &Totals, faults: &[&str]) -> Figures {
+    let load_ms = u64::try_from(totals.load.as_millis()).unwrap_or(u64::MAX);
     Figures {
         acked: totals.counts.acked,
         failed: totals.counts.failed,

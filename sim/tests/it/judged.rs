@@ -1270,3 +1270,93 @@ fn a_transaction_may_stay_open_while_brokers_are_fenced_again_and_again() {
     let artifact = judged("transaction-while-brokers-are-fenced.toml", &[], &[12]);
     assert_eq!(allowed_by(&artifact.variants[0], "transactions-end"), "broker.session.timeout.ms=600");
 }
+
+/// What is told of a group of so many members with 2.5 s of work every second, under a fault that strikes three times.
+fn resized_group(members: u32, partitions: u32, fault: &str) -> (&'static str, String) {
+    let keys = format!(r#"fault.k = {{ from = "2s", every = "1s", times = 3, {fault} }}"#);
+    let changes = [
+        ("5m", "60s"),
+        ("\"20/m\"", "\"100/s\"\nkeys = 1000"),
+        ("partitions = 1", &format!("partitions = {partitions}")),
+        ("members = 1", &format!("members = {members}\nwork = \"25ms\"")),
+    ];
+    let headline = headline(&quiet_but_for(&keys, &changes));
+    (headline.word, headline.cause)
+}
+
+#[test]
+fn a_group_is_too_slow_with_the_members_that_it_has_in_the_end() {
+    let removed = r#"action = "remove", target = "any(consumer billing)""#;
+    let (word, cause) = resized_group(4, 4, removed);
+    assert_eq!(word, "TOO SLOW");
+    assert_says(&cause, "takes at least 3 members; it has 1 in the end.");
+    assert_eq!(resized_group(7, 8, removed).0, "HELD");
+    let (word, cause) = resized_group(2, 2, r#"action = "add", target = "consumer billing""#);
+    assert_eq!(word, "TOO SLOW");
+    assert_says(&cause, "only 2 of its 5 got a partition in the end.");
+}
+
+#[test]
+fn a_group_that_waits_for_its_commits_all_the_time_is_not_too_slow() {
+    let keys = r#"cluster = { profile = "cloud-3az", latency = "70ms", config = { "replica.fetch.min.bytes" = 1048576, "replica.fetch.wait.max.ms" = 6000 } }"#;
+    let changes = [
+        ("5m", "20s"),
+        ("20/m", "50/s"),
+        ("partitions = 1", "partitions = 3"),
+        ("members = 1", "members = 2"),
+    ];
+    let cause = headline(&quiet_but_for(keys, &changes)).cause;
+    assert_says(&cause, "Group billing stood still");
+    assert!(!cause.contains("too slow"), "{cause}");
+}
+
+#[test]
+fn a_throttle_below_the_load_decides_the_outage_of_a_new_leader_epoch() {
+    let with_rate = |rate: u64| {
+        let keys = format!(
+            r#"cluster.config = {{ "follower.replication.throttled.rate" = {rate} }}
+fault.k = {{ at = "20s", action = "reassign", partition = "orders/0", replicas = [1, 2] }}"#
+        );
+        let throttled = "\"follower.replication.throttled.replicas\" = \"*\", \"min.insync";
+        let changes =
+            [("5m", "40s"), ("\"20/m\"", "\"20/s\"\nvalue-size = \"5kB\""), ("\"min.insync", throttled)];
+        setting_of_outage(&quiet_but_for(&keys, &changes))
+    };
+    assert_eq!(with_rate(50_000), "follower.replication.throttled.rate=50000");
+    assert!(!with_rate(20_000_000).contains("throttled"));
+}
+
+#[test]
+fn followers_that_leave_the_isr_without_a_fault_name_the_time_that_is_too_short() {
+    let keys = r#"cluster = { latency = "150ms", config = { "replica.lag.time.max.ms" = 500 } }"#;
+    let changes = [("5m", "20s"), ("20/m", "50/s"), ("partitions = 1", "partitions = 3")];
+    assert_says(&setting_of_outage(&quiet_but_for(keys, &changes)), "replica.lag.time.max.ms=500");
+}
+
+#[test]
+fn a_send_in_doubt_that_is_refused_for_its_age_names_the_limit_too() {
+    let keys = r#"fault.k = { at = "10s", for = "5s", action = "crash", target = "leader(orders/0)" }"#;
+    let limit = ("\"min.insync", "\"message.timestamp.before.max.ms\" = 1000, \"min.insync");
+    let artifact = quiet_but_for(keys, &[("5m", "30s"), ("20/m", "20/s"), limit]);
+    let figures = &artifact.variants[0].figures;
+    assert!(figures.unknown > 0);
+    figures.refusals.iter().for_each(|one| assert_says(&one.why, "message.timestamp.before.max.ms=1000"));
+}
+
+#[test]
+fn records_that_were_too_old_before_they_were_written_are_told_so() {
+    let told = |fault: &str, work: &str| {
+        let keys = format!(
+            r#"cluster.config = {{ "log.retention.check.interval.ms" = 1000, "log.initial.task.delay.ms" = 1000 }}
+{fault}"#
+        );
+        let retention = ("\"min.insync", "\"retention.ms\" = 10000, \"segment.ms\" = 2000, \"min.insync");
+        let members = format!("members = 1\nwork = {work:?}");
+        let changes = [("5m", "60s"), ("20/m", "20/s"), retention, ("members = 1", &members)];
+        verdict(&quiet_but_for(&keys, &changes).variants[0], "no-acked-record-lost").explanation.clone()
+    };
+    let fault =
+        r#"fault.k = { at = "20s", for = "15s", action = "power-loss", target = "leader(orders/0)" }"#;
+    assert_says(&told(fault, "1ms"), "had waited in the producer");
+    assert_says(&told("", "200ms"), "whether anybody has read them or not");
+}

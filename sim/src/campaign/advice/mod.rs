@@ -96,7 +96,7 @@ struct Trial<'a> {
     seeds: Vec<u64>,
     /// Acknowledged records that were lost as it was: no change may lose more.
     lost: u64,
-    /// Whether the partitions could be read at the end as it was. Otherwise nobody knows what was lost.
+    /// Whether every acknowledged record could be looked for as it was. Otherwise nobody knows how many were lost.
     was_read: bool,
     /// Sends that failed as it was.
     unsent: u64,
@@ -142,9 +142,8 @@ pub fn advise(
         let tried = || hit.iter().take(seeds.len());
         let (lost, unsent) =
             (tried().map(|summary| summary.lost).sum(), tried().map(|summary| summary.unsent).sum());
-        let was_read = tried().all(|run| {
-            run.acked == 0 || run.judged(Guarantee::NoAckedRecordLost).is_none_or(|it| it.checked > 0)
-        });
+        let was_read = tried()
+            .all(|run| run.judged(Guarantee::NoAckedRecordLost).is_none_or(|it| it.checked >= run.acked));
         let trial = Trial {
             scenario,
             plan,

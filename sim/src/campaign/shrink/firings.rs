@@ -152,6 +152,6 @@ pub(super) fn time(time: Duration) -> Value {
 }
 
 /// Targets as scenarios write them.
-pub(super) fn one_or_list(mut targets: Vec<Value>) -> Value {
+fn one_or_list(mut targets: Vec<Value>) -> Value {
     if targets.len() == 1 { targets.remove(0) } else { targets.into() }
 }

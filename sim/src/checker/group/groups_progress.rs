@@ -22,7 +22,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
@@ -108,11 +108,11 @@ impl Checker for GroupsProgress {
 
 /// The times in which a group stood still although nothing on purpose held it up.
 fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Standstill> {
-    let mut all = Vec::new();
+    let (mut all, recovery) = (Vec::new(), run.plan.recovery_time());
     for gap in gaps(group, lag, run.end, false) {
         let mut found: Vec<Standstill> = Vec::new();
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
-        for until in ends_of_long_calms(group, run, &gap).into_iter().chain([gap.until]) {
+        for until in ends_of_long_calms(group, run, &gap, recovery).into_iter().chain([gap.until]) {
             let Some(reason) = reason(group, run, gap.from, until) else { continue };
             // Without a known reason each part needs an excuse of its own.
             found.pop_if(|earlier| earlier.reason == reason && reason != Reason::Unknown);
@@ -131,8 +131,12 @@ fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Stand
 }
 
 /// The last moment before each fault that came after more calm within a gap than recovery may take, by time.
-fn ends_of_long_calms(group: &Group<'_>, run: &FinishedRun<'_>, gap: &Gap) -> BTreeSet<Instant> {
-    let recovery = run.plan.recovery_time();
+fn ends_of_long_calms(
+    group: &Group<'_>,
+    run: &FinishedRun<'_>,
+    gap: &Gap,
+    recovery: Duration,
+) -> BTreeSet<Instant> {
     if gap.until.since(gap.from) <= recovery {
         return BTreeSet::new();
     }

@@ -14,7 +14,7 @@ use tribunal_engine::variant::EligibleLeaders;
 use super::super::{FinishedRun, Violation};
 use super::restart::{Loss, Taken};
 use super::{Excuse, ROT, TOO_SOON, broken_disk};
-use crate::evidence::view::{Append, Cut, Happening, LOST_AT_RESTART, PartitionView, What, holds};
+use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
 
@@ -58,7 +58,7 @@ impl FinishedRun<'_> {
             epoch.is_none()
                 && cut.to <= offset
                 && cut.lost.first().is_some_and(|first| offset < first.base)
-                && state.deletions.iter().any(|one| one.at <= cut.at && offset < one.log_start)
+                && state.was_deleted(offset, cut.at)
         };
         let losses = self.losses(partition, epoch).iter();
         let losses = losses.filter(|loss| batch_of(loss.cut).is_some() || was_past(loss.cut));
@@ -334,26 +334,16 @@ impl FinishedRun<'_> {
             copies.retain(|it| Some(it.batch.epoch) == epoch);
             let Some(written) = copies.first() else { return false };
             // A broker that cuts a rotten log after a clean stop does not say that it stopped cleanly.
-            let found_rot = |stop: &Happening| {
-                let mut later =
-                    self.view.happenings.iter().filter(|it| it.node == stop.node && stop.at <= it.at);
-                let start = later.find(|it| it.what == What::Started).map(|it| it.at);
-                self.view
-                    .rot
-                    .iter()
-                    .any(|rot| Some(rot.node) == stop.node && Some(rot.at) <= start && rot.is_in_a_log())
-            };
             let stops = happenings().filter(|it| (written.at..=elected).contains(&it.at)).filter(|it| {
                 matches!(it.what, What::Crashed | What::PowerLost)
-                    || it.what == What::Stopped && found_rot(it)
+                    || it.what == What::Stopped && self.cut_rot_after(it)
             });
             // Who copied the log when compaction or retention had removed the record stands for it all the same.
             let came_later = |node: &NodeId| {
                 let behind =
                     earlier().find(|it| it.broker == *node && written.at <= it.at && offset < it.batch.base);
                 behind.is_some_and(|it| {
-                    offset < self.compacted_before(wanted, it.at)
-                        || state.deletions.iter().any(|one| one.at <= it.at && offset < one.log_start)
+                    offset < self.compacted_before(wanted, it.at) || state.was_deleted(offset, it.at)
                 })
             };
             let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node) || came_later(node);

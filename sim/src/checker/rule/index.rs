@@ -2,6 +2,7 @@
 //! run loses hundreds of thousands.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::Event;
@@ -10,6 +11,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
+use crate::evidence::history::Send;
 use crate::evidence::view::{Append, Happening, What, partition_of};
 
 /// The happenings of a run, by partition.
@@ -87,7 +89,33 @@ impl ByOffset {
     }
 }
 
+/// A send, and the offset that it was acknowledged with.
+pub(in crate::checker) type Placed<'a> = (Offset, &'a Send);
+
 impl<'a> FinishedRun<'a> {
+    /// The sends of the load that were acknowledged with one of these offsets, each client's in their order.
+    pub(in crate::checker) fn acknowledged_within(
+        &self,
+        partition: &TopicPartition,
+        offsets: Range<Offset>,
+    ) -> Vec<Placed<'a>> {
+        let all = self.known.acknowledged.get_or_init(|| {
+            let mut all: BTreeMap<_, Vec<Placed<'a>>> = BTreeMap::new();
+            for (_, send) in self.history.load_sends() {
+                if let Some((partition, Some(offset))) = send.acknowledged() {
+                    all.entry(partition).or_default().push((offset, send));
+                }
+            }
+            all.values_mut().for_each(|sends| sends.sort_by_key(|(offset, _)| *offset));
+            all
+        });
+        let own = all.get(partition).map_or(&[][..], Vec::as_slice);
+        let from = own[own.partition_point(|(offset, _)| *offset < offsets.start)..].iter();
+        let mut within: Vec<_> = from.take_while(|(offset, _)| *offset < offsets.end).copied().collect();
+        within.sort_by_key(|(_, send)| send.record);
+        within
+    }
+
     /// What happened to a partition, and every end of a process, in order. Without markers and recognised retries: there may be
     /// one for each record.
     pub(super) fn happenings_of(&self, partition: &TopicPartition) -> &[&'a Happening] {

@@ -114,6 +114,8 @@ pub struct Known<'a> {
     happenings: OnceCell<index::ByPartition<'a>>,
     /// The appends of the partitions that were asked about.
     appends: RefCell<BTreeMap<&'a TopicPartition, index::ByEpoch<index::ByOffset>>>,
+    /// The sends of the load that were acknowledged with an offset, by partition and offset.
+    acknowledged: OnceCell<BTreeMap<&'a TopicPartition, Vec<index::Placed<'a>>>>,
     /// The unclean elections.
     unclean: OnceCell<unclean::Elections<'a>>,
     /// What the replicas of each partition found gone after a restart.

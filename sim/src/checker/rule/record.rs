@@ -289,7 +289,7 @@ fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: 
     let state = run.partition(wanted)?;
     let here = run.appends_at(wanted, offset, None).into_iter();
     let newest = here.map(|append| append.batch.epoch).max()?;
-    let deleted = state.deletions.iter().find(|one| one.took(offset) == Some(newest))?.at;
+    let deleted = state.deletions_past(offset).iter().find(|one| one.took(offset) == Some(newest))?.at;
     let was_too_late = |given: &Acknowledgement| {
         let mut before = state.appends.iter().take_while(|append| append.at <= deleted);
         given.epoch > newest

@@ -4,6 +4,7 @@
 //! the bytes that were written after it, with the markers of transactions and the copies that retries leave. Whole segments are
 //! deleted, and batches may be compressed: a log may keep more than the settings ask for, never less.
 
+use tribunal_engine::config::TimestampType;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -13,7 +14,7 @@ use super::super::FinishedRun;
 use super::Excuse;
 use super::record::repeats;
 use crate::evidence::history::{Send, SendOutcome};
-use crate::evidence::view::{Deletion, What};
+use crate::evidence::view::{Append, Deletion, What};
 
 /// What a record may take in a log besides its value: the header of a batch of its own, its key and its own fields.
 const RECORD_OVERHEAD_MAX: usize = 128;
@@ -34,11 +35,16 @@ impl FinishedRun<'_> {
             return None;
         }
         let kept = u64::try_from(log.retention_millis).ok().map(Duration::from_millis);
-        if kept.is_some_and(|kept| deletion.at.since(send.invoked) >= kept) {
-            return Some(Excuse::new(
-                format!("retention.ms={}", log.retention_millis),
-                "Records older than retention.ms are deleted, whether anybody has read them or not.",
-            ));
+        if let Some(kept) = kept.filter(|kept| deletion.at.since(send.invoked) >= *kept) {
+            let was_old = log.timestamp_type == TimestampType::CreateTime
+                && self.written(wanted, offset, send).is_some_and(|it| it.at.since(send.invoked) >= kept);
+            let sentence = match was_old {
+                true => {
+                    "A record's age counts from the producer's timestamp, and some had waited in the producer for longer than retention.ms before they were written. With message.timestamp.type=LogAppendTime it counts from the write."
+                }
+                false => "Records older than retention.ms are deleted, whether anybody has read them or not.",
+            };
+            return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
         }
         let limit = u64::try_from(log.retention_bytes).ok()?;
         self.leaves_bytes(wanted, deletion, limit).then(|| {
@@ -57,11 +63,15 @@ impl FinishedRun<'_> {
         send: &Send,
     ) -> Option<&Deletion> {
         // An earlier one took another record: the offset was given up and used again.
-        let given = self.acknowledgements(wanted, offset, send).next();
-        let written = given.and_then(|given| self.append_of(wanted, offset, given));
+        let written = self.written(wanted, offset, send);
         let (epoch, since) =
             written.map_or((None, send.invoked), |append| (Some(append.batch.epoch), append.at));
         self.partition(wanted)?.deletion_of(offset, epoch, since)
+    }
+
+    /// The append that a send was acknowledged for.
+    fn written(&self, wanted: &TopicPartition, offset: Offset, send: &Send) -> Option<&Append> {
+        self.append_of(wanted, offset, self.acknowledgements(wanted, offset, send).next()?)
     }
 
     /// Whether a deletion left at least so many bytes of what had been sent: no segment goes before that.

@@ -225,6 +225,8 @@ pub struct Deletion {
     pub at: Instant,
     /// The first record that was left.
     pub log_start: Offset,
+    /// The highest of those so far, on any replica.
+    pub reached: Offset,
     /// What the replica had before it, by epoch. That of a deposed leader may be other records than the others had there.
     pub taken: BTreeMap<LeaderEpoch, RangeInclusive<Offset>>,
     /// The part of it that had been compacted. A replica that copied this part later has never had all of its records.
@@ -235,7 +237,6 @@ impl Deletion {
     /// The epoch of the record that it took at an offset.
     pub(crate) fn took(&self, offset: Offset) -> Option<LeaderEpoch> {
         if self.log_start <= offset {
-            // So it is with all deletions before a record, and each record asks them all.
             return None;
         }
         self.taken.iter().find(|(_, offsets)| offsets.contains(&offset)).map(|(epoch, _)| *epoch)
@@ -309,6 +310,16 @@ impl PartitionView {
         all.find(|given| given.epoch > newest && had_it(given)).map(|given| given.at)
     }
 
+    /// The deletions from the first on that went past an offset. Each record asks, and a long run has thousands before that one.
+    pub(crate) fn deletions_past(&self, offset: Offset) -> &[Deletion] {
+        &self.deletions[self.deletions.partition_point(|one| one.reached <= offset)..]
+    }
+
+    /// Whether the start of some replica's log had gone past an offset by a time.
+    pub(crate) fn was_deleted(&self, offset: Offset, by: Instant) -> bool {
+        self.deletions_past(offset).first().is_some_and(|first| first.at <= by)
+    }
+
     /// The first deletion since a time that took the record at `offset`, which is of `epoch` if that is known.
     pub(crate) fn deletion_of(
         &self,
@@ -316,7 +327,8 @@ impl PartitionView {
         epoch: Option<LeaderEpoch>,
         since: Instant,
     ) -> Option<&Deletion> {
-        let mut later = self.deletions.iter().skip(self.deletions.partition_point(|one| one.at < since));
+        let past = self.deletions_past(offset);
+        let mut later = past[past.partition_point(|one| one.at < since)..].iter();
         let was_committed = || self.committed_log.iter().any(|batch| holds(batch, offset, epoch));
         let took = |one: &Deletion| match one.took(offset) {
             None => one.compacted.contains(&offset) && was_committed(),
@@ -334,7 +346,10 @@ impl PartitionView {
     /// Whether a record of a later epoch had been committed and deleted at the offset of this one by `until`. Below the start of a
     /// leader's log nothing is cut, so a deposed leader keeps its own record there, and deletes it later.
     pub(crate) fn was_replaced(&self, offset: Offset, epoch: LeaderEpoch, until: Instant) -> bool {
-        self.deletions.iter().take_while(|one| one.at <= until).any(|one| one.took(offset) > Some(epoch))
+        self.deletions_past(offset)
+            .iter()
+            .take_while(|one| one.at <= until)
+            .any(|one| one.took(offset) > Some(epoch))
     }
 
     /// The append by which a replica had a batch at `offset` at a time; none if it had cut that place since.
@@ -495,14 +510,9 @@ pub struct Rot {
 }
 
 impl Rot {
-    /// Whether it struck records.
-    pub(crate) fn is_in_a_log(&self) -> bool {
-        self.file.name.contains(".log")
-    }
-
     /// Whether it struck the records of this log, on any broker.
     pub(crate) fn is_in_records(&self, log: &TopicPartition) -> bool {
-        self.is_in_a_log() && self.file.directory == directory_of(log)
+        self.file.name.contains(".log") && self.file.directory == directory_of(log)
     }
 
     /// Whether it struck the file that says to which topic a broker's log belongs.
@@ -785,7 +795,13 @@ impl ClusterView {
                 }
                 let compacted =
                     replica.log_start..(*log_start).min(replica.end()).min(partition.compacted_before);
-                partition.deletions.push(Deletion { at, log_start: *log_start, taken, compacted });
+                partition.deletions.push(Deletion {
+                    at,
+                    log_start: *log_start,
+                    reached: partition.log_start,
+                    taken,
+                    compacted,
+                });
                 replica.log_start = *log_start;
                 replica.high_watermark = replica.high_watermark.max(*log_start);
             }

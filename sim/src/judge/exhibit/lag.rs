@@ -7,9 +7,10 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::{LagTrack, LagWindow};
 
+use crate::checker::group::groups;
 use crate::checker::group::lag::Lag;
 use crate::evidence::history::Reader;
-use crate::judge::measure::{self, FaultRecovery};
+use crate::judge::measure::FaultRecovery;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
@@ -21,8 +22,8 @@ pub(super) fn tracks(plan: &Plan, run: &RunOutcome, window_ns: u64, duration_ns:
     };
     let readers = run.history.readers.iter().filter(|reader| reader.name != "final");
     let alone = readers.map(|reader: &Reader| track(&reader.name, &Lag::of_reader(reader, &run.view)));
-    let tables = plan.consumers.iter().filter(|table| table.group.is_some());
-    let groups = tables.filter_map(|table| Some(track(&table.name, &measure::lag(plan, run, &table.name)?)));
+    let groups =
+        groups(plan, &run.history, &run.view).map(|group| track(&group.table.name, &Lag::of(&group)));
     alone.chain(groups).collect()
 }
 

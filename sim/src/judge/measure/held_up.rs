@@ -27,12 +27,14 @@ const LATELY: Duration = Duration::from_secs(2);
 pub(super) struct Turns<'a> {
     /// When each fault was felt.
     faults: &'a [Span],
-    /// Those that held up the last send.
-    hit: Vec<bool>,
-    /// For each fault, when the client had the answers to all that it had sent while the fault was felt.
-    answered: Vec<Instant>,
-    /// For each fault, how long the last send took that was waited for so.
-    took: Vec<Duration>,
+    /// Their numbers, by start.
+    by_start: Vec<usize>,
+    /// How many of those the client has come to.
+    met: usize,
+    /// Those of them that may still hold it up. A long run has thousands of faults, and each send has to do with few.
+    near: Vec<Near>,
+    /// The numbers of those that held up the last send, ascending.
+    hit: Vec<usize>,
     /// The last send: its client, and when that was called.
     last: Option<(u32, Instant)>,
     /// When that client was on time last.
@@ -41,23 +43,35 @@ pub(super) struct Turns<'a> {
     usual: (Duration, u32),
 }
 
+/// What a fault has done to a client so far.
+struct Near {
+    number: usize,
+    /// Whether it held up the last send.
+    hit: bool,
+    /// When the client had the answers to all that it had sent while the fault was felt.
+    answered: Instant,
+    /// How long the last send took that was waited for so.
+    took: Duration,
+}
+
 impl<'a> Turns<'a> {
     pub(super) fn new(faults: &'a [Span]) -> Turns<'a> {
-        let answered = vec![Instant::START; faults.len()];
-        let took = vec![Duration::ZERO; faults.len()];
+        let mut by_start: Vec<usize> = (0..faults.len()).collect();
+        by_start.sort_by_key(|number| faults[*number].start);
         Turns {
-            took,
             faults,
-            hit: vec![false; faults.len()],
-            answered,
+            by_start,
+            met: 0,
+            near: Vec::new(),
+            hit: Vec::new(),
             last: None,
             on_time: None,
             usual: (Duration::ZERO, 0),
         }
     }
 
-    /// For each fault, whether it held up this send, which is the next one of its client. `end` is that of the run.
-    pub(super) fn hit(&mut self, send: &Send, end: Instant) -> &[bool] {
+    /// The numbers of the faults that held up this send, which is the next one of its client. `end` is that of the run.
+    pub(super) fn hit(&mut self, send: &Send, end: Instant) -> &[usize] {
         let own = Span { start: send.intended, end: send.completed.unwrap_or(end).max(send.intended) };
         let is_late = send.invoked.since(send.intended) > ON_TIME;
         let client = send.record.producer;
@@ -65,7 +79,8 @@ impl<'a> Turns<'a> {
         if before.is_none_or(|(last, _)| last != client) {
             self.on_time = None;
             self.usual = (Duration::ZERO, 0);
-            self.answered.fill(Instant::START);
+            self.met = 0;
+            self.near.clear();
         }
         if !is_late {
             self.on_time = Some(send.invoked);
@@ -76,8 +91,18 @@ impl<'a> Turns<'a> {
         let busy = busy.map(|(_, called)| Span { start: called.min(send.invoked), end: send.invoked });
         let (total, count) = self.usual;
         let is_slow = count > 0 && own.length().saturating_mul(count) > total * 2;
-        let states = self.hit.iter_mut().zip(&mut self.answered).zip(&mut self.took);
-        for (((hit, answered), took), felt) in states.zip(self.faults) {
+        let begun = self.by_start[self.met..].iter();
+        for number in begun.take_while(|number| self.faults[**number].start <= own.end.max(send.invoked)) {
+            self.met += 1;
+            self.near.push(Near {
+                number: *number,
+                hit: false,
+                answered: Instant::START,
+                took: Duration::ZERO,
+            });
+        }
+        for Near { number, hit, answered, took } in &mut self.near {
+            let felt = &self.faults[*number];
             let kept_up = on_time.is_some_and(|at| at.after(LATELY) >= felt.start);
             let is_felt = own.overlaps(felt);
             let is_queued = kept_up && (felt.start..*answered).contains(&send.intended);
@@ -87,7 +112,11 @@ impl<'a> Turns<'a> {
             }
             *hit = is_felt || is_queued || busy.is_some_and(|busy| kept_up && *hit || busy.overlaps(felt));
         }
-        if send.acknowledged().is_some() && !self.hit.contains(&true) {
+        self.hit.clear();
+        self.hit.extend(self.near.iter().filter(|one| one.hit).map(|one| one.number));
+        self.hit.sort_unstable();
+        self.near.retain(|one| one.hit || send.intended <= one.answered.max(self.faults[one.number].end));
+        if send.acknowledged().is_some() && self.hit.is_empty() {
             self.usual = (total + own.length(), count.saturating_add(1));
         }
         &self.hit
@@ -96,6 +125,8 @@ impl<'a> Turns<'a> {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::rng::Rng;
+
     use super::*;
     use crate::sample::{millis, outcome};
 
@@ -110,7 +141,7 @@ mod tests {
             completed: Some(millis(*answered)),
             ..sample.clone()
         };
-        sends.iter().map(|one| turns.hit(&send(one), millis(60_000))[0]).collect()
+        sends.iter().map(|one| turns.hit(&send(one), millis(60_000)) == [0]).collect()
     }
 
     #[test]
@@ -169,6 +200,25 @@ mod tests {
     }
 
     #[test]
+    fn each_of_many_faults_holds_up_what_it_would_alone() {
+        let mut rng = Rng::from_seed(1);
+        let span = |start: u64, length: u64| Span { start: millis(start), end: millis(start + length) };
+        let faults: Vec<Span> = (0..30).map(|_| span(rng.below(60_000), rng.below(1_000))).collect();
+        let sample = outcome(1).history.sends[0][0].clone();
+        let mut together = Turns::new(&faults);
+        for due in (0..60_000).step_by(50) {
+            let own = span(due, 10);
+            let send =
+                Send { intended: own.start, invoked: own.start, completed: Some(own.end), ..sample.clone() };
+            let hit = together.hit(&send, millis(70_000)).to_vec();
+            let alone: Vec<usize> =
+                (0..faults.len()).filter(|number| own.overlaps(&faults[*number])).collect();
+            assert_eq!(hit, alone, "at {due}");
+            assert!(together.near.len() <= hit.len() + 2, "it forgets those that are over");
+        }
+    }
+
+    #[test]
     fn one_client_does_not_wait_for_another() {
         let mut sends = outcome(1).history.sends[0][..2].to_vec();
         for (send, due) in sends.iter_mut().zip([15_000, 21_000]) {
@@ -178,7 +228,7 @@ mod tests {
         let fault = [Span { start: millis(10_000), end: millis(20_000) }];
         let hit = |sends: &[Send]| {
             let mut turns = Turns::new(&fault);
-            sends.iter().map(|send| turns.hit(send, millis(60_000))[0]).collect::<Vec<bool>>()
+            sends.iter().map(|send| turns.hit(send, millis(60_000)) == [0]).collect::<Vec<bool>>()
         };
         assert_eq!(hit(&sends), [true, true]);
         sends[1].record.producer = 1;

@@ -39,7 +39,7 @@ use tribunal_engine::time::Instant;
 
 pub use availability::Availability;
 pub use facts::RunFacts;
-pub use group::{GroupFigures, Lag, LagStep, Overload, lag};
+pub use group::{GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
 pub use recovery::{FaultRecovery, leaders_at};
 pub use transactions::TransactionCounts;
@@ -359,8 +359,7 @@ fn felt(
     (recoveries, outages): Aftermath<'_>,
 ) -> Option<Span> {
     let span = active(fault, end)?;
-    let mut own = recoveries.iter().filter(|one| one.fault == fault.name && one.firing == fault.firing);
-    let own = own.next();
+    let own = recoveries.iter().find(|one| one.firing == fault.firing && one.fault == fault.name);
     let again = own.and_then(|recovery| recovery.first_ack).max(own.and_then(|recovery| recovery.isr_full));
     let whole = again.map_or(span.end, |again| again.max(span.end));
     // Writes may have stopped again since, and a client that was refused waits before it tries once more.
@@ -427,18 +426,11 @@ fn latency_of(
             }
         }
         latency.client_thread.record(span.end.since(send.invoked));
-        let mut touched = false;
-        let mut counted: Option<&str> = None;
-        for ((fault, _), hit) in faults.iter().zip(hit) {
-            if *hit {
-                touched = true;
-                // The times a fault fired stand one after the other: a send counts once for each fault.
-                if counted.replace(fault) != Some(fault) {
-                    latency.during.entry((*fault).to_owned()).or_default().record(span.length());
-                }
-            }
+        // The times a fault fired stand one after the other: a send counts once for each fault.
+        for times in hit.chunk_by(|one, next| faults[*one].0 == faults[*next].0) {
+            latency.during.entry(faults[times[0]].0.to_owned()).or_default().record(span.length());
         }
-        let side = if touched { &mut latency.during_faults } else { &mut latency.outside_faults };
+        let side = if hit.is_empty() { &mut latency.outside_faults } else { &mut latency.during_faults };
         side.record(span.length());
     }
     latency

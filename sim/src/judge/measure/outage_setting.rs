@@ -37,6 +37,9 @@ const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
 /// So soon after the end of its old session a restarted broker is in sync again, and clients know it.
 const REJOINS_WITHIN: Duration = Duration::from_secs(4);
 
+/// Over about so long a broker measures a throttled rate, with Kafka's defaults.
+const RATE_WINDOW: Duration = Duration::from_secs(10);
+
 /// So soon after its timeout a client has sent a request again.
 const GIVES_UP_WITHIN: Duration = Duration::from_millis(500);
 
@@ -86,10 +89,14 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
     }
     let ended_by = awaited.ended_by(plan, &steps, outage);
-    let throttled =
-        || awaited.waits_for_all.then(|| throttle(plan, run, (topic, partition), &steps, outage))?;
+    let throttled = || {
+        let of_copying = || throttle(plan, run, (topic, partition), &steps, outage);
+        awaited
+            .waits_for_all
+            .then(|| of_copying().or_else(|| throttle_of_new_epoch(plan, run, topic, &steps, outage)))?
+    };
     if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
-        return throttled().or(ended_by);
+        return throttled().or_else(|| left_without_a_fault(plan, run, &steps, outage)).or(ended_by);
     }
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
@@ -129,7 +136,9 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     if pairs.any(|(before, step)| within(step) && before.leader != step.leader) {
         // Another leader was there before, and clients heard of it late.
         let decides = session >= outage.length() / 2 && lasted(outage, session);
-        return decides.then(|| format!("broker.session.timeout.ms={}", session.as_millis()));
+        return decides
+            .then(|| format!("broker.session.timeout.ms={}", session.as_millis()))
+            .or_else(throttled);
     }
     let mut tables = plan.producers.iter().filter(|table| table.topic == partition.topic);
     if let Some(quota) = tables.find_map(|table| table.exceeded_quota()) {
@@ -191,6 +200,41 @@ fn throttle(
     let slow: Vec<String> =
         slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
     (!slow.is_empty()).then(|| slow.join(" with "))
+}
+
+/// The followers' throttled rate, if an outage began with a new leader epoch while more was written than that allows. What followers in
+/// sync copy counts against the rate, and in a new epoch they count as behind until their first fetch: so they wait for the rate to fall.
+fn throttle_of_new_epoch(
+    plan: &Plan,
+    run: &RunOutcome,
+    topic: &TopicPlan,
+    steps: &[Step<'_>],
+    outage: Span,
+) -> Option<String> {
+    let is_at_start =
+        |step: &&Step<'_>| step.at.since(outage.start).max(outage.start.since(step.at)) <= HEARD_WITHIN;
+    steps
+        .iter()
+        .filter(is_at_start)
+        .find(|step| step.isr.len() > 1 && topic.properties.contains_key(FOLLOWER_THROTTLED))?;
+    let recent = run.history.load_sends().filter(|(_, send)| {
+        send.acknowledged().is_some_and(|(to, _)| to.topic == topic.name)
+            && send.invoked <= outage.start
+            && outage.start.since(send.invoked) < RATE_WINDOW
+    });
+    let bytes: u64 = recent.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
+    let rate = plan.cluster.config.throttle.follower_rate;
+    let is_it = bytes / RATE_WINDOW.as_secs() > rate && outage.length() <= RATE_WINDOW + REJOINS_WITHIN;
+    is_it.then(|| format!("follower.replication.throttled.rate={rate}"))
+}
+
+/// `replica.lag.time.max.ms`, if too few replicas were in sync although no fault had struck yet: it is too short for this cluster.
+fn left_without_a_fault(plan: &Plan, run: &RunOutcome, steps: &[Step<'_>], outage: Span) -> Option<String> {
+    let has_struck = run.faults.iter().any(|fault| fault.began.is_some_and(|began| began <= outage.end));
+    let mut gone = steps.iter().take_while(|step| step.at <= outage.end).flat_map(|step| &step.gone);
+    let lag = plan.cluster.config.replica_lag_time_max.as_millis();
+    (!has_struck && gone.any(|(_, why)| *why == Gone::Lagging))
+        .then(|| format!("followers left the ISR without a fault, after replica.lag.time.max.ms={lag}"))
 }
 
 /// Whether a new leader waited for much of the outage for followers that it had in its ISR. They rest after a fetch that came before it
@@ -300,7 +344,9 @@ fn machines(
         return Some(format!("most controllers were down, and nobody {missing}"));
     }
     if replicas.len() > 1 && without_replica_in_sync(run, steps, outage) > most {
-        return Some("every replica in sync was down".to_owned());
+        // A broker that hangs or is cut off is fenced while it runs.
+        let state = if is_missing(&replicas, replicas.len()) { "down" } else { "fenced" };
+        return Some(format!("every replica in sync was {state}"));
     }
     let (name, least) = awaited.least;
     let least = least.min(replicas.len());

@@ -1,8 +1,10 @@
 //! Why sends failed: what the last attempt was told, with the setting behind it where there is one.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use tribunal_engine::config::ProducerConfig;
+use tribunal_engine::config::{ProducerConfig, TimestampType};
+use tribunal_engine::id::TopicName;
 use tribunal_reports::artifact::Refusal;
 
 use super::transactions::timed_out;
@@ -48,7 +50,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {
             *refusals.entry(format!("{why} (their transactions took longer than {late})")).or_default() += 1;
             continue;
         }
-        let why = explained(plan, table.as_ref().map(|table| table.topic), why);
+        let why = explained(plan, table.as_ref().map(|table| (table.topic, table.config)), send, why);
         let why = match table.and_then(|table| given_up(table.config, send)) {
             Some(retries) if !why.contains('(') => format!("{why} (retries={retries})"),
             _ => why,
@@ -94,16 +96,24 @@ fn shared_ids(plan: &Plan) -> BTreeMap<String, (String, usize)> {
 }
 
 /// Some errors are a matter of a setting of the topic: that is said with them.
-fn explained(plan: &Plan, topic: Option<&tribunal_engine::id::TopicName>, why: &str) -> String {
-    let Some(topic) = plan.topics.iter().find(|one| Some(&one.name) == topic) else { return why.to_owned() };
+fn explained(plan: &Plan, writer: Option<(&TopicName, &ProducerConfig)>, send: &Send, why: &str) -> String {
+    let Some((topic, config)) = writer else { return why.to_owned() };
+    let Some(topic) = plan.topics.iter().find(|one| one.name == *topic) else { return why.to_owned() };
+    let age_max = topic.config.log.timestamp_before_max_millis;
+    // A send that an earlier attempt may have written tells that attempt's error, also when it is refused for its age.
+    let is_too_old = || {
+        let age = send.completed.filter(|_| send.abandoned().is_none()).map(|at| at.since(send.invoked));
+        let too_old = Duration::from_millis(age_max.unsigned_abs())..config.delivery_timeout;
+        matches!(send.outcome, SendOutcome::Unknown(_))
+            && topic.config.log.timestamp_type == TimestampType::CreateTime
+            && given_up(config, send).is_none()
+            && age.is_some_and(|age| too_old.contains(&age))
+    };
     if why.contains("NOT_ENOUGH_REPLICAS") {
         let (least, replicas) = (topic.config.min_insync_replicas, topic.replication);
         format!("{why} (min.insync.replicas={least} of {replicas} replicas)")
-    } else if why.contains("INVALID_TIMESTAMP") && topic.config.log.timestamp_before_max_millis < i64::MAX {
-        format!(
-            "{why} (they had waited for longer than message.timestamp.before.max.ms={})",
-            topic.config.log.timestamp_before_max_millis
-        )
+    } else if age_max < i64::MAX && (why.contains("INVALID_TIMESTAMP") || is_too_old()) {
+        format!("{why} (they had waited for longer than message.timestamp.before.max.ms={age_max})")
     } else {
         why.to_owned()
     }

@@ -91,14 +91,14 @@
 //! What other settings rule out is off: `enable.idempotence` is what the producer does. Planted bugs of the protocol
 //! promise what the safe protocol promises.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::checker::TOO_SOON;
 pub(crate) use crate::checker::no_acked_record_lost::risks;
 use crate::checker::{self, Excuse, Finding, FinishedRun, Violation};
-use crate::run::{FaultRecord, RunOutcome};
+use crate::run::RunOutcome;
 use crate::scenario::{Guarantee, Plan};
 
 /// The answer for one guarantee in one run.
@@ -193,12 +193,16 @@ fn sum_up(excuses: &[Option<Excuse>]) -> Verdict {
     Verdict::Allowed { setting: settings.join(", "), sentence: sentences.join(" ") }
 }
 
-/// A fault of disks that changed no operation tests nothing, and it is what the scenario wanted to test.
+/// A fault of disks that changed no operation tests nothing, and it is what the scenario wanted to test. Of one that fires many
+/// times it is enough that one of them did.
 fn disk_fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
-    let idle = |fault: &&FaultRecord| fault.began.is_some() && fault.struck == Some(0);
-    let mut idle = run.faults.iter().filter(idle).filter_map(|fault| Some((fault, fault.planned(plan)?)));
+    let fired = || run.faults.iter().filter(|fault| fault.began.is_some());
+    let effective: BTreeSet<&str> =
+        fired().filter(|fault| fault.struck != Some(0)).map(|fault| fault.name.as_str()).collect();
+    let idle = fired().filter(|fault| !effective.contains(fault.name.as_str()));
+    let mut idle = idle.filter_map(|fault| Some((fault, fault.planned(plan)?)));
     let (fault, (_, strike)) = idle.find(|(_, (planned, _))| !planned.optional)?;
-    Some(format!("fault {} ({}) changed no operation of a disk", fault.label(), strike.action.name()))
+    Some(format!("fault {} ({}) changed no operation of a disk", fault.name, strike.action.name()))
 }
 
 fn clean(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &Finding) -> Verdict {

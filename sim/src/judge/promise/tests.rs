@@ -448,6 +448,8 @@ fn a_fault_of_disks_that_changed_nothing_tests_nothing() {
         verdict(&sample, Guarantee::NoAckedRecordLost),
         Verdict::NotTested { reason: "fault one (fsync-error) changed no operation of a disk".to_owned() }
     );
+    disk_fault(&mut sample, "fsync-error", 1);
+    assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Held, "another time it did");
 }
 
 #[test]

@@ -216,7 +216,7 @@ impl ClusterPlan {
 pub enum OnPowerLoss {
     /// All of them: a battery, or luck.
     KeepAll,
-    /// A prefix; the rest is gone.
+    /// None of them: each file ends where it was synced.
     UnsyncedSuffix,
     /// A prefix that may end in the middle of a record batch.
     TornLastBatch,

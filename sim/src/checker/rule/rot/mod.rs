@@ -10,7 +10,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, ROT, blame_disk, broken_disk};
-use crate::evidence::view::{Rot, What};
+use crate::evidence::view::{Happening, Rot, What};
 
 impl FinishedRun<'_> {
     /// The rot in those files of a log that have `kind` in their name: what compaction writes has another ending at first.
@@ -38,6 +38,23 @@ impl FinishedRun<'_> {
         let mut then = all.iter().filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
         let last = then.rfind(|it| matches!(&it.what, What::Event(Event::ReplicaSetAside { partition, .. }) if partition == log));
         last.map(|it| it.at)
+    }
+
+    /// Whether the broker of a clean stop cut a rotten log when it read its logs back next.
+    pub(super) fn cut_rot_after(&self, stop: &Happening) -> bool {
+        let since = |all: &'_ [Happening]| all.partition_point(|it| it.at < stop.at);
+        let (happenings, internal) = (&self.view.happenings, &self.view.internal_moves);
+        let later = || happenings[since(happenings)..].iter();
+        let is_registration = |it: &&Happening| matches!(it.what, What::Event(Event::BrokerRegistered { broker, .. }) if Some(broker) == stop.node);
+        let until = later().find(is_registration).map_or(self.end, |it| it.at);
+        let cuts = later().take_while(|it| it.at <= until);
+        let mut cuts = cuts.chain(internal[since(internal)..].iter().take_while(|it| it.at <= until));
+        cuts.any(|it| match (&it.what, it.node) {
+            (What::Event(Event::RecoveryCut { partition, .. }), Some(broker)) => {
+                it.node == stop.node && self.rotted(partition, broker, it.at)
+            }
+            _ => false,
+        })
     }
 
     /// Since when a replica may go by a rotten index of aborted transactions, and the excuse. It reads the file only when it starts.
@@ -70,10 +87,37 @@ impl FinishedRun<'_> {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::offset::Offset;
+
     use super::*;
     use crate::checker::Recovery;
     use crate::checker::sample::Sample;
     use crate::scenario::Guarantee;
+
+    #[test]
+    fn a_clean_stop_counts_as_unclean_only_if_the_next_start_cuts_a_rotten_log() {
+        let counts = |rots: bool, cut_by: Option<i32>| {
+            let mut sample = Sample::new();
+            if rots {
+                sample.rots(1, "orders-0/0.log");
+            }
+            sample.tick();
+            sample.process(1, What::Stopped);
+            let stop = sample.view.happenings.last().cloned().expect("it stopped");
+            sample.tick();
+            sample.process(1, What::Started);
+            if let Some(broker) = cut_by {
+                let partition = sample.partition.clone();
+                sample
+                    .event(broker, Event::RecoveryCut { partition, at: Offset(0), bytes: 70, reason: "crc" });
+            }
+            sample.finished().cut_rot_after(&stop)
+        };
+        assert!(counts(true, Some(1)));
+        assert!(!counts(true, None), "rot that it has not noticed");
+        assert!(!counts(true, Some(2)), "another broker's cut");
+        assert!(!counts(false, Some(1)), "a cut without rot");
+    }
 
     #[test]
     fn a_partition_is_kept_from_recovering_only_by_rot_in_its_own_records() {

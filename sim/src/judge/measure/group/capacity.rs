@@ -33,7 +33,10 @@ pub struct Overload {
     pub busiest: (u64, String),
     /// Members at the start.
     pub members: u64,
-    /// Those of them that own a partition.
+    /// Members at the end, if there have been more or fewer for a long time.
+    #[serde(default)]
+    pub later: Option<u64>,
+    /// Those that own a partition, of the later ones if there are any.
     pub owners: u64,
     /// Partitions that the group reads.
     pub partitions: u64,
@@ -43,7 +46,9 @@ impl Overload {
     /// What the group lacks, as a sentence.
     #[must_use]
     pub fn reason(&self) -> String {
-        let Overload { work, busiest: (most, partition), members, owners, partitions } = self;
+        let Overload { work, busiest: (most, partition), members, later, owners, partitions } = self;
+        let members = later.as_ref().unwrap_or(members);
+        let when = if later.is_some() { " in the end" } else { "" };
         let needed = work.div_ceil(FULL);
         let busy = |work: u64| format!("{}.{} s of work every second", work / FULL, work % FULL / 10);
         let all = format!("Its records bring {}", busy(*work));
@@ -53,19 +58,20 @@ impl Overload {
             format!("{all}, and the assignment gives one of its {members} members more than it can do.")
         } else if owners < members {
             format!(
-                "{all}, which takes at least {needed} members, but only {owners} of its {members} got a partition."
+                "{all}, which takes at least {needed} members, but only {owners} of its {members} got a partition{when}."
             )
         } else if needed > *partitions {
             format!(
-                "{all}, which takes at least {needed} members and as many partitions; it has {members} and {partitions}."
+                "{all}, which takes at least {needed} members and as many partitions; it has {members} and {partitions}{when}."
             )
         } else {
-            format!("{all}, which takes at least {needed} members; it has {members}.")
+            format!("{all}, which takes at least {needed} members; it has {members}{when}.")
         }
     }
 }
 
-/// `None` if every member can do the work of its partitions, at the start of the load or with those who were added by its end.
+/// `None` if every member can do the work of its partitions, at the start of the load or with those who were added by its end. A group
+/// that has had fewer members for the last half of the load must do it with those.
 pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> {
     // Who is never given a record has no work, whatever it owns.
     group.lives.iter().find(|life| !life.deliveries.is_empty())?;
@@ -98,7 +104,10 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
     // The load begins when the coordinator has assigned everything; members hear of it a moment later.
     let (first, last) = (of_owners(start.after(Duration::from_secs(1))), of_owners(end));
     let keeps_up = |owners: &[u64]| owners.iter().all(|work| *work <= FULL);
-    if keeps_up(&first) || last.len() > first.len() && keeps_up(&last) {
+    let later = settled_size(group, (start, end)).filter(|members| *members != u64::from(planned.members));
+    let has_shrunk = later.is_some() && last.len() < first.len();
+    let has_grown = last.len() > first.len();
+    if keeps_up(&first) && (!has_shrunk || keeps_up(&last)) || has_grown && keeps_up(&last) {
         return None;
     }
     let (partition, most) = records.iter().max_by_key(|(_, records)| **records)?;
@@ -106,9 +115,19 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
         work: work(records.values().sum()),
         busiest: (work(*most), partition.to_string()),
         members: planned.members.into(),
-        owners: first.len() as u64,
+        later,
+        owners: if later.is_some() { last.len() } else { first.len() } as u64,
         partitions: records.len() as u64,
     })
+}
+
+/// How many members a group has at the end of the load, if none has come or gone in its last half.
+fn settled_size(group: &Group<'_>, (start, end): (Instant, Instant)) -> Option<u64> {
+    let last_half = start.after(end.since(start) / 2)..=end;
+    let mut changes = group.lives.iter().flat_map(|life| [Some(life.began), life.ended]).flatten();
+    let there =
+        group.lives.iter().filter(|life| life.began <= end && life.ended.is_none_or(|ended| end < ended));
+    (!changes.any(|at| last_half.contains(&at))).then(|| there.count() as u64)
 }
 
 fn mean(work: Distribution) -> Duration {

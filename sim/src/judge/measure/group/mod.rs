@@ -171,13 +171,6 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<S
     groups(plan, &run.history, &run.view).map(of).collect()
 }
 
-/// How far a group was behind, step by step.
-#[must_use]
-pub fn lag(plan: &Plan, run: &RunOutcome, table: &str) -> Option<Lag> {
-    let mut groups = groups(plan, &run.history, &run.view);
-    groups.find(|group| group.table.name == table).map(|group| Lag::of(&group))
-}
-
 /// The rebalances of a group: from its start to its end, or to the start of the next.
 fn rebalances(group: &Group<'_>, end: Instant) -> Vec<Span> {
     let all = group.view.map_or(&[][..], |view| view.rebalances.as_slice());
@@ -256,8 +249,12 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     let still_waits =
         figures.fell_behind > Some(0) && overload.is_none() && capacity::still_waits(group, run);
     figures.overload = overload.filter(|_| figures.fell_behind > Some(0));
+    let stood_still = figures.overload.is_none()
+        && figures.longest_standstill >= Some(run.load().1.since(run.load().0))
+        && unread == Some(0);
     // The load waits for a member that is restarting, and ends a moment after that has stopped.
     let is_not_why = still_waits
+        || stood_still
         || deserted
             .last()
             .is_some_and(|last| last.end == run.load().1 && last.length() >= Duration::from_secs(1))
