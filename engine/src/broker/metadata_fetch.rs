@@ -146,17 +146,23 @@ impl Broker {
     fn apply_metadata(&mut self, now: Now, records: &[(Offset, MetadataRecord)], effects: &mut Effects) {
         let mut touched: BTreeSet<TopicPartition> = BTreeSet::new();
         let (mut brokers_changed, mut configs_changed) = (false, false);
-        let (mut created, mut deleted) = (false, BTreeSet::new());
+        let (mut named, mut deleted) = (BTreeSet::new(), BTreeSet::new());
         for (offset, record) in records {
             if *offset < self.metadata_fetch.next_offset {
                 continue;
             }
-            if let MetadataRecord::RemoveTopic { id } = record {
-                let partitions = self.replicas.iter().filter(|(_, replica)| replica.topic_id() == *id);
-                touched.extend(partitions.map(|(partition, _)| partition.clone()));
-                deleted.insert(*id);
+            match record {
+                MetadataRecord::RemoveTopic { id } if let Some(topic) = self.image.topic_by_id(*id) => {
+                    let is_its = |partition: &&TopicPartition| {
+                        self.replicas.get(partition).is_some_and(|it| it.topic_id() == *id)
+                    };
+                    touched.extend(self.replicas.of_topic(&topic.name).filter(is_its).cloned());
+                    named.insert(topic.name.clone());
+                    deleted.insert(*id);
+                }
+                MetadataRecord::Topic { name, .. } => _ = named.insert(name.clone()),
+                _ => {}
             }
-            created |= matches!(record, MetadataRecord::Topic { .. });
             match self.image.try_replay(*offset, record) {
                 Ok(partition) => touched.extend(partition),
                 Err(unfit) => return self.give_metadata_up(*offset, unfit, effects),
@@ -191,8 +197,8 @@ impl Broker {
         if brokers_changed {
             self.brokers_changed(now, effects);
         }
-        if created || !deleted.is_empty() {
-            self.topics_changed(now, &deleted, effects);
+        if !named.is_empty() {
+            self.topics_changed(now, Some(&named), &deleted, effects);
         }
     }
 

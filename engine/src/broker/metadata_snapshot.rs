@@ -79,7 +79,7 @@ impl Broker {
         if before.brokers() != self.image.brokers() {
             self.brokers_changed(now, effects);
         }
-        self.topics_changed(now, &BTreeSet::new(), effects);
+        self.topics_changed(now, None, &BTreeSet::new(), effects);
     }
 }
 

@@ -9,8 +9,8 @@
 
 use super::Broker;
 use super::meter::{Meter, Windows};
-use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
-use crate::config::{Properties, ThrottleConfig};
+use crate::config::ThrottleConfig;
+use crate::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, is_listed};
 use crate::id::{NodeId, TopicPartition};
 use crate::metadata::MetadataImage;
 use crate::time::Instant;
@@ -103,36 +103,5 @@ impl Broker {
             throttle.meter.record(now, bytes as u64, windows);
             self.look_at_throttles(now);
         }
-    }
-}
-
-/// Whether the list `name` of a topic has this replica: `*` is all, otherwise it has pairs of partition and broker.
-fn is_listed(topic: &Properties, name: &str, replica: &TopicPartition, broker: NodeId) -> bool {
-    let Some(list) = topic.get(name) else { return false };
-    let is_it = |entry: &str| {
-        let pair = entry.split_once(':').map(|(partition, broker)| (partition.parse(), broker.parse()));
-        entry == "*" || pair == Some((Ok(replica.partition.0), Ok(broker.0)))
-    };
-    list.split(',').map(str::trim).any(is_it)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_list_names_replicas_by_partition_and_broker_or_all_of_them() {
-        let throttled = |list: &str, partition, broker| {
-            let topic = [(LEADER_THROTTLED.to_owned(), list.to_owned())].into();
-            is_listed(&topic, LEADER_THROTTLED, &TopicPartition::new("orders", partition), NodeId(broker))
-        };
-        assert!(throttled("0:1, 1:2", 1, 2) && throttled("*", 7, 3));
-        assert!(!throttled("0:1, 1:2", 1, 1) && !throttled("", 0, 1));
-        assert!(!is_listed(
-            &Properties::new(),
-            LEADER_THROTTLED,
-            &TopicPartition::new("orders", 0),
-            NodeId(1)
-        ));
     }
 }

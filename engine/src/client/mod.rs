@@ -22,8 +22,6 @@ pub mod producer;
 mod signal;
 #[cfg(test)]
 mod test_broker;
-#[cfg(test)]
-mod test_platform;
 
 pub use admin::{Admin, ClusterDescription};
 pub use cluster::{ClusterConfig, Leader};

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
-use super::test_platform::TestPlatform;
+use crate::driver::test_platform::TestPlatform;
 use crate::driver::{Clock as _, Network as _, Spawner as _};
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;

@@ -63,8 +63,12 @@ impl Controller {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic `{name}` already exists")));
         }
         // Names of metrics cannot tell a dot from an underscore.
-        let flat = |name: &str| name.replace('.', "_");
-        let twin = self.image.topics().keys().find(|other| flat(other.as_str()) == flat(&topic.name));
+        let flat = |byte: u8| if byte == b'.' { b'_' } else { byte };
+        let stem = topic.name.find(['.', '_']).map_or(topic.name.as_str(), |end| &topic.name[..end]);
+        let others = self.image.topics().range(TopicName::new(stem)..).map(|(other, _)| other.as_str());
+        let twin = others.take_while(|other| other.starts_with(stem)).find(|other| {
+            other.len() == topic.name.len() && other.bytes().map(flat).eq(topic.name.bytes().map(flat))
+        });
         if let Some(twin) = twin {
             return Err((ErrorCode::InvalidTopicException, format!("the name collides with topic `{twin}`")));
         }

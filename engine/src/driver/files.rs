@@ -19,9 +19,49 @@ use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::Spawner;
 use crate::machine::Input;
+use crate::sorted::SortedMap;
 use crate::storage::{Disk, DiskOp, DiskOutcome, DiskToken};
 
 type Execution = Pin<Box<dyn Future<Output = DiskOutcome>>>;
+
+/// After so many removals of directories, those where nothing is under way are forgotten.
+const REMOVALS_MIN: usize = 1_024;
+
+/// The directories that are in use.
+pub(super) struct Directories<D, S> {
+    disk: D,
+    spawner: S,
+    inbox: Mailbox<Mail>,
+    all: SortedMap<Arc<str>, Directory<D, S>>,
+    /// How many were removed since idle ones were forgotten.
+    removals: usize,
+}
+
+impl<D: Disk, S: Spawner> Directories<D, S> {
+    pub(super) fn new(disk: D, spawner: S, inbox: Mailbox<Mail>) -> Directories<D, S> {
+        Directories { disk, spawner, inbox, all: SortedMap::new(), removals: 0 }
+    }
+
+    /// The directory in which an operation is about to be performed.
+    pub(super) fn of(&mut self, op: &DiskOp) -> &mut Directory<D, S> {
+        if matches!(op, DiskOp::RemoveDirectory { .. }) {
+            self.count_removal();
+        }
+        self.all.get_or_insert_with(op.directory(), || {
+            Directory::new(self.disk.clone(), self.spawner.clone(), self.inbox.clone())
+        })
+    }
+
+    /// The name of a deleted topic may never come again, and its queues must not stay for that.
+    #[cold]
+    fn count_removal(&mut self) {
+        self.removals += 1;
+        if self.removals >= REMOVALS_MIN.max(self.all.len() / 4) {
+            self.removals = 0;
+            self.all.retain(|_, directory| !directory.end_if_idle());
+        }
+    }
+}
 
 /// The operations of one directory.
 pub(super) struct Directory<D, S> {
@@ -36,9 +76,19 @@ pub(super) struct Directory<D, S> {
 
 impl<D: Disk, S: Spawner> Directory<D, S> {
     /// A directory where nothing is under way.
-    pub(super) fn new(disk: D, spawner: S, inbox: Mailbox<Mail>) -> Directory<D, S> {
+    fn new(disk: D, spawner: S, inbox: Mailbox<Mail>) -> Directory<D, S> {
         let (foreground, background) = (Queue::default(), Queue::default());
         Directory { disk, spawner, inbox, foreground, background, changed: BTreeMap::new() }
+    }
+
+    /// Ends its tasks if nothing is under way, and says whether it did.
+    fn end_if_idle(&mut self) -> bool {
+        let is_idle = self.foreground.is_idle() && self.background.is_idle();
+        if is_idle {
+            let tasks = [self.foreground.task.take(), self.background.task.take()];
+            tasks.into_iter().flatten().for_each(|task| task.send(None));
+        }
+        is_idle
     }
 
     /// Performs an operation after all before it that it may not pass; its end arrives in the mailbox.
@@ -109,8 +159,8 @@ impl<D: Disk, S: Spawner> Directory<D, S> {
 struct Queue {
     begun: u64,
     ended: Rc<Ended>,
-    /// To the queue's task, which is started when it is needed for the first time.
-    task: Option<Mailbox<(DiskToken, Execution)>>,
+    /// To the queue's task, which is started when it is needed for the first time. `None` ends it.
+    task: Option<Mailbox<Option<(DiskToken, Execution)>>>,
 }
 
 /// How many operations of a queue have ended, and the task of the other queue, if it waits for more.
@@ -157,7 +207,7 @@ impl Queue {
             spawner.spawn("files", finish(task.clone(), self.ended.clone(), inbox.clone()));
             task
         });
-        task.send((token, execution));
+        task.send(Some((token, execution)));
     }
 }
 
@@ -181,10 +231,9 @@ impl Ended {
     }
 }
 
-/// Finishes the operations of one queue, for ever.
-async fn finish(queue: Mailbox<(DiskToken, Execution)>, ended: Rc<Ended>, inbox: Mailbox<Mail>) {
-    loop {
-        let (token, execution) = queue.receive().await;
+/// Finishes the operations of one queue.
+async fn finish(queue: Mailbox<Option<(DiskToken, Execution)>>, ended: Rc<Ended>, inbox: Mailbox<Mail>) {
+    while let Some((token, execution)) = queue.receive().await {
         ended.one_more(&inbox, token, execution.await);
     }
 }
@@ -262,6 +311,24 @@ mod tests {
             other => other.file().is_some_and(|changed| changed != file),
         };
         *earlier_turn == Turn::Background && is_unchanged
+    }
+
+    #[test]
+    fn nothing_stays_of_removed_directories_and_what_is_under_way_keeps_its_order() {
+        let (bench, mut tasks) = (Bench::default(), FuturesUnordered::new());
+        let mut directories = Directories::new(bench.clone(), bench.clone(), Mailbox::new());
+        let mut perform = |op: DiskOp| directories.of(&op).perform(DiskToken(0), op);
+        let sync = || DiskOp::Sync { file: FileName::new(&"kept-0".into(), "0.log") };
+        perform(sync());
+        for number in 0..3 * REMOVALS_MIN {
+            perform(DiskOp::RemoveDirectory { directory: format!("test-{number}").into() });
+            bench.running.borrow_mut().pop().expect("it runs").1.send(());
+            tasks.extend(bench.spawned.take());
+            while tasks.next().now_or_never().flatten().is_some() {}
+        }
+        perform(sync());
+        assert_eq!(bench.running.borrow().len(), 1, "the second sync waits for the first");
+        assert_eq!((directories.all.len(), tasks.len()), (2, 2), "that directory, and the last one");
     }
 
     #[test]

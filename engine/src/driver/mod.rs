@@ -20,6 +20,8 @@ pub mod platform;
 #[cfg(feature = "serve")]
 pub mod real;
 mod shutdown;
+#[cfg(test)]
+pub(crate) mod test_platform;
 
 pub(crate) use alarm::Alarm;
 pub use boot::{BootError, start_broker, start_controller};

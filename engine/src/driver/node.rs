@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::io;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::alarm::Alarm;
 use super::connection::{Answer, Closed, Connection, OpenRequests};
-use super::files::Directory;
+use super::files::Directories;
 use super::gate::Gate;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
@@ -100,7 +99,7 @@ pub struct Node<P: Platform, M: Machine> {
     closing: SortedSet<ConnectionId>,
     /// By process, lane, and whether the calls carry ends of transactions.
     peers: SortedMap<(NodeId, Lane, bool), Peer>,
-    directories: SortedMap<Arc<str>, Directory<P::Disk, P::Spawner>>,
+    directories: Directories<P::Disk, P::Spawner>,
     effects: Effects,
 }
 
@@ -115,6 +114,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         frame_bytes_max: usize,
         observer: Rc<dyn Observer<M>>,
     ) -> Node<P, M> {
+        let inbox = Mailbox::new();
+        let directories =
+            Directories::new(platform.disk().clone(), platform.spawner().clone(), inbox.clone());
         Node {
             platform,
             machine,
@@ -123,12 +125,12 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             limits: ConnectionLimits::none(),
             listener,
             observer,
-            inbox: Mailbox::new(),
+            inbox,
             connections: Rc::default(),
             gate: Rc::default(),
             closing: SortedSet::new(),
             peers: SortedMap::new(),
-            directories: SortedMap::new(),
+            directories,
             effects: Effects::default(),
         }
     }
@@ -274,12 +276,12 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 }
             }
             Effect::Disk { token, op } if self.machine.is_in_background(token) => {
-                self.directory(op.directory()).perform_in_background(token, op);
+                self.directories.of(&op).perform_in_background(token, op);
             }
             Effect::Disk { token, op } if self.machine.may_pass(token) => {
-                self.directory(op.directory()).perform_passing(token, op);
+                self.directories.of(&op).perform_passing(token, op);
             }
-            Effect::Disk { token, op } => self.directory(op.directory()).perform(token, op),
+            Effect::Disk { token, op } => self.directories.of(&op).perform(token, op),
             Effect::Note(event) => self.observer.note(now, &event),
         }
     }
@@ -306,13 +308,6 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             let conversation = converse(platform.clone(), peer.clone(), inbox.clone(), name.clone());
             platform.spawner().spawn("peer", conversation);
             peer
-        })
-    }
-
-    fn directory(&mut self, directory: &Arc<str>) -> &mut Directory<P::Disk, P::Spawner> {
-        let (platform, inbox) = (&self.platform, &self.inbox);
-        self.directories.get_or_insert_with(directory, || {
-            Directory::new(platform.disk().clone(), platform.spawner().clone(), inbox.clone())
         })
     }
 

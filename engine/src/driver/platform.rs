@@ -29,6 +29,9 @@ pub trait Network: Clone + 'static {
     /// ranges of files.
     const GATHERS: bool = false;
 
+    /// Whether [`Network::poll_receive`] reads into the buffer that it is given, which so grows to the size of the largest request.
+    const FILLS_BUFFERS: bool = true;
+
     /// Listens on `endpoint`.
     ///
     /// # Errors

@@ -15,7 +15,7 @@ use super::{Caller, Continuation, Outcome, Then, Turn, Write};
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::Event;
-use crate::id::{ProducerId, TopicPartition};
+use crate::id::{ProducerId, TopicName, TopicPartition};
 use crate::message::{
     FetchedOffset, FetchedOffsets, OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest,
     OffsetDeleteResponse, OffsetFetchGroup, OffsetFetchResponse, OffsetOutcome, OffsetToCommit, Response,
@@ -197,6 +197,12 @@ impl Shard {
         let response = OffsetDeleteResponse { error: ErrorCode::None, partitions };
         let then = Then(Continuation::Answer(caller.ticket, response.into()));
         write_in_batches(out, records, then, Vec::new());
+    }
+
+    /// Whether a group or an open transaction has an offset of a topic. It takes no walk through all groups.
+    pub(crate) fn has_offsets_of(&self, topic: &TopicName) -> bool {
+        self.stored.has_offsets_of(topic)
+            || self.stored.pending.newest().any(|(_, partition, _)| partition.topic == *topic)
     }
 
     /// Forgets the offsets of topics that are gone: a topic that gets the name later has other records. Those of open

@@ -6,13 +6,15 @@ use super::consumer::ConsumerGroup;
 use super::pending::PendingOffsets;
 use super::record::{CommittedOffset, GroupMetadata, Record};
 use crate::event::Event;
-use crate::id::{ProducerId, TopicPartition};
+use crate::id::{ProducerId, TopicName, TopicPartition};
 use crate::variant::Guard;
 
 /// Everything stored of the groups of one shard. Changes in [`Stored::replay`] only.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Stored {
     groups: BTreeMap<String, StoredGroup>,
+    /// How many offsets they have of each topic.
+    counts: BTreeMap<TopicName, usize>,
     /// Offsets of open transactions.
     pub(super) pending: PendingOffsets,
     epoch_on_reassign: Guard,
@@ -59,7 +61,7 @@ impl Stored {
     /// Nothing; with the guard switched off, partition epochs are kept as before KAFKA-16147.
     #[must_use]
     pub fn new(epoch_on_reassign: Guard) -> Stored {
-        Stored { groups: BTreeMap::new(), pending: PendingOffsets::default(), epoch_on_reassign }
+        Stored { epoch_on_reassign, ..Stored::default() }
     }
 
     /// Takes one record in. A group without offsets stays until a record says that it is gone, as Kafka keeps it: the next
@@ -72,8 +74,12 @@ impl Stored {
             }
             Record::Offset { group, partition, value: None } => {
                 self.pending.forget(group, partition);
-                if let Some(group) = self.groups.get_mut(group) {
-                    group.offsets.remove(partition);
+                let removed = self.groups.get_mut(group).and_then(|group| group.offsets.remove(partition));
+                if let Some(count) = removed.and_then(|_| self.counts.get_mut(&partition.topic)) {
+                    *count -= 1;
+                    if *count == 0 {
+                        self.counts.remove(&partition.topic);
+                    }
                 }
             }
             Record::Group { group, value: Some(value) } => {
@@ -135,7 +141,13 @@ impl Stored {
 
     fn store_offset(&mut self, group: &str, partition: &TopicPartition, value: &CommittedOffset) {
         let group = self.groups.entry(group.to_owned()).or_default();
-        group.offsets.insert(partition.clone(), value.clone());
+        if group.offsets.insert(partition.clone(), value.clone()).is_none() {
+            *self.counts.entry(partition.topic.clone()).or_default() += 1;
+        }
+    }
+
+    pub(super) fn has_offsets_of(&self, topic: &TopicName) -> bool {
+        self.counts.contains_key(topic)
     }
 
     /// One group.
@@ -152,6 +164,11 @@ impl Stored {
 
     /// Panics on a bug of ours.
     pub(super) fn invariants(&self) {
+        let mut counts = BTreeMap::new();
+        for partition in self.groups.values().flat_map(|group| group.offsets.keys()) {
+            *counts.entry(partition.topic.clone()).or_default() += 1;
+        }
+        assert_eq!(counts, self.counts, "offsets by topic");
         for (name, group) in &self.groups {
             if let Some(consumer) = &group.consumer {
                 consumer.invariants(name, self.epoch_on_reassign);

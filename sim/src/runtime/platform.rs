@@ -96,6 +96,8 @@ impl Network for SimNetwork {
     type Listener = SimListener;
     type Stream = SimStream;
 
+    const FILLS_BUFFERS: bool = false;
+
     async fn bind(&self, endpoint: &Endpoint) -> io::Result<SimListener> {
         if self.resolve(&endpoint.host) != Some(self.host) {
             return Err(io::Error::new(

@@ -10,16 +10,20 @@ use crate::machine::Effects;
 use crate::time::Now;
 
 impl Broker {
-    /// Topics were created or deleted.
+    /// Topics with these names were created or deleted. Without names, any topic may have been.
     pub(in crate::broker) fn topics_changed(
         &mut self,
         now: Now,
+        names: Option<&BTreeSet<TopicName>>,
         deleted: &BTreeSet<TopicId>,
         effects: &mut Effects,
     ) {
         let hosted: Vec<PartitionIndex> = self.groups.shards.hosted.keys().copied().collect();
         for index in hosted {
-            self.forget_offsets(now, index, deleted, effects);
+            let Ok(shard) = self.groups.shards.of(index) else { continue };
+            if names.is_none_or(|names| names.iter().any(|name| shard.has_offsets_of(name))) {
+                self.forget_offsets(now, index, deleted, effects);
+            }
         }
     }
 

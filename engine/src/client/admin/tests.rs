@@ -6,7 +6,7 @@ use super::Admin;
 use crate::client::cluster::ClusterConfig;
 use crate::client::outcome::{ClientError, Outcome};
 use crate::client::test_broker::{Answer, TOPIC, TestCluster};
-use crate::client::test_platform::TestPlatform;
+use crate::driver::test_platform::TestPlatform;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};

@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
 use super::{Connection, ConnectionError, Timeouts};
 use crate::client::signal::Signal;
-use crate::client::test_platform::TestPlatform;
+use crate::driver::test_platform::TestPlatform;
 use crate::driver::{Clock as _, Network as _, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{CorrelationId, Endpoint, NodeId};

@@ -27,8 +27,13 @@ use super::platform::{Clock, Network, receive, send_all};
 use crate::id::{ConnectionId, CorrelationId};
 use crate::machine::{Input, RequestContext};
 use crate::message::{ApiKey, Response};
-use crate::time::Duration;
+use crate::time::{Duration, Instant};
 use crate::wire::{self, DecodeError, Heading, Listener, Parts};
+
+/// A connection gives its buffer back [`LARGE_KEPT`] after its last request of this size or more. Until then the buffer need not grow
+/// again. If it stayed, a thousand producers that each sent a megabyte once would hold a gigabyte.
+const LARGE_BYTES: usize = 64 * 1024;
+const LARGE_KEPT: Duration = Duration::from_secs(1);
 
 /// What the loop tells a connection about a request that it is serving.
 #[derive(Debug)]
@@ -79,14 +84,21 @@ impl<N: Network, C: Clock> Connection<N, C> {
     async fn serve_requests(&mut self, client_id: &mut Option<Arc<str>>) -> Result<Infallible, End> {
         let mut received = BytesMut::new();
         let reply = &mut BytesMut::new();
+        let mut large_until = None;
         loop {
             let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => {
-                    if self.open.is_empty() {
-                        self.read(&mut received).await?;
-                    } else {
+                    if !self.open.is_empty() {
                         self.read_or_answer(&mut received, reply).await?;
+                    } else if let Some(until) =
+                        large_until.filter(|_| N::FILLS_BUFFERS && received.is_empty())
+                    {
+                        if until <= self.alarm.now() || !self.read_before(until, &mut received).await? {
+                            (received, large_until) = (BytesMut::new(), None);
+                        }
+                    } else if !self.read_before(self.alarm.now().after(self.idle_max), &mut received).await? {
+                        return Err(None);
                     }
                     continue;
                 }
@@ -96,6 +108,9 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 }
             };
             let bytes = frame.len();
+            if N::FILLS_BUFFERS && bytes >= LARGE_BYTES && LARGE_KEPT < self.idle_max {
+                large_until = Some(self.alarm.now().after(LARGE_KEPT));
+            }
             match wire::decode_request_to_answer(frame.clone(), client_id) {
                 Ok((header, request, entries)) => {
                     let context = RequestContext {
@@ -135,12 +150,12 @@ impl<N: Network, C: Clock> Connection<N, C> {
         }
     }
 
-    /// Reads more bytes, unless the other side has closed the connection or is silent for too long.
-    async fn read(&mut self, received: &mut BytesMut) -> Result<(), End> {
-        let end = self.alarm.now().after(self.idle_max);
+    /// Reads more bytes; false if none have come by `end`. It fails if the other side has closed the connection.
+    async fn read_before(&mut self, end: Instant, received: &mut BytesMut) -> Result<bool, End> {
         match self.alarm.before(end, pin!(receive::<N>(&mut self.stream, received))).await {
-            Some(Ok(1..)) => Ok(()),
-            _ => Err(None),
+            Some(Ok(1..)) => Ok(true),
+            Some(_) => Err(None),
+            None => Ok(false),
         }
     }
 
@@ -226,5 +241,66 @@ fn why(error: &DecodeError, asked: Option<(i16, i16)>) -> String {
             format!("{error} (API {key} version {version})")
         }
         _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::driver::Spawner;
+    use crate::driver::test_platform::TestPlatform;
+    use crate::id::TopicPartition;
+    use crate::message::{ProducePartition, ProduceRequest, Request};
+    use crate::wire::RequestHeader;
+
+    #[test]
+    fn the_buffer_of_a_large_request_is_given_back_although_small_ones_follow() {
+        let platform = TestPlatform::default();
+        let (mut client, stream) = tokio::io::duplex(1 << 20);
+        let (inbox, answers) = (Mailbox::new(), Mailbox::new());
+        let connection: Connection<TestPlatform, TestPlatform> = Connection {
+            id: ConnectionId(1),
+            stream,
+            address: None,
+            inbox: inbox.clone(),
+            answers: answers.clone(),
+            listener: Listener::Broker,
+            frame_bytes_max: 1 << 20,
+            idle_max: Duration::from_secs(600),
+            alarm: Alarm::new(platform.clone()),
+            open: OpenRequests::new(|_| false),
+            gate: Rc::default(),
+        };
+        platform.spawn("connection", connection.serve());
+        let clock = platform.clone();
+        platform.run(async move {
+            // The records as the broker gets them: a view of the connection's buffer.
+            let mut write = async |bytes: usize| {
+                let (partition, records) =
+                    (TopicPartition::new("orders", 0), Some(Bytes::from(vec![7; bytes])));
+                let request =
+                    ProduceRequest::new(0, Duration::ZERO, vec![ProducePartition { partition, records }]);
+                let (correlation, mut frame) = (CorrelationId(1), BytesMut::new());
+                let header = RequestHeader { key: ApiKey::Produce, version: 9, correlation, client_id: None };
+                wire::encode_request(&header, &Request::Produce(request), &mut frame);
+                client.write_all(&frame).await.expect("the connection stands");
+                let Mail::Input { input: Input::Request { request: Request::Produce(mut got), .. }, .. } =
+                    inbox.receive().await
+                else {
+                    panic!("another mail than the request");
+                };
+                answers.send(Answer::Done(correlation, None));
+                got.partitions.remove(0).records.expect("it has records")
+            };
+            let large = write(10 * LARGE_BYTES).await;
+            clock.sleep(LARGE_KEPT / 2).await;
+            write(10).await;
+            assert!(!large.is_unique(), "the next large one may come soon");
+            clock.sleep(LARGE_KEPT * 3 / 4).await;
+            assert!(large.is_unique());
+            assert_eq!(write(10).await, [7; 10][..]);
+        });
     }
 }

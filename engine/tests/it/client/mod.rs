@@ -2,7 +2,7 @@
 //! machines of the cluster.
 
 mod members;
-#[path = "../../../src/client/test_platform.rs"]
+#[path = "../../../src/driver/test_platform.rs"]
 #[expect(dead_code, reason = "the clients' own tests need more of it")]
 mod test_platform;
 

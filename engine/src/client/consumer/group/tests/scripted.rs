@@ -11,9 +11,9 @@ use crate::client::consumer::{Callback, Consumer, ConsumerEvent, Position, Rebal
 use crate::client::outcome::{ClientError, Outcome};
 use crate::client::signal::within;
 use crate::client::test_broker::{Answer, TOPIC, TestCluster, asked, batch, fetched, topic_id};
-use crate::client::test_platform::TestPlatform;
 use crate::config::{ConsumerConfig, Properties};
 use crate::driver::Clock as _;
+use crate::driver::test_platform::TestPlatform;
 use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::id::{Endpoint, NodeId, PartitionIndex, TopicName, TopicPartition};

@@ -40,7 +40,7 @@ struct Backlog {
 
 /// The platform: its own network, disk, clock and spawner.
 #[derive(Clone, Default)]
-pub(in crate::client) struct TestPlatform {
+pub(crate) struct TestPlatform {
     world: Rc<RefCell<World>>,
 }
 
@@ -74,7 +74,7 @@ impl TestPlatform {
     /// Runs `main` and everything it spawns until `main` ends. Panics when nothing can happen any more, or after an
     /// hour on the clock.
     #[expect(clippy::disallowed_types, reason = "wakers must be `Send`")]
-    pub(in crate::client) fn run<T: 'static>(&self, main: impl Future<Output = T> + 'static) -> T {
+    pub(crate) fn run<T: 'static>(&self, main: impl Future<Output = T> + 'static) -> T {
         let result = Rc::new(RefCell::new(None));
         let slot = result.clone();
         let mut tasks: Vec<Option<Task>> = Vec::new();
@@ -246,7 +246,7 @@ impl Platform for TestPlatform {
 }
 
 /// True if `future` is not ready after `wait` on the clock.
-pub(in crate::client) async fn is_pending_after<T>(
+pub(crate) async fn is_pending_after<T>(
     platform: &TestPlatform,
     wait: Duration,
     future: &mut (impl Future<Output = T> + Unpin),
