@@ -197,10 +197,12 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
         false => format!("it fell {records} behind{with} by the end of the load"),
     };
     let quota = group.quota.map(|quota| format!("Its quota is consumer_byte_rate={quota}."));
-    let stopped = group
-        .stopped_millionths
-        .filter(|share| *share > 500_000)
-        .map(|share| format!("Its members were stopped for {} of their time.", format::millionths(share)));
+    let stopped = group.stopped_millionths.filter(|share| *share > 500_000).map(|share| {
+        format!(
+            "Its members waited for a rebalance or their coordinator for {} of their time.",
+            format::millionths(share)
+        )
+    });
     let why = group.overload.clone().or(quota).or(stopped).unwrap_or_default();
     Some(format!("Group {} is too slow for what is written: {how}. {why}", group.group).trim_end().to_owned())
 }

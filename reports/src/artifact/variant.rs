@@ -180,9 +180,9 @@ pub struct LongestOutage {
 pub struct RecoveryTime {
     /// Name of the fault.
     pub fault: String,
-    /// Seeds in which it fired and recovery was seen.
+    /// How often it fired and recovery was seen.
     pub recovered: u64,
-    /// Seeds in which it fired and nothing was acknowledged afterwards.
+    /// How often it fired and nothing was acknowledged afterwards.
     pub never: u64,
     /// Median; absent if none recovered.
     pub p50_ns: Option<u64>,

@@ -41,8 +41,8 @@ fn over_seeds(variants: &[Variant]) -> Markup {
                     tr {
                         th scope="row" { code { (time.fault) } }
                         td { (parts::variant_name(variant)) }
-                        td.number { (format::plural(time.recovered, "seed")) }
-                        td.number { (format::plural(time.never, "seed")) }
+                        td.number { (format::plural(time.recovered, "time")) }
+                        td.number { (format::plural(time.never, "time")) }
                         td.number { (time.p50_ns.map_or("–".to_owned(), format::duration)) }
                         td.number { (time.max_ns.map_or("–".to_owned(), format::duration)) }
                     }

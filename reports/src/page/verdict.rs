@@ -3,7 +3,7 @@
 use super::parts::{self, numbers, words};
 use crate::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
 use crate::format;
-use crate::headline::Headline;
+use crate::headline::{Headline, first_unmet};
 use maud::{Markup, html};
 
 /// What came out, why, and whether it was expected.
@@ -35,15 +35,17 @@ pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhib
     let again = again.unwrap_or(&artifact.run.reproduce);
     let went_wrong =
         shown.is_some_and(|(variant, _)| variant.verdicts.iter().any(|verdict| verdict.seeds_affected > 0));
+    // What fails because something does not happen cannot be made smaller.
+    let can_shrink = went_wrong && first_unmet(artifact).is_none_or(|(_, violated)| violated.is_some());
     html! {
         section.next aria-labelledby="next" {
             h2 id="next" { "Do this next" }
             @if !again.is_empty() {
                 p { "Run the case on this page again:" }
                 (parts::command(again))
-                @if let Some(arguments) = again.strip_prefix("tribunal replay ").filter(|_| went_wrong) {
-                    p { "Find out which of its faults and settings it needs:" }
-                    (parts::command(&format!("tribunal shrink {arguments}")))
+                @if can_shrink {
+                    p { "Find out which faults and settings it needs:" }
+                    (parts::command("tribunal shrink report.html"))
                 }
             }
             (expectations(artifact))

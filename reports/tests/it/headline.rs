@@ -470,3 +470,23 @@ fn the_variant_that_broke_most_leads_whatever_a_setting_allowed_in_other_seeds()
     assert_eq!(said.sentence, "40 acknowledged records were lost with acks=1, in 4 of 40 seeds.");
     assert!(said.cause.ends_with("with acks=0: 10 times."), "{}", said.cause);
 }
+
+#[test]
+fn a_loss_says_how_many_records_could_not_be_looked_for() {
+    let mut artifact = calm();
+    artifact.variants.iter_mut().for_each(|variant| variant.verdicts[0].checked = variant.figures.acked - 7);
+    let line = tribunal_reports::price_line(&artifact).expect("some variants lose records");
+    assert_eq!(line.matches("(7 records could not be read at the end)").count(), 2, "{line}");
+    artifact.variants[0].verdicts[0].checked = 0;
+    assert_eq!(artifact.variants[0].lost(), None);
+}
+
+#[test]
+fn the_page_offers_to_shrink_only_a_case_in_which_something_went_wrong() {
+    let mut artifact = calm();
+    let offers =
+        |artifact: &RunArtifact| tribunal_reports::render(artifact).contains("tribunal shrink report.html");
+    assert!(offers(&artifact));
+    artifact.variants.iter_mut().for_each(|variant| loses(variant, 0, 0));
+    assert!(!offers(&artifact));
+}

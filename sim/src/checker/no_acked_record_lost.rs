@@ -12,7 +12,7 @@
 //! A record of a compacted topic whose key was written again later has made way for that one
 //! (`cleanup.policy=compact`), and one whose transaction was not committed goes for itself. It takes no older record of its key
 //! along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after everybody who reads the
-//! partition has it.
+//! partition has it, or if its transaction was not committed.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::history::{History, ProducerInfo, RecordId, Send};
+use crate::evidence::history::{History, ProducerInfo, RecordId, Send, TransactionEnd};
 use crate::scenario::{Guarantee, Plan};
 
 /// An acknowledged record that is not there at the end.
@@ -144,9 +144,12 @@ fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
     })
 }
 
-fn was_read_and_deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
+/// Whether retention took a record that nobody misses: everybody has read it, or its transaction is not known to count.
+fn is_deleted_and_not_missed(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
     let deleted = lost.offset.and_then(|offset| run.retention(lost.partition, offset, lost.send));
-    deleted.is_some() && run.all_have_read(lost.partition, lost.send.record)
+    let is_uncommitted =
+        || run.transaction_of(lost.send.record).is_some_and(|(_, one)| one.end != TransactionEnd::Committed);
+    deleted.is_some() && (run.all_have_read(lost.partition, lost.send.record) || is_uncommitted())
 }
 
 /// The checker.
@@ -161,7 +164,7 @@ impl Checker for NoAckedRecordLost {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let (mut checked, mut lost) = lost(run.history);
         checked -= lost.extract_if(.., |lost| is_not_readable_yet(run, lost)).count() as u64;
-        lost.retain(|lost| !was_read_and_deleted(run, lost));
+        lost.retain(|lost| !is_deleted_and_not_missed(run, lost));
         let mut found = Found::default();
         for lost in lost {
             found.add(|| violation(run.history, &lost));
@@ -239,7 +242,7 @@ mod tests {
 
     use super::*;
     use crate::checker::sample::Sample;
-    use crate::evidence::history::{Transaction, TransactionEnd};
+    use crate::evidence::history::Transaction;
 
     fn finding(sample: &Sample) -> Finding {
         sample.finish(NoAckedRecordLost)

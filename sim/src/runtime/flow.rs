@@ -115,6 +115,8 @@ pub(super) struct Flow {
     pub(super) finished: Cell<bool>,
     /// Whether a FIN or a reset has arrived: the receiver's stack knows what a read is to answer.
     pub(super) ended: Cell<bool>,
+    /// Whether a packet of it went with its sender's power: the receiver's stack may wait for it for ever.
+    pub(super) cut_short: Cell<bool>,
     /// Whether the receiver's socket is gone for good.
     gone: Cell<bool>,
     /// Whether it went with its process, while the machine lives.
@@ -137,6 +139,7 @@ impl Flow {
             established: Cell::new(false),
             finished: Cell::new(false),
             ended: Cell::new(false),
+            cut_short: Cell::new(false),
             gone: Cell::new(false),
             orphaned: Cell::new(false),
             abandoned: RefCell::new(Rc::default()),
@@ -416,7 +419,8 @@ impl Flows {
     /// holds on to it.
     fn is_over(&self, flow: &Rc<Flow>) -> bool {
         let back = self.flows.get(&key(flow.to, flow.from));
-        let is_done = |flow: &Rc<Flow>| flow.finished.get() && Rc::strong_count(flow) == 1;
+        let is_done =
+            |flow: &Rc<Flow>| flow.finished.get() && !flow.cut_short.get() && Rc::strong_count(flow) == 1;
         flow.gone.get() && back.is_none_or(|back| back.gone.get())
             || is_done(flow) && back.is_some_and(is_done)
     }
@@ -446,6 +450,9 @@ mod tests {
         on_its_way.finished.set(true);
         assert_eq!(left(&mut flows), 2, "its last packet has not arrived");
         drop(on_its_way);
+        flows.get(server, client).cut_short.set(true);
+        assert_eq!(left(&mut flows), 2, "it never will, and the client's stack still has a socket");
+        flows.get(server, client).cut_short.set(false);
         assert_eq!(left(&mut flows), 0);
     }
 }

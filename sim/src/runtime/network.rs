@@ -549,7 +549,8 @@ impl Network {
             let transit = &mut *self.transit.borrow_mut();
             if runtime.status(host) == HostStatus::Dark {
                 // What a partition holds is what the machine would send again, and it will not.
-                transit.held.retain(|(from, _), _| *from != host);
+                let lost = transit.held.extract_if(.., |(from, _), _| *from == host);
+                lost.flat_map(|(_, packets)| packets).for_each(|packet| packet.flow.cut_short.set(true));
             }
             transit.flows.close_all_of(host, runtime.status(host) == HostStatus::Crashed)
         };

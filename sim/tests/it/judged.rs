@@ -1357,6 +1357,41 @@ fn records_that_were_too_old_before_they_were_written_are_told_so() {
     };
     let fault =
         r#"fault.k = { at = "20s", for = "15s", action = "power-loss", target = "leader(orders/0)" }"#;
-    assert_says(&told(fault, "1ms"), "had waited in the producer");
+    assert_says(&told(fault, "1ms"), "older than retention.ms when they were written");
     assert_says(&told("", "200ms"), "whether anybody has read them or not");
+}
+
+/// `quiet.toml` with transactions of which some are aborted, and with these settings of the topic.
+fn aborted_and_cleaned_up(settings: &str) -> RunArtifact {
+    let keys = r#"cluster.config = { "log.retention.check.interval.ms" = 1000, "log.initial.task.delay.ms" = 1000, "log.cleaner.backoff.ms" = 1000 }"#;
+    let changes = [
+        ("5m", "30s"),
+        ("\"20/m\"", "\"10/s\"\nkeys = 5\ntransaction = { records = 3, abort = \"30%\" }"),
+        ("\"min.insync", &format!("{settings}, \"segment.ms\" = 5000, \"min.insync")),
+        ("\"earliest\"", "\"earliest\", \"isolation.level\" = \"read_committed\""),
+    ];
+    quiet_but_for(keys, &changes)
+}
+
+#[test]
+fn nobody_misses_an_aborted_record_that_retention_takes() {
+    let artifact = aborted_and_cleaned_up(r#""retention.ms" = 8000"#);
+    assert_eq!(verdict(&artifact.variants[0], "no-acked-record-lost").outcome, Outcome::Held);
+}
+
+#[test]
+fn transactions_are_judged_in_the_part_of_a_log_that_is_not_compacted_yet() {
+    let artifact = aborted_and_cleaned_up(r#""cleanup.policy" = "compact", "min.compaction.lag.ms" = 15000"#);
+    assert_eq!(verdict(&artifact.variants[0], "transactions-atomic").outcome, Outcome::Held);
+}
+
+#[test]
+fn controllers_that_keep_taking_over_keep_a_dead_leader_in_office() {
+    let keys = r#"fault.k = { at = "5s", for = "50s", action = "crash", target = "leader(orders/0)" }
+fault.c = { from = "6s", every = "6s", times = 5, for = "1s", action = "crash", target = "controller" }"#;
+    let artifact = quiet_but_for(keys, &[("5m", "70s"), ("20/m", "10/s")]);
+    assert_says(&setting_of_outage(&artifact), "and each began broker.session.timeout.ms=9000 anew");
+    let shown = artifact.variants[0].exhibit.as_ref().expect("a run is shown");
+    let crash = shown.recoveries.iter().find(|one| one.fault == "k").expect("it fired");
+    assert!(crash.lag_zero_ns >= crash.new_leader_ns.max(Some(0)), "the group has caught up: {crash:?}");
 }

@@ -167,7 +167,8 @@ pub(super) fn larger_groups(plan: &Plan, hit: &[&RunSummary]) -> Vec<Candidate> 
                 0 => overload.work.div_ceil(BUSY_MAX),
                 each => partitions.div_ceil(each),
             };
-            let enough = enough.max(overload.members);
+            let gone = overload.later.map_or(0, |left| overload.members.saturating_sub(left));
+            let enough = (enough + gone).max(overload.members);
             let each = enough.max(partitions);
             let count = [enough, each, each + each.div_ceil(4), 2 * each][step];
             let more = if count > partitions { format!(" and {count} partitions") } else { String::new() };

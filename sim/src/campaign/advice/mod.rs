@@ -405,7 +405,7 @@ impl Trial<'_> {
             false => (
                 "",
                 format!(
-                    "was {}; as it is, a partition cannot be read, so they may be gone all the same",
+                    "was {}; as it is, not all can be read at the end, so they may be gone all the same",
                     format::count(lost)
                 ),
             ),

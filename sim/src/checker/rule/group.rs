@@ -367,8 +367,7 @@ pub(in crate::checker) fn began_again(
     let table = table_of(run, &higher.group)
         .filter(|table| table.config.auto_offset_reset == OffsetReset::Earliest)?;
     let (partition, offset, at) = (lower.partition.as_ref()?, lower.offset?, lower.at?);
-    let (commits, deletions) =
-        (&run.view.groups.get(&higher.group)?.commits, &run.partition(partition)?.deletions);
+    let (commits, state) = (&run.view.groups.get(&higher.group)?.commits, run.partition(partition)?);
     let elected_between = |since: Instant, until: Instant| {
         let mut within = run.view.happenings.iter().filter(|it| since <= it.at && it.at <= until);
         within.any(|it| {
@@ -380,7 +379,7 @@ pub(in crate::checker) fn began_again(
         // One reset is one step back.
         let mut since = commits.iter().filter(|one| one.partition == *partition && reset.at < one.at);
         let is_next = !since.any(|one| one.at <= higher.since && one.offset != from);
-        let deleted = deletions.iter().find(|one| one.log_start > from);
+        let deleted = state.deletions_past(from).first();
         is_next && reset.at <= at && deleted.is_some_and(|one| elected_between(one.at, reset.at))
     };
     let mut lives = run.history.members.iter().filter(|life| life.group == higher.group);

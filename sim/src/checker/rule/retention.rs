@@ -40,7 +40,7 @@ impl FinishedRun<'_> {
                 && self.written(wanted, offset, send).is_some_and(|it| it.at.since(send.invoked) >= kept);
             let sentence = match was_old {
                 true => {
-                    "A record's age counts from the producer's timestamp, and some had waited in the producer for longer than retention.ms before they were written. With message.timestamp.type=LogAppendTime it counts from the write."
+                    "A record's age counts from the producer's timestamp, and some were older than retention.ms when they were written. With message.timestamp.type=LogAppendTime it counts from the write."
                 }
                 false => "Records older than retention.ms are deleted, whether anybody has read them or not.",
             };

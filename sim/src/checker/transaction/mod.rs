@@ -36,15 +36,20 @@ pub struct Torn {
     pub counted: Option<(TopicPartition, Offset)>,
 }
 
-/// Whether readers of committed records see an acknowledged record. `None` if that cannot be known: nobody looked, the log was cut
-/// short by retention or compaction, or an open transaction stands before it.
+/// Whether readers of committed records see an acknowledged record. `None` if that cannot be known: nobody looked, retention or
+/// compaction has come as far, or an open transaction stands before it.
 fn is_seen(run: &FinishedRun<'_>, partition: &TopicPartition, offset: Offset) -> Option<bool> {
-    let start =
-        run.view.partitions.get(partition).map_or(Offset::ZERO, |state: &PartitionView| state.log_start);
-    if offset < start || run.history.compacted.contains(partition) {
+    let whole_from = |state: &PartitionView| state.log_start.max(state.compacted_before);
+    if offset < run.view.partitions.get(partition).map_or(Offset::ZERO, whole_from) {
         return None;
     }
-    run.history.committed_read.as_ref()?.shows(partition, offset)
+    let is_shown = run.history.committed_read.as_ref()?.shows(partition, offset)?;
+    // A broker that crashed in a compaction ends it when it starts, and tells nothing of that.
+    let is_gap = || {
+        let log = run.history.final_reads.get(partition).map_or(&[][..], Vec::as_slice);
+        log.binary_search_by_key(&offset, |(at, _)| *at).is_err()
+    };
+    (is_shown || !run.history.compacted.contains(partition) || !is_gap()).then_some(is_shown)
 }
 
 /// Where readers of committed records find each record.

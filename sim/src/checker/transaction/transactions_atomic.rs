@@ -90,7 +90,7 @@ impl Checker for TransactionsAtomic {
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match run.history.has_committed_read() {
             true if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
-                "all records of transactions were deleted, in a compacted log, or behind an open transaction"
+                "all records of transactions were deleted, compacted, or behind an open transaction"
                     .to_owned()
             }
             true => "no record of a transaction was acknowledged".to_owned(),

@@ -225,7 +225,7 @@ pub struct Deletion {
     pub at: Instant,
     /// The first record that was left.
     pub log_start: Offset,
-    /// The highest of those so far, on any replica.
+    /// The highest log start so far, on any replica.
     pub reached: Offset,
     /// What the replica had before it, by epoch. That of a deposed leader may be other records than the others had there.
     pub taken: BTreeMap<LeaderEpoch, RangeInclusive<Offset>>,
@@ -310,7 +310,7 @@ impl PartitionView {
         all.find(|given| given.epoch > newest && had_it(given)).map(|given| given.at)
     }
 
-    /// The deletions from the first on that went past an offset. Each record asks, and a long run has thousands before that one.
+    /// The first deletion that went past an offset, and all later ones. Each record asks, and a long run has thousands before that one.
     pub(crate) fn deletions_past(&self, offset: Offset) -> &[Deletion] {
         &self.deletions[self.deletions.partition_point(|one| one.reached <= offset)..]
     }

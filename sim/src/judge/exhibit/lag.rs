@@ -41,9 +41,33 @@ fn acknowledged(run: &RunOutcome) -> BTreeMap<&TopicPartition, Vec<(Instant, i64
     acknowledged
 }
 
-/// For each fault, when every consumer had read, on the partitions it hit, what was acknowledged when writes went on.
-pub(super) fn caught_up(run: &RunOutcome, recoveries: &[FaultRecovery]) -> Vec<Option<Instant>> {
+/// When a consumer or a group was given each offset of one partition, by time.
+type Given = (TopicPartition, Vec<(Instant, i64)>);
+
+fn given(plan: &Plan, run: &RunOutcome) -> Vec<Given> {
+    let mut all: Vec<Given> = Vec::new();
+    for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
+        let first = all.len();
+        all.extend(reader.partitions.iter().map(|partition| (partition.clone(), Vec::new())));
+        for read in &reader.reads {
+            all[first + read.partition as usize].1.push((read.at, read.offset.0));
+        }
+    }
+    for group in groups(plan, &run.history, &run.view) {
+        for partition in &group.partitions {
+            let mut own: Vec<_> =
+                group.deliveries_of(partition).map(|(_, one)| (one.at, one.offset.0)).collect();
+            own.sort_unstable();
+            all.push((partition.clone(), own));
+        }
+    }
+    all
+}
+
+/// For each fault, when every consumer and group had read, on the partitions it hit, what was acknowledged when writes went on.
+pub(super) fn caught_up(plan: &Plan, run: &RunOutcome, recoveries: &[FaultRecovery]) -> Vec<Option<Instant>> {
     let acknowledged = LazyCell::new(|| acknowledged(run));
+    let given = LazyCell::new(|| given(plan, run));
     let one = |recovery: &FaultRecovery| {
         let until = recovery.first_ack?;
         let target = |name: &TopicPartition| {
@@ -52,19 +76,10 @@ pub(super) fn caught_up(run: &RunOutcome, recoveries: &[FaultRecovery]) -> Vec<O
             since.take_while(|(at, _)| *at <= until).map(|(_, offset)| *offset).max()
         };
         let mut last = None;
-        for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
-            let targets =
-                (0..).zip(&reader.partitions).filter_map(|(index, name)| Some((index, target(name)?)));
-            let mut targets: BTreeMap<u32, i64> = targets.collect();
-            let mut reads =
-                reader.reads.iter().skip(reader.reads.partition_point(|read| read.at < recovery.began));
-            while !targets.is_empty() {
-                let read = reads.find(|read| {
-                    targets.get(&read.partition).is_some_and(|target| read.offset.0 >= *target)
-                })?;
-                targets.remove(&read.partition);
-                last = last.max(Some(read.at));
-            }
+        for (partition, reads) in given.iter() {
+            let Some(target) = target(partition) else { continue };
+            let mut since = reads[reads.partition_point(|(at, _)| *at < recovery.began)..].iter();
+            last = last.max(Some(since.find(|(_, offset)| *offset >= target)?.0));
         }
         last
     };

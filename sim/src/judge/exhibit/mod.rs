@@ -63,7 +63,7 @@ pub fn exhibit(
         latency: windows::latency(run, window_ns),
         lag: lag::tracks(plan, run, window_ns, duration_ns),
         groups: groups::tracks(plan, run, measured.end),
-        recoveries: recoveries(run, measured),
+        recoveries: recoveries(plan, run, measured),
         losses,
         story,
     }
@@ -127,7 +127,7 @@ fn outages(measured: &Measured) -> Vec<Outage> {
     outages
 }
 
-fn recoveries(run: &RunOutcome, measured: &Measured) -> Vec<Recovery> {
+fn recoveries(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Recovery> {
     let nanos = |at: Option<Instant>| at.map(Instant::as_nanos);
     let one = |(recovery, caught_up): (&crate::judge::measure::FaultRecovery, _)| Recovery {
         fault: recovery.label.clone(),
@@ -138,7 +138,7 @@ fn recoveries(run: &RunOutcome, measured: &Measured) -> Vec<Recovery> {
         isr_full_ns: nanos(recovery.isr_full),
         lag_zero_ns: nanos(caught_up),
     };
-    measured.recoveries.iter().zip(lag::caught_up(run, &measured.recoveries)).map(one).collect()
+    measured.recoveries.iter().zip(lag::caught_up(plan, run, &measured.recoveries)).map(one).collect()
 }
 
 /// Whether a happening is about a process of that id.

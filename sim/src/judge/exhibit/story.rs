@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::event::{ElectionReason, Event};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::StoryStep;
 use tribunal_reports::format;
@@ -233,6 +233,12 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
 fn of_happening(happening: &Happening) -> Option<Candidate> {
     let node = happening.node?;
     let (weight, text) = match &happening.what {
+        // A controller that follows a new leader cuts only what was never committed.
+        What::Event(Event::Truncated { partition, .. })
+            if partition.topic.as_str() == TopicName::CLUSTER_METADATA =>
+        {
+            return None;
+        }
         What::Event(Event::Truncated { partition, from, to, .. }) => {
             let records = u64::try_from(from.since(*to)).unwrap_or(0);
             let are = if records == 1 { "is" } else { "are" };

@@ -30,6 +30,8 @@ pub(crate) struct Step<'a> {
     pub(crate) at: Instant,
     pub(crate) leader: Option<NodeId>,
     pub(crate) isr: &'a [NodeId],
+    /// Whether it begins a leader epoch.
+    pub(crate) is_election: bool,
     /// Who left the ISR with this step.
     pub(crate) gone: Vec<(NodeId, Gone)>,
 }
@@ -85,7 +87,7 @@ pub(crate) fn steps(
         });
         let gone = gone.collect();
         let leader = elected.unwrap_or_else(|| steps.last().and_then(|last| last.leader));
-        steps.push(Step { at: happening.at, leader, isr, gone });
+        steps.push(Step { at: happening.at, leader, isr, is_election: elected.is_some(), gone });
     }
     found
 }

@@ -27,6 +27,7 @@ mod recovery;
 mod refusals;
 mod sends;
 mod strikes;
+mod throttle;
 mod transactions;
 mod unread;
 

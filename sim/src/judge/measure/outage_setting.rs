@@ -15,21 +15,20 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED};
-use tribunal_engine::event::Event;
+use tribunal_engine::event::{Event, QuorumRole};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
-use super::strikes::{barrier, sides, writers};
-use super::{Span, UNDER_WAY};
-use crate::evidence::view::{ClusterView, What};
+use super::strikes::{barrier, during, sides, writers};
+use super::{Span, UNDER_WAY, throttle};
+use crate::evidence::view::{ClusterView, Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 use crate::scenario::disk_fault::DiskFaultKind;
-use crate::scenario::plan::{Action, RECORD_BYTES, TopicPlan};
+use crate::scenario::plan::Action;
 
 /// What clients take at least to hear of a change: they ask again after a while.
 const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
@@ -37,14 +36,25 @@ const HEARD_WITHIN: Duration = Duration::from_millis(1_500);
 /// So soon after the end of its old session a restarted broker is in sync again, and clients know it.
 const REJOINS_WITHIN: Duration = Duration::from_secs(4);
 
-/// Over about so long a broker measures a throttled rate, with Kafka's defaults.
-const RATE_WINDOW: Duration = Duration::from_secs(10);
-
 /// So soon after its timeout a client has sent a request again.
 const GIVES_UP_WITHIN: Duration = Duration::from_millis(500);
 
 /// The setting behind an outage of a partition; `None` if none is seen to decide it.
 pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
+    let setting = behind(plan, run, partition, outage)?;
+    let is_takeover = |one: &&Happening| {
+        matches!(one.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
+    };
+    let takeovers = during(run, outage.start, outage.end).filter(is_takeover).count();
+    let is_long = outage.length() > plan.cluster.config.broker_session_timeout * 2 + REJOINS_WITHIN;
+    // A controller that takes over has heard no heartbeat yet, and gives every broker a whole session.
+    Some(match setting.starts_with("broker.session.timeout.ms") && is_long && takeovers > 1 {
+        true => format!("the active controller changed {takeovers} times, and each began {setting} anew"),
+        false => setting,
+    })
+}
+
+fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
     let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
     let writers = || plan.writers().filter(|writer| *writer.topic == partition.topic);
     let awaited = Awaited {
@@ -89,12 +99,8 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
         return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
     }
     let ended_by = awaited.ended_by(plan, &steps, outage);
-    let throttled = || {
-        let of_copying = || throttle(plan, run, (topic, partition), &steps, outage);
-        awaited
-            .waits_for_all
-            .then(|| of_copying().or_else(|| throttle_of_new_epoch(plan, run, topic, &steps, outage)))?
-    };
+    let throttled =
+        || awaited.waits_for_all.then(|| throttle::of(plan, run, (topic, partition), &steps, outage))?;
     if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
         return throttled().or_else(|| left_without_a_fault(plan, run, &steps, outage)).or(ended_by);
     }
@@ -163,69 +169,6 @@ pub(super) fn below_minimum(
         waits_for_all: true,
     };
     awaited.ended_by(plan, steps, wait).filter(|setting| setting.starts_with(awaited.least.0))
-}
-
-/// The throttled rates at which a replica that was running again needed at least half of an outage for what it had missed. Writes wait
-/// for it if too few others are in sync, and also while it was in sync less than `replica.lag.time.max.ms` ago.
-fn throttle(
-    plan: &Plan,
-    run: &RunOutcome,
-    (topic, partition): (&TopicPlan, &TopicPartition),
-    steps: &[Step<'_>],
-    outage: Span,
-) -> Option<String> {
-    if !topic.is_throttled() {
-        return None;
-    }
-    let before = &steps[..steps.partition_point(|step| step.at <= outage.start.after(UNDER_WAY))];
-    let replicas = run.view.partitions.get(partition)?.replicas.keys();
-    let running =
-        replicas.filter(|replica| too_few(&run.view, &[**replica], 1, outage) < outage.length() / 2);
-    let out_since =
-        |replica: &NodeId| before.iter().rev().take_while(|step| !step.isr.contains(replica)).last();
-    let left = running.filter_map(out_since).map(|step| step.at).min()?;
-    let missed = run.history.load_sends().filter(|(_, send)| {
-        send.acknowledged().is_some_and(|(to, _)| to == partition)
-            && (left..outage.start).contains(&send.invoked)
-    });
-    let bytes: u64 = missed.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
-    let rates = &plan.cluster.config.throttle;
-    let sides = [
-        (LEADER_THROTTLED, "leader", rates.leader_rate),
-        (FOLLOWER_THROTTLED, "follower", rates.follower_rate),
-    ];
-    let is_slow = |rate: u64| Duration::from_secs(bytes / rate.max(1)) >= outage.length() / 2;
-    let slow =
-        sides.into_iter().filter(|(list, _, rate)| topic.properties.contains_key(*list) && is_slow(*rate));
-    let slow: Vec<String> =
-        slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
-    (!slow.is_empty()).then(|| slow.join(" with "))
-}
-
-/// The followers' throttled rate, if an outage began with a new leader epoch while more was written than that allows. What followers in
-/// sync copy counts against the rate, and in a new epoch they count as behind until their first fetch: so they wait for the rate to fall.
-fn throttle_of_new_epoch(
-    plan: &Plan,
-    run: &RunOutcome,
-    topic: &TopicPlan,
-    steps: &[Step<'_>],
-    outage: Span,
-) -> Option<String> {
-    let is_at_start =
-        |step: &&Step<'_>| step.at.since(outage.start).max(outage.start.since(step.at)) <= HEARD_WITHIN;
-    steps
-        .iter()
-        .filter(is_at_start)
-        .find(|step| step.isr.len() > 1 && topic.properties.contains_key(FOLLOWER_THROTTLED))?;
-    let recent = run.history.load_sends().filter(|(_, send)| {
-        send.acknowledged().is_some_and(|(to, _)| to.topic == topic.name)
-            && send.invoked <= outage.start
-            && outage.start.since(send.invoked) < RATE_WINDOW
-    });
-    let bytes: u64 = recent.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
-    let rate = plan.cluster.config.throttle.follower_rate;
-    let is_it = bytes / RATE_WINDOW.as_secs() > rate && outage.length() <= RATE_WINDOW + REJOINS_WITHIN;
-    is_it.then(|| format!("follower.replication.throttled.rate={rate}"))
 }
 
 /// `replica.lag.time.max.ms`, if too few replicas were in sync although no fault had struck yet: it is too short for this cluster.
@@ -345,7 +288,8 @@ fn machines(
     }
     if replicas.len() > 1 && without_replica_in_sync(run, steps, outage) > most {
         // A broker that hangs or is cut off is fenced while it runs.
-        let state = if is_missing(&replicas, replicas.len()) { "down" } else { "fenced" };
+        let last = steps.iter().rfind(|step| step.at <= outage.start && !step.isr.is_empty());
+        let state = if last.is_some_and(|step| is_missing(step.isr, 1)) { "down" } else { "fenced" };
         return Some(format!("every replica in sync was {state}"));
     }
     let (name, least) = awaited.least;
@@ -549,7 +493,6 @@ mod tests {
     use tribunal_engine::time::Instant;
 
     use super::*;
-    use crate::evidence::view::Happening;
     use crate::sample::{millis, scenario};
 
     fn log(copies: i16, least: usize) -> Awaited {

@@ -103,11 +103,11 @@ fn explained(plan: &Plan, writer: Option<(&TopicName, &ProducerConfig)>, send: &
     // A send that an earlier attempt may have written tells that attempt's error, also when it is refused for its age.
     let is_too_old = || {
         let age = send.completed.filter(|_| send.abandoned().is_none()).map(|at| at.since(send.invoked));
-        let too_old = Duration::from_millis(age_max.unsigned_abs())..config.delivery_timeout;
         matches!(send.outcome, SendOutcome::Unknown(_))
             && topic.config.log.timestamp_type == TimestampType::CreateTime
+            && !why.contains("delivery.timeout.ms")
             && given_up(config, send).is_none()
-            && age.is_some_and(|age| too_old.contains(&age))
+            && age.is_some_and(|age| age >= Duration::from_millis(age_max.unsigned_abs()))
     };
     if why.contains("NOT_ENOUGH_REPLICAS") {
         let (least, replicas) = (topic.config.min_insync_replicas, topic.replication);

@@ -197,9 +197,9 @@ fn sum_up(excuses: &[Option<Excuse>]) -> Verdict {
 /// times it is enough that one of them did.
 fn disk_fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
     let fired = || run.faults.iter().filter(|fault| fault.began.is_some());
-    let effective: BTreeSet<&str> =
-        fired().filter(|fault| fault.struck != Some(0)).map(|fault| fault.name.as_str()).collect();
-    let idle = fired().filter(|fault| !effective.contains(fault.name.as_str()));
+    let struck = fired().filter(|fault| fault.struck != Some(0));
+    let effective: BTreeSet<_> = struck.map(|fault| (&fault.name, fault.strike)).collect();
+    let idle = fired().filter(|fault| !effective.contains(&(&fault.name, fault.strike)));
     let mut idle = idle.filter_map(|fault| Some((fault, fault.planned(plan)?)));
     let (fault, (_, strike)) = idle.find(|(_, (planned, _))| !planned.optional)?;
     Some(format!("fault {} ({}) changed no operation of a disk", fault.name, strike.action.name()))

@@ -26,7 +26,7 @@ const BLOCK: u64 = 32 * 1024;
 const PLAIN: u64 = 512 * 1024;
 /// So many blocks are remembered. A follower that is further behind keeps blocks of its own.
 const RECENT: usize = 64;
-/// Of zstd. It is nearly as fast as LZ4 then, leaves less than half as many bytes, and unpacks the filling of values three times as fast.
+/// The level of zstd. At it, zstd is nearly as fast as LZ4, leaves less than half as many bytes, and unpacks the filling of values three times as fast.
 const LEVEL: i32 = -1;
 
 /// The blocks that the disks of a simulation have compressed last. Cheap to clone.

@@ -105,6 +105,8 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
     let (first, last) = (of_owners(start.after(Duration::from_secs(1))), of_owners(end));
     let keeps_up = |owners: &[u64]| owners.iter().all(|work| *work <= FULL);
     let later = settled_size(group, (start, end)).filter(|members| *members != u64::from(planned.members));
+    // In a rebalance nobody may own anything.
+    let later = later.filter(|_| !last.is_empty());
     let has_shrunk = later.is_some() && last.len() < first.len();
     let has_grown = last.len() > first.len();
     if keeps_up(&first) && (!has_shrunk || keeps_up(&last)) || has_grown && keeps_up(&last) {
