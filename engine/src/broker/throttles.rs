@@ -50,7 +50,8 @@ impl Throttle {
 
     fn covers(&self, image: &MetadataImage, partition: &TopicPartition, me: NodeId) -> bool {
         let topic = || image.topics().get(&partition.topic);
-        self.is_limited && topic().is_some_and(|topic| is_listed(&topic.settings, self.list, partition, me))
+        self.is_limited
+            && topic().is_some_and(|topic| is_listed(&topic.settings, self.list, partition.partition.0, me.0))
     }
 
     /// Whether there is a limit, so that bytes count.

@@ -4,7 +4,6 @@ use super::Properties;
 use super::key::Scope::{Broker, Topic};
 use super::key::{INT_MAX, Key, Kind, LONG_MAX, dynamic, integer, key};
 use super::typed::Lookup;
-use crate::id::{NodeId, TopicPartition};
 use crate::time::Duration;
 
 /// How much throttled replicas may copy.
@@ -85,13 +84,13 @@ pub(super) const KEYS: &[Key] = &[
     ),
 ];
 
-/// Whether the list `name` of a topic has this replica: `*` is all, otherwise it has pairs of partition and broker.
+/// Whether the list `name` of a topic has the replica of this partition on this broker: `*` is all, otherwise it has pairs of partition and broker.
 #[must_use]
-pub fn is_listed(topic: &Properties, name: &str, replica: &TopicPartition, broker: NodeId) -> bool {
+pub fn is_listed(topic: &Properties, name: &str, partition: i32, broker: i32) -> bool {
     let Some(list) = topic.get(name) else { return false };
     let is_it = |entry: &str| {
         let pair = entry.split_once(':').map(|(partition, broker)| (partition.parse(), broker.parse()));
-        entry == "*" || pair == Some((Ok(replica.partition.0), Ok(broker.0)))
+        entry == "*" || pair == Some((Ok(partition), Ok(broker)))
     };
     list.split(',').map(str::trim).any(is_it)
 }
@@ -111,15 +110,10 @@ mod tests {
     fn a_list_names_replicas_by_partition_and_broker_or_all_of_them() {
         let throttled = |list: &str, partition, broker| {
             let topic = [(LEADER_THROTTLED.to_owned(), list.to_owned())].into();
-            is_listed(&topic, LEADER_THROTTLED, &TopicPartition::new("orders", partition), NodeId(broker))
+            is_listed(&topic, LEADER_THROTTLED, partition, broker)
         };
         assert!(throttled("0:1, 1:2", 1, 2) && throttled("*", 7, 3));
         assert!(!throttled("0:1, 1:2", 1, 1) && !throttled("", 0, 1));
-        assert!(!is_listed(
-            &Properties::new(),
-            LEADER_THROTTLED,
-            &TopicPartition::new("orders", 0),
-            NodeId(1)
-        ));
+        assert!(!is_listed(&Properties::new(), LEADER_THROTTLED, 0, 1));
     }
 }

@@ -83,7 +83,7 @@ fn of_new_epoch(
         log.topic == topic.name
             && leaders.get(log) != Some(&Some(follower))
             && run.view.partitions.get(log).is_some_and(|state| state.replicas.contains_key(&follower))
-            && is_listed(&topic.properties, FOLLOWER_THROTTLED, log, follower)
+            && is_listed(&topic.properties, FOLLOWER_THROTTLED, log.partition.0, follower.0)
     };
     let is_over_its_rate = |follower: NodeId| {
         let recent = run.history.load_sends().filter(|(_, send)| {
