@@ -6,7 +6,7 @@
 use std::fs::File;
 use std::sync::Arc;
 
-/// Counts the ranges that live. Clones of one lease belong to one disk.
+/// Tells a disk that ranges of a file live. Clones of one lease belong to one open file.
 pub type Lease = Arc<()>;
 
 /// Bytes of an open file. They do not change while the range lives: who hands one out sees to that.

@@ -24,8 +24,8 @@ use super::replaced::{Replaced, node_of};
 /// minute to close; who cannot wait sends a second signal.
 const STOP_MAX: Duration = Duration::from_secs(300);
 
-/// How long they may take before we say what they do.
-const STOP_PATIENCE: Duration = Duration::from_secs(2);
+/// How long they may take before we say what they do. To hand over takes a heartbeat or two when all is well.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
 
 /// How long nothing may happen at the start before we say what is waited for.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Weak;
 
 use super::FileDisk;
-use crate::file_range::Lease;
 use crate::storage::{BatchSearch, DiskDone, FileName};
 
 /// How far bytes of each file were lent.
@@ -17,8 +17,9 @@ use crate::storage::{BatchSearch, DiskDone, FileName};
 pub(super) struct Lending {
     /// The end of what was lent, by file. At most one entry for each file there is.
     ends: BTreeMap<FileName, u64>,
-    /// Held by every range that lives.
-    lease: Lease,
+    /// What all ranges of one open file hold, by its descriptor. While one of them lives, the descriptor means that file.
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "nothing is lent there"))]
+    leases: BTreeMap<i32, Weak<()>>,
 }
 
 impl Lending {
@@ -49,21 +50,22 @@ impl FileDisk {
 
 #[cfg(target_os = "linux")]
 #[cfg(test)]
-pub(super) use linux::{COUNT_MAX, LENT_BYTES_MIN};
+pub(super) use linux::{FILES_MIN, LENT_BYTES_MIN};
 
 #[cfg(target_os = "linux")]
 mod linux {
     use std::fs::File;
+    use std::os::fd::AsRawFd;
     use std::os::unix::fs::{FileExt, MetadataExt};
-    use std::sync::Arc;
+    use std::sync::{Arc, Weak};
 
     use super::{BatchSearch, DiskDone, FileDisk, FileName, Lending, io};
-    use crate::file_range::FileRange;
+    use crate::file_range::{FileRange, Lease};
 
     /// Fewer bytes are read: two system calls for one would cost more than the copy.
     pub(in super::super) const LENT_BYTES_MIN: u64 = 32 * 1024;
-    /// Most ranges that live at a time: each may keep a file open that nobody else has open.
-    pub(in super::super) const COUNT_MAX: usize = 128;
+    /// So many files may have ranges that live, or as many as the disk keeps open: nobody else may have them open any more.
+    pub(in super::super) const FILES_MIN: usize = 128;
 
     /// A deleted file is freed by whoever closes it last, and for a gigabyte that takes some tenths of a second.
     impl Drop for FileRange {
@@ -80,23 +82,37 @@ mod linux {
     }
 
     impl Lending {
-        fn lend(&mut self, name: &FileName, file: &Arc<File>, position: u64, length: usize) -> FileRange {
+        fn lend(
+            &mut self,
+            name: &FileName,
+            file: &Arc<File>,
+            (position, length): (u64, usize),
+            lease: Lease,
+        ) -> FileRange {
             let end = position + length as u64;
             match self.ends.get_mut(name) {
                 Some(known) => *known = end.max(*known),
                 None => drop(self.ends.insert(name.clone(), end)),
             }
-            FileRange::new(file.clone(), position, length, self.lease.clone())
+            FileRange::new(file.clone(), position, length, lease)
         }
 
-        fn may_lend(&self) -> bool {
-            // One is our own.
-            Arc::strong_count(&self.lease) <= COUNT_MAX
+        /// `None` if this would be one file too many.
+        fn lease(&mut self, file: &File, files_max: usize) -> Option<Lease> {
+            if let Some(lease) = self.leases.get(&file.as_raw_fd()).and_then(Weak::upgrade) {
+                return Some(lease);
+            }
+            if self.leases.len() >= files_max {
+                self.leases.retain(|_, lease| lease.strong_count() > 0);
+            }
+            let lease = (self.leases.len() < files_max).then(Lease::default)?;
+            self.leases.insert(file.as_raw_fd(), Arc::downgrade(&lease));
+            Some(lease)
         }
     }
 
     impl FileDisk {
-        /// A range of the file, or the bytes if they are few, if too many ranges are lent, or if there are no
+        /// A range of the file, or the bytes if they are few, if ranges of too many files are lent, or if there are no
         /// batches where some should be: whoever sees the bytes finds out.
         pub(in super::super) async fn read_to_send(
             &self,
@@ -106,10 +122,14 @@ mod linux {
             search: Option<BatchSearch>,
         ) -> io::Result<DiskDone> {
             let bytes = async |position, length| self.read(name, position, length).await.map(DiskDone::Read);
-            if length < LENT_BYTES_MIN || !self.0.lending.borrow().may_lend() {
+            if length < LENT_BYTES_MIN {
                 return bytes(position, length).await;
             }
             let (file, target) = self.open_to_read(name).await?;
+            let files_max = self.0.handles.borrow().count_max.max(FILES_MIN);
+            let Some(lease) = self.0.lending.borrow_mut().lease(&file, files_max) else {
+                return bytes(position, length).await;
+            };
             let there = file.metadata()?.len();
             let found = match search {
                 Some(search) => {
@@ -125,9 +145,9 @@ mod linux {
             };
             let length = found.end.saturating_sub(found.start);
             match usize::try_from(length) {
-                Ok(count) if length >= LENT_BYTES_MIN => {
-                    Ok(DiskDone::InFile(self.0.lending.borrow_mut().lend(name, &file, found.start, count)))
-                }
+                Ok(count) if length >= LENT_BYTES_MIN => Ok(DiskDone::InFile(
+                    self.0.lending.borrow_mut().lend(name, &file, (found.start, count), lease),
+                )),
                 _ => bytes(found.start, length).await,
             }
         }

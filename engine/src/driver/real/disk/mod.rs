@@ -156,8 +156,9 @@ impl FileDisk {
         Ok(self.open_to_read(name).await?.0)
     }
 
-    /// A file that was not open has not been used of late, so what is read from it may have to come from the device, too.
+    /// What is read from a file that has not been used of late may have to come from the device, too.
     async fn open_to_read(&self, name: &FileName) -> io::Result<(Arc<File>, Target)> {
+        let is_busy = self.0.handles.borrow().is_busy(name);
         let open = self.0.handles.borrow_mut().get(name);
         let Some((file, is_due)) = open else {
             let path = self.path(name);
@@ -168,7 +169,7 @@ impl FileDisk {
             self.0.handles.borrow_mut().close(name);
             return Err(io::ErrorKind::NotFound.into());
         }
-        Ok((file, Target::Open))
+        Ok((file, if is_busy { Target::Open } else { Target::Other }))
     }
 
     fn has_lost_its_name(&self, name: &FileName) -> bool {
@@ -179,14 +180,18 @@ impl FileDisk {
     async fn keep(&self, name: &FileName, file: Arc<File>) -> io::Result<Arc<File>> {
         self.0.presence.borrow_mut().note(name);
         let oldest = self.0.handles.borrow_mut().insert(name, file.clone());
-        if let Some(oldest) = oldest {
-            let close = move || {
-                drop(oldest);
-                Ok(())
-            };
-            self.0.pace.call(Target::Other, close).await?;
-        }
+        self.let_go(oldest).await?;
         Ok(file)
+    }
+
+    /// Closes a file that has made room for another.
+    async fn let_go(&self, file: Option<Arc<File>>) -> io::Result<()> {
+        let Some(file) = file else { return Ok(()) };
+        let close = move || {
+            drop(file);
+            Ok(())
+        };
+        self.0.pace.call(Target::Other, close).await
     }
 
     /// The file, created if need be.
@@ -231,7 +236,8 @@ impl FileDisk {
         self.0.unsynced.borrow_mut().insert(name.clone());
         self.0.checks.borrow_mut().forget(name);
         if length == 0 {
-            self.0.handles.borrow_mut().note_cut(name);
+            let oldest = self.0.handles.borrow_mut().note_cut(name);
+            self.let_go(oldest).await?;
         }
         self.0.pace.call(Target::Open, move || file.set_len(length)).await
     }
@@ -510,16 +516,16 @@ impl FileDisk {
 
     /// A step may ask for thousands of operations on files that are not in memory any more, which takes seconds, and heartbeats
     /// are sent by the same thread. So some are done at once, and the others one by one, between whatever else there is to do.
-    /// Files that are open do not queue behind those: they are few, and the busiest.
+    /// Files that are open and busy do not queue behind those.
     async fn take_turn(&self, op: &DiskOp) -> Option<SemaphorePermit<'_>> {
-        let is_open = op.file().is_some_and(|name| self.0.handles.borrow().is_open(name));
-        if has_budget_remaining() || is_open {
+        let is_busy = op.file().is_some_and(|name| self.0.handles.borrow().is_busy(name));
+        if has_budget_remaining() || is_busy {
             consume_budget().await;
         } else {
             let _turn = self.0.turns.acquire().await;
             yield_now().await;
         }
-        self.0.pace.admit(if is_open { Target::Open } else { Target::Other }).await
+        self.0.pace.admit(if is_busy { Target::Open } else { Target::Other }).await
     }
 
     async fn wait_for_device(&self) -> Option<SemaphorePermit<'_>> {

@@ -3,7 +3,7 @@
 //! Most system calls end in the page cache, sooner than another thread could be woken. On a busy disk each may take many
 //! milliseconds, and a step may ask for thousands. The broker would miss its heartbeats and be fenced; its partitions would get other
 //! leaders, which write thousands of files and are fenced in turn. So calls are timed, and when they have taken their share of the
-//! loop's time, they are made on other threads. Files that are open are few and busy, so they have threads of their own, and stay on
+//! loop's time, they are made on other threads. Files that are open and busy have threads of their own, and stay on
 //! the loop longest: a producer must not wait while the files of a thousand other partitions are made.
 
 use std::cell::Cell;
@@ -27,7 +27,7 @@ const STILL_SLOW: Duration = Duration::from_millis(50);
 /// What a call or an operation is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Target {
-    /// A file that is open.
+    /// A file that is open and was used of late.
     Open,
     /// One that has to be looked up, made or closed, or a directory.
     Other,

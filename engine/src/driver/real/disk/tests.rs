@@ -77,8 +77,8 @@ fn thousands_of_parts_are_one_append() {
 #[test]
 fn few_files_stay_open_and_every_one_can_be_used() {
     let (_root, disk) = disk("disk-handles");
-    let names: Vec<FileName> =
-        (0..3 * handles::COUNT_MAX).map(|part| file(&format!("t-{part}"), "a")).collect();
+    disk.0.handles.borrow_mut().count_max = handles::FEW;
+    let names: Vec<FileName> = (0..3 * handles::FEW).map(|part| file(&format!("t-{part}"), "a")).collect();
     for _ in 0..2 {
         for name in &names {
             perform(&disk, append(name, b"x")).expect("written");
@@ -163,7 +163,7 @@ fn many(byte: u8) -> Bytes {
 mod lent {
     use std::os::unix::fs::FileExt;
 
-    use super::super::lending::{COUNT_MAX, LENT_BYTES_MIN};
+    use super::super::lending::{FILES_MIN, LENT_BYTES_MIN};
     use super::*;
     use crate::file_range::FileRange;
 
@@ -203,11 +203,18 @@ mod lent {
     #[test]
     fn no_more_ranges_are_lent_than_may_keep_files_open() {
         let (_root, disk, name) = with_file("disk-lent-count");
-        let mut lent: Vec<FileRange> = (0..COUNT_MAX).map(|_| lend(&disk, &name, 0, 100_000)).collect();
+        disk.0.handles.borrow_mut().count_max = FILES_MIN;
+        let of_another = |log: usize| {
+            let other = file(&format!("other-{log}"), "a.log");
+            perform(&disk, DiskOp::Append { file: other.clone(), parts: vec![many(1)] }).expect("written");
+            // Ranges of one file keep only that one open.
+            [0; 3].map(|position| lend(&disk, &other, position, 100_000))
+        };
+        let mut lent: Vec<[FileRange; 3]> = (0..FILES_MIN).map(of_another).collect();
         let one_more = DiskOp::ReadToSend { file: name.clone(), position: 0, length: 100_000, search: None };
         assert_eq!(perform(&disk, one_more), Ok(DiskDone::Read(many(1))));
         lent.pop();
-        lent.push(lend(&disk, &name, 0, 100_000));
+        lend(&disk, &name, 0, 100_000);
     }
 
     #[test]
@@ -581,7 +588,7 @@ fn a_crowd_of_operations_leaves_what_each_alone_would() {
 #[expect(clippy::disallowed_methods, reason = "it keeps the only thread busy")]
 fn files_that_were_cut_to_nothing_are_closed_elsewhere() {
     let (_root, disk) = disk("disk-cut");
-    let kept = disk.0.handles.borrow().count_max;
+    let kept = disk.0.handles.borrow().count_max.min(handles::FEW);
     let names: Vec<FileName> = (0..kept + 50).map(|log| file(&format!("orders-{log}"), "epochs")).collect();
     let runtime =
         tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().expect("a runtime");
