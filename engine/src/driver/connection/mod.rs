@@ -89,16 +89,9 @@ impl<N: Network, C: Clock> Connection<N, C> {
             let frame = match wire::split_frame(&mut received, self.frame_bytes_max) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => {
-                    if !self.open.is_empty() {
-                        self.read_or_answer(&mut received, reply).await?;
-                    } else if let Some(until) =
-                        large_until.filter(|_| N::FILLS_BUFFERS && received.is_empty())
-                    {
-                        if until <= self.alarm.now() || !self.read_before(until, &mut received).await? {
-                            (received, large_until) = (BytesMut::new(), None);
-                        }
-                    } else if !self.read_before(self.alarm.now().after(self.idle_max), &mut received).await? {
-                        return Err(None);
+                    match self.open.is_empty() {
+                        true => self.read_while_idle(&mut received, &mut large_until).await?,
+                        false => self.read_or_answer(&mut received, reply).await?,
                     }
                     continue;
                 }
@@ -108,7 +101,7 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 }
             };
             let bytes = frame.len();
-            if N::FILLS_BUFFERS && bytes >= LARGE_BYTES && LARGE_KEPT < self.idle_max {
+            if N::FILLS_BUFFERS && bytes >= LARGE_BYTES {
                 large_until = Some(self.alarm.now().after(LARGE_KEPT));
             }
             match wire::decode_request_to_answer(frame.clone(), client_id) {
@@ -148,6 +141,26 @@ impl<N: Network, C: Clock> Connection<N, C> {
                 }
             }
         }
+    }
+
+    /// While no request is open: reads more bytes, unless the connection has said nothing for too long. A buffer that a large request
+    /// has grown is given back at `large_until`.
+    async fn read_while_idle(
+        &mut self,
+        received: &mut BytesMut,
+        large_until: &mut Option<Instant>,
+    ) -> Result<(), End> {
+        let now = self.alarm.now();
+        let idle_end = now.after(self.idle_max);
+        if let Some(until) =
+            large_until.filter(|until| N::FILLS_BUFFERS && received.is_empty() && *until < idle_end)
+        {
+            if now < until && self.read_before(until, received).await? {
+                return Ok(());
+            }
+            (*received, *large_until) = (BytesMut::new(), None);
+        }
+        self.read_before(idle_end, received).await?.then_some(()).ok_or(None)
     }
 
     /// Reads more bytes; false if none have come by `end`. It fails if the other side has closed the connection.
