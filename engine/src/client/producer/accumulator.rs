@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use super::batch::{Batch, Content, Promise};
 use super::queues::{Queue, Queues};
 use super::sequences::{Identity, Sequences, Settled, UNDER_WAY_MAX};
+use super::shrinking::Estimates;
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
@@ -32,6 +33,7 @@ pub(super) struct Accumulator {
     linger: Duration,
     delivery_timeout: Duration,
     compression: Compression,
+    estimates: Estimates,
     keep_order: bool,
     idempotent: bool,
     transactional: bool,
@@ -54,6 +56,7 @@ impl Accumulator {
             linger: config.linger,
             delivery_timeout: config.delivery_timeout,
             compression: config.compression,
+            estimates: Estimates::default(),
             keep_order: config.max_in_flight_requests_per_connection == 1,
             idempotent: config.enable_idempotence,
             transactional: config.transactional_id.is_some(),
@@ -105,11 +108,15 @@ impl Accumulator {
             last.push(record, timestamp, promise);
             return Ok(Appended { is_new: false, bytes: last.size_bytes() - before });
         }
+        if let Some(full) = queue.batches.back_mut() {
+            full.compress();
+        }
         let reserved = self.batch_size.max(record.batch_bytes());
         let Some(free) = self.free.checked_sub(reserved) else { return Err(promise) };
         self.free = free;
         let mut batch = Batch::new(self.compression, number, now, reserved);
         batch.is_transactional = self.transactional;
+        batch.expected = (self.compression != Compression::None).then(|| self.estimates.of(&partition.topic));
         batch.push(record, timestamp, promise);
         let bytes = batch.size_bytes();
         queue.batches.push_back(batch);
@@ -199,6 +206,10 @@ impl Accumulator {
         if let (true, Some(identity), None) = (self.idempotent, self.identity, batch.number) {
             batch.number = Some(queue.sequences.number(identity, batch.first_record, batch.count));
         }
+        batch.compress();
+        if let Some(seen) = batch.take_shrunk() {
+            self.estimates.learn(&partition.topic, seen);
+        }
         Some(batch)
     }
 
@@ -228,6 +239,7 @@ impl Accumulator {
 
     /// Puts the parts of a batch that was too large in its place.
     pub(super) fn put_back_parts(&mut self, partition: &TopicPartition, whole: u64, parts: Vec<Batch>) {
+        self.estimates.forget(&partition.topic);
         if let (Some(last), Some(queue)) = (parts.last(), self.queues.get_mut(partition)) {
             queue.sequences.split(whole, last.first_record);
         }
@@ -421,6 +433,56 @@ mod tests {
         assert_eq!(append(&mut accumulator, 1, 11), Some(false));
         assert_eq!(append(&mut accumulator, 2, 12), Some(true));
         assert_eq!(ready(&accumulator), Some(at(10)));
+    }
+
+    #[test]
+    fn compressed_batches_get_more_records_as_those_of_kafkas_producer_do() {
+        let mut accumulator = accumulator(&[("compression.type", "zstd")]);
+        let mut rng = crate::rng::Rng::from_seed(1);
+        let mut counts = Vec::new();
+        for number in 0..5_000 {
+            let mut value = vec![0; 1_000];
+            value[..300].fill_with(|| rng.next_u64().to_le_bytes()[0]);
+            let record = Content { value: Some(value.into()), ..record() };
+            let appended = accumulator.append(
+                &partition(),
+                &record,
+                number,
+                (at(0), Timestamp(0)),
+                oneshot::channel().0,
+            );
+            if appended.is_ok_and(|appended| appended.is_new) && number > 0 {
+                let mut full = accumulator.take(&partition()).expect("a batch");
+                assert!(full.seal().len() <= 16_384);
+                counts.push(full.count);
+                accumulator.landed(&partition(), &full);
+                accumulator.acknowledged(&partition(), &full);
+                accumulator.complete(&mut full);
+            }
+        }
+        // What the Java client 4.4.0 put into these batches, with values of the same kind.
+        assert_eq!([0, 15, 60, 100, 120].map(|batch| counts[batch]), [15, 16, 21, 29, 36]);
+        assert_eq!(counts.iter().max(), Some(&47));
+    }
+
+    #[test]
+    fn what_shrinks_to_nothing_does_not_fill_one_batch_for_ever() {
+        let mut accumulator = accumulator(&[("compression.type", "lz4"), ("batch.size", "2000000")]);
+        for _ in 0..200 {
+            accumulator.estimates.learn(&partition().topic, super::super::shrinking::Share::of(0, 1));
+        }
+        let record = Content { value: Some(vec![0; 1 << 20].into()), ..record() };
+        let mut is_new = |number| {
+            let appended = accumulator.append(
+                &partition(),
+                &record,
+                number,
+                (at(0), Timestamp(0)),
+                oneshot::channel().0,
+            );
+            appended.is_ok_and(|appended| appended.is_new)
+        };
+        assert_eq!((0..40).filter(|number| is_new(*number)).collect::<Vec<u64>>(), [0, 31]);
     }
 
     #[test]

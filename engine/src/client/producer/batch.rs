@@ -4,6 +4,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::sequences::Number;
+use super::shrinking::Share;
 use super::{Headers, RecordMetadata};
 use crate::client::outcome::{ClientError, Outcome};
 use crate::epoch::LeaderEpoch;
@@ -19,6 +20,9 @@ pub(super) type Promise = oneshot::Sender<Outcome<RecordMetadata>>;
 const RECORD_OVERHEAD_BYTES: usize = 21;
 /// Bytes of an empty batch.
 const BATCH_OVERHEAD_BYTES: usize = 61;
+
+/// Most bytes of a batch before compression, however well it shrinks: they wait in memory, and nobody here decompresses over 128 MiB.
+const PLAIN_BYTES_MAX: usize = 32 << 20;
 
 /// Most bytes a header adds to its key and value.
 const HEADER_OVERHEAD_BYTES: usize = 10;
@@ -55,6 +59,10 @@ enum State {
 /// A batch.
 pub(super) struct Batch {
     state: State,
+    /// How much it is expected to shrink; none without compression, and for the parts of a batch that was too large.
+    pub(super) expected: Option<Share>,
+    /// How much it did, from when it is compressed until it is sent for the first time.
+    shrunk: Option<Share>,
     promises: Vec<Promise>,
     /// Number of its first record among all records of the producer.
     pub(super) first_record: u64,
@@ -92,6 +100,8 @@ impl Batch {
     ) -> Self {
         Batch {
             state: State::Open(BatchBuilder::new(compression)),
+            expected: None,
+            shrunk: None,
             promises: Vec::new(),
             first_record,
             created,
@@ -111,7 +121,10 @@ impl Batch {
     /// True if a record of `bytes` bytes still fits below `size_max`.
     pub(super) fn has_room(&self, bytes: usize, size_max: usize) -> bool {
         match &self.state {
-            State::Open(builder) => builder.count() == 0 || builder.size_bytes() + bytes <= size_max,
+            State::Open(builder) => {
+                let is_huge = self.expected.is_some() && builder.size_bytes() + bytes > PLAIN_BYTES_MAX;
+                builder.count() == 0 || self.size_bytes() + bytes <= size_max && !is_huge
+            }
             State::Sealed(..) => false,
         }
     }
@@ -128,10 +141,15 @@ impl Batch {
         self.promises.push(promise);
     }
 
-    /// Its size on the wire, before compression if it is not sealed.
+    /// Its size on the wire, as far as that is known before it is sealed.
     pub(super) fn size_bytes(&self) -> usize {
         match &self.state {
-            State::Open(builder) => builder.size_bytes(),
+            State::Open(builder) => match self.expected {
+                None => builder.size_bytes(),
+                Some(share) => {
+                    BATCH_OVERHEAD_BYTES + share.expect(builder.size_bytes() - BATCH_OVERHEAD_BYTES)
+                }
+            },
             State::Sealed(bytes, _) => bytes.len(),
         }
     }
@@ -146,13 +164,28 @@ impl Batch {
                 if self.is_transactional {
                     builder.set_transactional();
                 }
-                builder.build()
+                let plain = builder.size_bytes() - BATCH_OVERHEAD_BYTES;
+                let bytes = builder.build();
+                self.shrunk = self.expected.map(|_| Share::of(bytes.len() - BATCH_OVERHEAD_BYTES, plain));
+                bytes
             }
             State::Sealed(bytes, number) if number == self.number => bytes,
             State::Sealed(bytes, _) => renumbered(bytes, self.number),
         };
         self.state = State::Sealed(sealed.clone(), self.number);
         sealed
+    }
+
+    /// Compresses it now, if it is to be compressed: its plain bytes are more than it holds of `buffer.memory`.
+    pub(super) fn compress(&mut self) {
+        if self.expected.is_some() {
+            self.seal();
+        }
+    }
+
+    /// How much it has shrunk, once.
+    pub(super) fn take_shrunk(&mut self) -> Option<Share> {
+        self.shrunk.take()
     }
 
     /// The same records in smaller batches, for a broker that found this one too large: of `batch.size` first, and then of

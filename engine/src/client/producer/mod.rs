@@ -23,6 +23,7 @@ mod partitioner;
 mod queues;
 mod sender;
 mod sequences;
+mod shrinking;
 #[cfg(test)]
 mod tests;
 mod transaction;

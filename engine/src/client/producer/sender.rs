@@ -403,7 +403,7 @@ impl<P: Platform> Sender<'_, P> {
                 break;
             }
             let Some(mut batch) = state.accumulator.take(&partition) else { continue };
-            size += bytes;
+            size += batch.size_bytes();
             if let Some(leader) = self.shared.cluster.metadata().leader(&partition) {
                 batch.leader_epoch = leader.epoch;
             }
