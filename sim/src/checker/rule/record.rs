@@ -18,7 +18,7 @@ use crate::checker::no_acked_record_lost::Lost;
 use crate::checker::no_duplicates::Copy;
 use crate::checker::order_per_partition::Inversion;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::{Acknowledgement, What};
+use crate::evidence::view::{Acknowledgement, LOST_AT_RESTART, What};
 use crate::scenario::Plan;
 use crate::scenario::plan::Writer;
 
@@ -200,7 +200,7 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
         let history = &run.history;
         if history.session(pair.first.0) != history.session(pair.second.0) {
             return Some(Excuse::new(
-                "enable.idempotence=true",
+                "a restart of the producer",
                 "Idempotence keeps the order within one session: a producer that comes back has another id, and what its predecessor sent may arrive late.",
             ));
         }
@@ -278,9 +278,25 @@ pub(in crate::checker) fn disagreement(run: &FinishedRun<'_>, violation: &Violat
     let send = run.history.send(record)?;
     gone(run, acks, send, partition, Some(offset))
         // Or retention took it, and then the log went back behind its own start.
-        .or_else(|| run.given_up_since(partition, offset, run.deletion_of(partition, offset, send)?.at))
+        .or_else(|| went_back(run, partition, offset, run.deletion_of(partition, offset, send)?.at))
         .or_else(|| came_back(run, send, partition, offset))
         .or_else(|| kept_below_the_start(run, partition, offset))
+}
+
+/// Whether a log may have gone back to an offset that retention had taken at a time. No copy of that record need have been lost for
+/// it: a replica that begins anew has lost what came behind.
+fn went_back(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    deleted: Instant,
+) -> Option<Excuse> {
+    run.given_up_since(partition, offset, deleted).or_else(|| {
+        let cuts = run.partition(partition)?.cuts.iter();
+        let behind = cuts.filter(|cut| cut.why == LOST_AT_RESTART && deleted <= cut.at && cut.to <= offset);
+        let mut lost = behind.flat_map(|cut| &cut.lost).filter(|batch| offset < batch.base);
+        lost.find_map(|batch| run.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
+    })
 }
 
 /// Whether a retry was acknowledged at an offset that had been another record's, which retention had taken. A leader forgets its

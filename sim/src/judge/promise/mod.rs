@@ -25,7 +25,7 @@
 //! | | any acks, deleted when it was older than `retention.ms`, or with `retention.bytes` set | not lost if every group and consumer of the partition had read it; else allowed: that setting |
 //! | order reversed | idempotence, one session of the producer | broken, but after an unclean election or a loss with the power as above |
 //! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
-//! | | idempotence, two sessions | allowed: `enable.idempotence=true` |
+//! | | idempotence, two sessions | allowed: the restart of the producer, which no setting mends |
 //! | | acks=0 | allowed |
 //! | | several requests in flight and retries | allowed: `enable.idempotence=false`, `max.in.flight.requests.per.connection` |
 //! | | one request in flight or no retries, and one of the two was never acknowledged, or does not stand where it was acknowledged | allowed: `enable.idempotence=false` |

@@ -568,7 +568,7 @@ fn two_sessions_of_an_idempotent_producer_have_no_order() {
     sample.history.sessions.insert(producer, vec![1]);
     sample.acked(producer, 0);
     sample.log_is(&[(0, 0, 1), (1, 0, 0)]);
-    assert_eq!(setting(&verdict(&sample, Guarantee::OrderPerPartition)), "enable.idempotence=true");
+    assert_eq!(setting(&verdict(&sample, Guarantee::OrderPerPartition)), "a restart of the producer");
 }
 
 #[test]
