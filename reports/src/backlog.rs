@@ -1,6 +1,6 @@
 //! Writes that heap up because the cluster takes fewer than its producers send.
 
-use crate::artifact::{RunArtifact, Variant};
+use crate::artifact::{Figures, RunArtifact, Variant};
 use crate::format;
 use crate::variant::{was_down, with};
 
@@ -14,18 +14,26 @@ pub fn heaped_up(late: u64, acked: u64) -> bool {
 pub(crate) fn backlog(variant: &Variant) -> u64 {
     let figures = &variant.figures;
     let counts = heaped_up(figures.acked_late, figures.acked) && !was_down(variant);
-    if counts { figures.acked_late.saturating_mul(1_000) / figures.acked.max(1) } else { 0 }
+    let (left, all) = left_of(figures);
+    if counts { left.saturating_mul(1_000) / all.max(1) } else { 0 }
+}
+
+/// The records that were left when the load ended, and all. Producers with transactions do not even begin with some.
+fn left_of(figures: &Figures) -> (u64, u64) {
+    let unsent = figures.transactions.as_ref().map_or(0, |counts| counts.unsent);
+    (figures.acked_late.saturating_add(unsent), figures.acked.saturating_add(unsent))
 }
 
 /// `got only 1 320 records a second through, and left 73 % of them waiting when the load ended`
 pub(crate) fn gets_through(variant: &Variant) -> String {
     let figures = &variant.figures;
+    let (left, all) = left_of(figures);
     match backlog(variant) {
         0 => "kept up with what its producers send".to_owned(),
         _ => format!(
             "got only {} a second through, and left {} waiting when the load ended",
             format::plural(figures.acked_per_second, "record"),
-            format::share(figures.acked_late, figures.acked)
+            format::share(left, all)
         ),
     }
 }
@@ -33,5 +41,9 @@ pub(crate) fn gets_through(variant: &Variant) -> String {
 /// The same as a sentence, of the variant with the largest backlog; `None` if none has one.
 pub(crate) fn falls_behind(artifact: &RunArtifact) -> Option<String> {
     let worst = artifact.variants.iter().filter(|one| backlog(one) > 0).max_by_key(|one| backlog(one))?;
-    Some(format!("Producers{} {}.", with(worst), gets_through(worst)))
+    let others = match artifact.variants.iter().filter(|one| backlog(one) > 0).count() - 1 {
+        0 => String::new(),
+        others => format!(" {} did not keep up either.", format::plural(others as u64, "other variant")),
+    };
+    Some(format!("Producers{} {}.{others}", with(worst), gets_through(worst)))
 }

@@ -9,7 +9,7 @@ use crate::artifact::{
     Figures, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Setting, Variant,
 };
 use crate::backlog::{backlog, gets_through, heaped_up};
-use crate::variant::{FIRST_QUESTION, choice, outage};
+use crate::variant::{FIRST_QUESTION, choice, end_to_end, outage};
 use crate::{format, readers};
 use std::cmp::Reverse;
 
@@ -543,13 +543,14 @@ fn recommended(artifact: &RunArtifact, best: &Variant) -> String {
 }
 
 /// The best has the smallest value; of those that do not differ the one whose sends do not fail, then one that promises to lose
-/// nothing and what is measured, then one of whose sends not a single one failed, then one with more copies, then one whose groups process fewer records again, then
-/// one with Kafka's own timeouts, then the fastest.
+/// nothing and what is measured, then one of whose sends not a single one failed, then one with more copies, then one that promises
+/// more of the rest, then one whose groups process fewer records again, then one with Kafka's own timeouts, then the fastest for
+/// writers and readers together.
 fn rank(
     (measure, least): (&Measure, u64),
     artifact: &RunArtifact,
     variant: &Variant,
-) -> (u64, u64, u8, bool, Reverse<u64>, u64, bool, u64) {
+) -> (u64, u64, u8, bool, Reverse<u64>, usize, u64, bool, u64) {
     let failed = failed_share(&variant.figures);
     let (some_failed, _) = failed_of(&variant.figures);
     let own_luck = measure.guarantee.and_then(|name| variant.verdict(name)?.luck.as_ref());
@@ -567,10 +568,15 @@ fn rank(
         lucky,
         some_failed > 0,
         Reverse(copies(artifact, variant)),
+        variant.verdicts.iter().filter(|verdict| verdict.luck.is_some() || verdict.occurrences > 0).count(),
         repeated(variant),
         measure.guarantee.is_none() && artifact.configuration.iter().any(is_tuned),
         // What only readers do differently moves the latency of writes by chance: the first of the file is taken.
-        if measure.has_price { p50(variant) } else { 0 },
+        if measure.has_price {
+            p50(variant).saturating_add(end_to_end(variant, |all| all.p50_ns).unwrap_or(0))
+        } else {
+            0
+        },
     )
 }
 
@@ -699,9 +705,16 @@ fn price(dear_one: &Variant, cheap: &Variant) -> Option<String> {
             format::difference(dear.p50_ns, cheap.p50_ns),
             format::difference(dear.p99_ns, cheap.p99_ns)
         ),
-        _ => String::new(),
+        _ => later_reads(dear_one, cheap).unwrap_or_default(),
     };
     Some(format!("Price against {}: {price}{results}.", choice(cheap)))
+}
+
+/// `; end-to-end +2.40 s at p50`, if the latency of writes does not explain it: readers wait for long transactions, too.
+fn later_reads(dear_one: &Variant, cheap: &Variant) -> Option<String> {
+    let (dear, other) = (end_to_end(dear_one, |all| all.p50_ns)?, end_to_end(cheap, |all| all.p50_ns)?);
+    let explained = other.saturating_add(p50(dear_one).saturating_sub(p50(cheap)));
+    (dear / 2 > explained).then(|| format!("; end-to-end {} at p50", format::difference(dear, other)))
 }
 
 /// How long it takes from a record to the result that a group writes for it; the slowest group counts.
@@ -717,7 +730,7 @@ pub fn price_of(latency: Option<[(u64, u64); 2]>, (outage, other): (u64, u64)) -
     // The histogram's steps and the order of events make so much of a difference by themselves.
     let is_none = |(one, other): &(u64, u64)| *one <= other + other / 50;
     let latency = latency.map(|pairs| match pairs {
-        _ if pairs.iter().all(is_none) => "none in latency".to_owned(),
+        _ if pairs.iter().all(is_none) => "none in the latency of writes".to_owned(),
         [p50, p99] => format!(
             "{} at p50, {} at p99",
             format::difference(p50.0, p50.1),

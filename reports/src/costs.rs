@@ -29,6 +29,11 @@ const P99: Cost = Cost {
     says: |one| format!("{} at p99", time(one.figures.costs.p99_ns.middle)),
 };
 
+const END_TO_END: Cost = Cost {
+    value: |costs| costs.end_to_end_ns,
+    says: |one| format!("{} to their readers at p99", time(one.figures.costs.end_to_end_ns.middle)),
+};
+
 /// Who waits for no answer waits for nothing: the smallest step of the histogram is one nanosecond.
 fn time(nanos: u64) -> String {
     if nanos <= 1 { "no time".to_owned() } else { format::duration(nanos) }
@@ -58,8 +63,14 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
     }
     // Nothing is sent while a partition is down: fewer requests may be a longer outage, and no saving.
     let requests = (!variants.iter().any(|one| was_down(one))).then_some(REQUESTS);
-    let differing: Vec<Cost> =
-        [P50, P99].into_iter().chain(requests).filter(|cost| differ(&variants, cost)).collect();
+    // With faults it says how long somebody waited in them, which is told apart unless the scenario asks for it.
+    let is_asked = artifact.expectations.iter().any(|one| one.text.contains("(end-to-end)"));
+    let counts = (is_asked || !artifact.has_faults()) && seeds(&END_TO_END) >= Some(SEEDS_MIN);
+    let costs = match counts && is_asked && differ(&variants, &END_TO_END) {
+        true => vec![END_TO_END],
+        false => [P50, P99].into_iter().chain(counts.then_some(END_TO_END)).chain(requests).collect(),
+    };
+    let differing: Vec<Cost> = costs.into_iter().filter(|cost| differ(&variants, cost)).collect();
     let Some(decisive) = differing.first() else {
         let one = variants[0];
         return writers_differ(artifact).then(|| {
@@ -88,7 +99,7 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
         true => String::new(),
         false => format!("; the other {} lie between", format::count((variants.len() - 2) as u64)),
     };
-    Some(format!("Writes {}{rest}.", listed.join("; ")))
+    Some(format!("Writes {}{rest} (the median of the seeds).", listed.join("; ")))
 }
 
 /// Whether more seeds would say what the variants cost.

@@ -141,6 +141,14 @@ pub const WORDS: &[Word] = &[
         kafka: "`eligible.leader.replicas.version`, KIP-966",
     },
     Word {
+        word: "end-to-end",
+        also: &["end-to-end p50", "end-to-end p99"],
+        meaning: "The time from the moment a record was due at its producer until a consumer has read it, or a \
+                  group has processed it, faults included. What it never got to counts until the end of the run. \
+                  Of several consumers the table has the slowest.",
+        kafka: "",
+    },
+    Word {
         word: "epoch",
         also: &["leader epoch"],
         meaning: "The number of a leadership: every election raises it. A replica that knows a newer epoch refuses a \

@@ -70,7 +70,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     });
     let Lead { outcome, word, sentence, cause } = lead;
     // A group that cannot keep up is news whatever else went wrong.
-    let slow = readers::too_slow(artifact).filter(|_| !["HELD", "ANSWER", "TOO SLOW"].contains(&word));
+    let slow = readers::too_slow(artifact).filter(|slow| word != "ANSWER" && !cause.contains(slow));
     // So is a member that gave up: it stays away until somebody starts it again.
     let gave_up = readers::gave_up(artifact, &cause);
     let undecided = undecided(artifact).filter(|_| word == "HELD");
@@ -111,7 +111,10 @@ pub fn first_unmet(artifact: &RunArtifact) -> Option<(&Expectation, Option<(&Var
 
 fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
     let (first, case) = first_unmet(artifact)?;
-    let cause = case.map_or_else(String::new, |(variant, verdict)| {
+    let is_about_time =
+        ["(produce)", "(end-to-end)", "rto(", "unavailable("].iter().any(|word| first.text.contains(word));
+    let why_slow = || if is_about_time { waits(artifact) } else { String::new() };
+    let cause = case.map_or_else(why_slow, |(variant, verdict)| {
         // The sentence of an expectation counts seeds.
         let number = match counts_records(verdict) {
             true => format!("{} ", happened(artifact, variant, verdict)),

@@ -69,8 +69,15 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         let nanos = group.takeover.max_ns;
         // A shorter session does not help while no member is there to take over.
         let had_members = group.without_members_ns.is_none_or(|none| none < nanos / 10 * 9);
-        let setting = group.session.as_deref().filter(|session| had_members && lasted(session, nanos));
-        let why = setting.map_or_else(String::new, |session| format!(": {session} decides when it is missed"));
+        let session = group.session.as_deref().filter(|_| had_members);
+        let (setting, why) = match (session, group.takeover_sessions) {
+            (Some(one), _) if lasted(one, nanos) => (session, format!(": {one} decides when it is missed")),
+            (Some(one), Some(count)) => {
+                let count = format::count(count);
+                (session, format!(": {count} members went one after the other, and each was missed only after {one}"))
+            }
+            _ => (None, String::new()),
+        };
         let sentence = format!(
             "Partitions of a member of group {} that had stopped, hung or been cut off had no other owner for up to {}{with}{why}.",
             group.group,
@@ -195,6 +202,15 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
     let how = match group.unread() >= group.fell_behind {
         true => format!("it had not read {records}{with} when the run ended"),
         false => format!("it fell {records} behind{with} by the end of the load"),
+    };
+    // Retention keeps the lag of such a group small.
+    let how = match group.skipped.filter(|skipped| *skipped > 0) {
+        Some(skipped) => format!(
+            "{how}, and it skipped {} in {}",
+            format::count(skipped),
+            format::plural(variant.seeds, "run")
+        ),
+        None => how,
     };
     let quota = group.quota.map(|quota| format!("Its quota is consumer_byte_rate={quota}."));
     let stopped = group.stopped_millionths.filter(|share| *share > 500_000).map(|share| {

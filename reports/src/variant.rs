@@ -1,6 +1,6 @@
 //! What several kinds of sentences ask of a variant: its name, its losses and its longest outage.
 
-use crate::artifact::{GuaranteeVerdict, Variant};
+use crate::artifact::{GuaranteeVerdict, Percentiles, RunArtifact, Variant};
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
 pub(crate) const FIRST_QUESTION: &str = "no-acked-record-lost";
@@ -20,6 +20,14 @@ pub(crate) fn choice(variant: &Variant) -> String {
     }
     let chosen = variant.axes.iter().filter(|axis| !axis.of_faults);
     chosen.map(|axis| format!("{}={}", axis.axis, axis.value)).collect::<Vec<_>>().join(", ")
+}
+
+impl RunArtifact {
+    /// Whether a fault fired in any run.
+    #[must_use]
+    pub fn has_faults(&self) -> bool {
+        self.scenario.marks.iter().any(|mark| mark.what.starts_with("fault ") && mark.fired > 0)
+    }
 }
 
 impl Variant {
@@ -45,6 +53,11 @@ impl Variant {
 /// The longest time for which nobody could write to a partition, in nanoseconds.
 pub(crate) fn outage(variant: &Variant) -> u64 {
     variant.figures.longest_outage.as_ref().map_or(0, |outage| outage.end_ns.saturating_sub(outage.start_ns))
+}
+
+/// A percentile of end-to-end latency, of the consumer with the highest.
+pub(crate) fn end_to_end(variant: &Variant, pick: fn(&Percentiles) -> u64) -> Option<u64> {
+    variant.figures.end_to_end.values().map(pick).max()
 }
 
 pub(crate) fn was_down(variant: &Variant) -> bool {

@@ -170,6 +170,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
             sessions: BTreeMap::new(),
             compacted: BTreeSet::new(),
             broker_time: BTreeSet::new(),
+            noise: BTreeMap::new(),
             altered: Vec::new(),
             transactions: Vec::new(),
             derived: BTreeMap::new(),

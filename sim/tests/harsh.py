@@ -111,6 +111,9 @@ def producers(draw):
         config |= draw.choice([{}, {}, {"linger.ms": 50, "compression.type": "lz4"}, {"max.in.flight.requests.per.connection": 1}])
         if config["request.timeout.ms"] <= 1000:
             config |= draw.choice([{}, {"delivery.timeout.ms": 2000}])
+        # Nothing is drawn for it, so that a number still means the scenario that it meant.
+        if "compression.type" in config and config["request.timeout.ms"] != 1000:
+            more["compresses-to"] = "40%"
         return {"topic": "orders", "rate": f"{draw.choice([10, 30])}/s", "keys": draw.choice([5, 40]), "config": config, **more}
 
     kinds = {

@@ -21,6 +21,9 @@ pub struct GroupFigures {
     pub moved: u64,
     /// From the death of an owner's process, or the fault that silenced it until its session had passed, to the next owner.
     pub takeover: Percentiles,
+    /// How many sessions of dead members the longest of these waited for, one after the other; absent unless they were several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeover_sessions: Option<u64>,
     /// Records processed, each time counted.
     pub processed: u64,
     /// Records given to members beyond the first time.

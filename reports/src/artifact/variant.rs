@@ -60,6 +60,10 @@ pub struct Figures {
     /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them.
     #[serde(default)]
     pub acked_late: u64,
+    /// From the moment a record was due at its producer until it was read, or processed in a group, faults included, by consumer;
+    /// only of those that were given one, and absent in older files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub end_to_end: BTreeMap<String, Percentiles>,
     /// The consumer groups.
     #[serde(default)]
     pub groups: Vec<GroupFigures>,
@@ -88,6 +92,9 @@ pub struct Costs {
     pub p50_ns: Spread,
     /// The same of the p99.
     pub p99_ns: Spread,
+    /// The p99 of end-to-end latency, of the slowest consumer of each seed; without seeds in older files.
+    #[serde(default)]
+    pub end_to_end_ns: Spread,
     /// Requests that wrote records, in each seed.
     pub requests: Spread,
     /// Latency of the writes that a fault touched, for each fault that slows disks or links.

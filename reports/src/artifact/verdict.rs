@@ -169,6 +169,9 @@ pub struct FailedRun {
     pub seed: u64,
     /// The hash of all its events, with which a replay is compared.
     pub event_hash: String,
+    /// The command that runs it again; empty in older files.
+    #[serde(default)]
+    pub reproduce: String,
 }
 
 /// Whether an expectation was met.

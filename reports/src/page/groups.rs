@@ -1,7 +1,7 @@
 //! Consumer groups: what rebalances cost in each variant, and the lanes of one run.
 
 use super::parts::{self, Figure, numbers, words};
-use crate::artifact::{GroupFigures, GroupTrack, RunArtifact, Variant};
+use crate::artifact::{GroupFigures, GroupTrack, RebalanceBand, RunArtifact, Variant};
 use crate::chart::{self, OWNER_LANES_MAX, Run};
 use crate::format;
 use crate::group_figures::{GROUP_FIGURES, GroupFigure};
@@ -76,19 +76,31 @@ fn table(variants: &[Variant], name: &str, class: &str, picked: fn(&GroupFigure)
     parts::table(&format!("figures {class}"), &format!("Figures of group {name} by variant"), &columns, &body)
 }
 
+/// How many there were and how long they took. As in the figures, only one that came to its end has a time.
+fn rebalances(bands: &[RebalanceBand]) -> String {
+    if bands.is_empty() {
+        return "No rebalance began.".to_owned();
+    }
+    let longest = |ended: bool| {
+        let such = bands.iter().filter(|band| band.ended == ended);
+        such.map(|band| band.end_ns.saturating_sub(band.start_ns)).max().map(format::duration)
+    };
+    let all = format::plural(bands.len() as u64, "rebalance");
+    let cut = format::count(bands.iter().filter(|band| !band.ended).count() as u64);
+    match (longest(true), longest(false)) {
+        (Some(whole), None) => format!("{all}; the longest took {whole}."),
+        (Some(whole), Some(part)) => {
+            format!("{all}; the longest that ended took {whole}, and {cut} did not end, after up to {part}.")
+        }
+        (None, part) => format!("{all}; none ended, after up to {}.", part.unwrap_or_default()),
+    }
+}
+
 /// The lanes of one group in the run that is shown.
 pub(super) fn panel(run: Run<'_>, number: usize, track: &GroupTrack) -> Markup {
-    let longest = track.rebalances.iter().map(|band| band.end_ns.saturating_sub(band.start_ns)).max();
     let zombies = track.partitions.iter().flat_map(|lane| &lane.owners);
     let zombies = zombies.filter(|owner| owner.zombie_from_ns.is_some()).count() as u64;
-    let mut says = match longest {
-        Some(longest) => format!(
-            "{}; the longest took {}.",
-            format::plural(track.rebalances.len() as u64, "rebalance"),
-            format::duration(longest)
-        ),
-        None => "No rebalance began.".to_owned(),
-    };
+    let mut says = rebalances(&track.rebalances);
     if zombies > 0 {
         let times = format::plural(zombies, "time");
         says.push_str(&format!(" A member went on with a partition that was no longer its own {times}."));

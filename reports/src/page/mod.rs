@@ -24,7 +24,7 @@ pub use load::render_load_test;
 
 use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use crate::embed;
-use crate::headline::{Headline, headline};
+use crate::headline::{Headline, first_unmet, headline};
 use base64::Engine as _;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -140,14 +140,21 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
 /// A run that the page shows: position of its variant, variant, run.
 type Shown<'a> = (usize, &'a Variant, &'a Exhibit);
 
-/// The variant whose run is shown open: the one the headline speaks of, by the worst outcome, then by loss.
+/// The variant whose run is shown open: the one the headline speaks of, by an expectation that is not met, the worst outcome, then by loss.
 fn principal(artifact: &RunArtifact) -> Option<Shown<'_>> {
     let mut best: Option<Shown<'_>> = None;
+    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.as_ref());
     let rank = |variant: &Variant, exhibit: &Exhibit| {
         let worst = variant.verdicts.iter().map(|verdict| verdict.outcome).min();
         let broken = worst == Some(Outcome::Broken);
         let has_chain = exhibit.losses.total > 0 && !exhibit.losses.chains.is_empty();
-        (broken, has_chain, exhibit.losses.total, worst == Some(Outcome::Allowed))
+        (
+            failed.is_some_and(|case| case.variant == variant.label),
+            broken,
+            has_chain,
+            exhibit.losses.total,
+            worst == Some(Outcome::Allowed),
+        )
     };
     for (index, variant) in artifact.variants.iter().enumerate() {
         let Some(exhibit) = &variant.exhibit else { continue };

@@ -3,6 +3,7 @@
 use super::parts::{self, numbers, words};
 use crate::artifact::{Figures, RunArtifact, Variant};
 use crate::format;
+use crate::variant::end_to_end;
 use maud::{Markup, html};
 
 /// Which end of a row is the good one.
@@ -66,6 +67,18 @@ const ROWS: &[Row] = &[
         best: Best::Lowest,
     },
     Row {
+        name: "end-to-end p50",
+        value: |variant| end_to_end(variant, |all| all.p50_ns),
+        print: format::duration,
+        best: Best::Lowest,
+    },
+    Row {
+        name: "end-to-end p99",
+        value: |variant| end_to_end(variant, |all| all.p99_ns),
+        print: format::duration,
+        best: Best::Lowest,
+    },
+    Row {
         name: "longest outage",
         value: |Variant { figures, .. }| {
             figures.longest_outage.as_ref().map(|outage| outage.end_ns.saturating_sub(outage.start_ns))
@@ -107,7 +120,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
             h2 id="variants" { "Variants side by side" }
             @if artifact.variants.is_empty() { p { "The run has no variant." } } @else {
                 p.muted {
-                    "All seeds of a variant together. Latency counts from the moment a record was due, outside faults; "
+                    "All seeds of a variant together. Latency counts from the moment a record was due: that of writes outside faults, end-to-end with them; "
                     a href="#latency" { "Latency" } " has more percentiles."
                 }
                 (table(&artifact.variants))

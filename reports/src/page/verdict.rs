@@ -33,6 +33,9 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
 pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhibit)>) -> Markup {
     let again = shown.map(|(_, exhibit)| exhibit.reproduce.as_str()).filter(|command| !command.is_empty());
     let again = again.unwrap_or(&artifact.run.reproduce);
+    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.as_ref());
+    let failed =
+        failed.map(|case| case.reproduce.as_str()).filter(|command| !command.is_empty() && *command != again);
     let went_wrong =
         shown.is_some_and(|(variant, _)| variant.verdicts.iter().any(|verdict| verdict.seeds_affected > 0));
     // What fails because something does not happen cannot be made smaller.
@@ -40,6 +43,10 @@ pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhib
     html! {
         section.next aria-labelledby="next" {
             h2 id="next" { "Do this next" }
+            @if let Some(failed) = failed {
+                p { "Run the case that does not meet the expectation:" }
+                (parts::command(failed))
+            }
             @if !again.is_empty() {
                 p { "Run the case on this page again:" }
                 (parts::command(again))

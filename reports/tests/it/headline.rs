@@ -100,6 +100,7 @@ fn equally_good(p50: [(u64, u64); 3], seeds: u64) -> RunArtifact {
         variant.figures.costs = Costs {
             p50_ns: spread(middle, apart),
             p99_ns: spread(2 * middle, 2 * apart),
+            end_to_end_ns: Spread::default(),
             requests,
             slowed: Vec::new(),
         };
@@ -115,7 +116,7 @@ fn variants_that_all_hold_are_compared_by_what_they_cost() {
     assert_eq!(
         plain,
         "Writes with acks=0 take 20.0 ms at p50, 40.0 ms at p99; with acks=1 30.0 ms at p50, 60.0 ms at p99; with acks=all 80.0 ms at \
-         p50, 160 ms at p99."
+         p50, 160 ms at p99 (the median of the seeds)."
     );
     assert!(said.cause.starts_with("Every guarantee that was tested held"), "{}", said.cause);
 }

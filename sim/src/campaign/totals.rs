@@ -8,7 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::RunSummary;
-use crate::judge::measure::{Counts, GroupFigures, Measured, ProduceLatency, Span, TransactionCounts};
+use crate::judge::measure::{
+    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, TransactionCounts,
+};
 use crate::scenario::Plan;
 
 /// The longest outage, and where it was.
@@ -35,6 +37,9 @@ pub struct SeedCosts {
     pub p50: Vec<u64>,
     /// The same of the p99.
     pub p99: Vec<u64>,
+    /// The p99 of end-to-end latency, of the slowest consumer.
+    #[serde(default)]
+    pub end_to_end: Vec<u64>,
     /// Requests that wrote records.
     pub requests: Vec<u64>,
 }
@@ -44,12 +49,22 @@ impl SeedCosts {
         let outside = &measured.latency.outside_faults;
         let at =
             |hundredths| if outside.samples() > 0 { vec![outside.nanos_at(hundredths)] } else { Vec::new() };
-        SeedCosts { p50: at(5_000), p99: at(9_900), requests: vec![measured.counts.requests] }
+        let slowest = measured.end_to_end.values().map(|all| all.nanos_at(9_900)).max();
+        SeedCosts {
+            p50: at(5_000),
+            p99: at(9_900),
+            end_to_end: slowest.into_iter().collect(),
+            requests: vec![measured.counts.requests],
+        }
     }
 
     fn add(&mut self, other: &SeedCosts) {
-        let lists =
-            [(&mut self.p50, &other.p50), (&mut self.p99, &other.p99), (&mut self.requests, &other.requests)];
+        let lists = [
+            (&mut self.p50, &other.p50),
+            (&mut self.p99, &other.p99),
+            (&mut self.end_to_end, &other.end_to_end),
+            (&mut self.requests, &other.requests),
+        ];
         for (known, more) in lists {
             for value in more {
                 known.insert(known.partition_point(|known| known <= value), *value);
@@ -77,6 +92,9 @@ pub struct Totals {
     /// The most records that a consumer without a group had not read when a run ended, by consumer.
     #[serde(default)]
     pub unread: BTreeMap<String, u64>,
+    /// End-to-end latency, by consumer.
+    #[serde(default)]
+    pub end_to_end: BTreeMap<String, Latencies>,
     /// Why sends failed or have no known end.
     pub refusals: BTreeMap<String, u64>,
     /// How transactions ended.
@@ -122,6 +140,7 @@ impl Totals {
             longest_outage,
             longest_read_outage,
             unread: measured.unread,
+            end_to_end: measured.end_to_end,
             refusals: measured.refusals,
             transactions: measured.transactions,
             recovery,
@@ -160,6 +179,9 @@ impl Totals {
         for (consumer, records) in &other.unread {
             let most = self.unread.entry(consumer.clone()).or_default();
             *most = (*records).max(*most);
+        }
+        for (consumer, latencies) in &other.end_to_end {
+            self.end_to_end.entry(consumer.clone()).or_default().add(latencies);
         }
         for (fault, times) in &other.recovery {
             let known = self.recovery.entry(fault.clone()).or_default();

@@ -290,6 +290,14 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let latency = &variant.figures.latency.outside_faults;
         if latency.samples == 0 { "–".to_owned() } else { durations(latency.p50_ns, latency.p99_ns) }
     }));
+    let readers: BTreeSet<&String> =
+        artifact.variants.iter().flat_map(|variant| variant.figures.end_to_end.keys()).collect();
+    for consumer in readers {
+        rows.push(plain(&format!("{consumer}: end-to-end p50 / p99"), &|variant| {
+            let latency = variant.figures.end_to_end.get(consumer);
+            latency.map_or_else(|| "–".to_owned(), |all| durations(all.p50_ns, all.p99_ns))
+        }));
+    }
     rows.push(plain("longest outage (worst seed)", &|variant| {
         variant.figures.longest_outage.as_ref().map_or_else(
             || "–".to_owned(),

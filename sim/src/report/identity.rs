@@ -42,11 +42,7 @@ pub(crate) fn first_failure(artifact: &RunArtifact) -> Option<(String, u64)> {
 pub(crate) fn to_shrink(artifact: &RunArtifact) -> Option<&str> {
     let (expectation, violated) = first_unmet(artifact)?;
     match Claim::parse(&expectation.text) {
-        Ok(Claim::Condition(_)) => {
-            let has_faults =
-                artifact.scenario.marks.iter().any(|mark| mark.what.starts_with("fault ") && mark.fired > 0);
-            has_faults.then_some(&expectation.text)
-        }
+        Ok(Claim::Condition(_)) => artifact.has_faults().then_some(&expectation.text),
         Ok(Claim::Breaks { .. } | Claim::MayBreak(_) | Claim::Happens(_)) => None,
         // What a promise expects of which the scenario does not speak is no text of the format.
         Ok(Claim::Holds(_)) | Err(_) => violated.map(|(_, verdict)| verdict.guarantee.as_str()),

@@ -67,6 +67,11 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         longest_outage: totals.longest_outage.as_ref().map(outage),
         longest_read_outage: totals.longest_read_outage.as_ref().map(outage),
         unread: totals.unread.clone(),
+        end_to_end: totals
+            .end_to_end
+            .iter()
+            .map(|(consumer, all)| (consumer.clone(), percentiles(all)))
+            .collect(),
         refusals: refusals(totals),
         transactions: transactions(totals),
         recovery_times: faults.iter().filter_map(|fault| recovery(fault, totals)).collect(),
@@ -96,6 +101,7 @@ fn costs(totals: &Totals, plan: &Plan) -> Costs {
     Costs {
         p50_ns: spread(&totals.costs.p50),
         p99_ns: spread(&totals.costs.p99),
+        end_to_end_ns: spread(&totals.costs.end_to_end),
         requests: spread(&totals.costs.requests),
         slowed: slowed.collect(),
     }

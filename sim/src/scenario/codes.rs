@@ -182,6 +182,9 @@ codes! {
         "A request may need more than the setting gives it: round trips, syncs, the wait for replicas, the time for which a \
          fetch is held, or more bytes. Kafka takes the value, and may then get nowhere. The scenario runs, and the setting allows what it \
          holds up.";
+    UNLIKE_REAL_DATA = "T116" whole "compression compared with values that shrink to next to nothing":
+        "Values are filled with one byte, so every codec makes them far smaller than real data, and variants with compression look \
+         better than they are. Say with `compresses-to` how much is left of yours: Kafka's producer reports it as compression-rate-avg.";
 }
 
 #[cfg(test)]

@@ -59,7 +59,7 @@ guarantees! {
     NoAckedRecordLost {
         name: "no-acked-record-lost",
         title: "No acknowledged record is lost",
-        definition: "Every record the cluster acknowledged can still be read when all faults are over, or made way as the topic's settings ask: for a later one of its key, or for its age or size after everybody had read it or its transaction was aborted.",
+        definition: "Every record the cluster acknowledged can still be read when all faults are over, or made way as the topic's settings ask: for a later one of its key, or for its age or size if everybody had read it or no commit of its transaction was acknowledged.",
         how_checked: "Every acknowledged send is looked up in what fresh consumers read when all faults are over.",
         jepsen: "lost-write",
         needs: Needs::Nothing,

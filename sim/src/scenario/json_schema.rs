@@ -46,6 +46,7 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("producer", "rate", "string", "Records of each: \"50/s\""),
     ("producer", "keys", "object", "How many different keys; 0 is none"),
     ("producer", "value-size", "string", "\"100B\", or a range"),
+    ("producer", "compresses-to", "string", "Share of a value that is left after compression: \"30%\""),
     ("producer", "transaction", "object", "Its transactions: { records = \"1..10\", abort = \"10%\" }"),
     ("producer", "quota", "string", "Most that a broker takes from each client: \"200kB/s\""),
     ("transaction", "records", "string", "How many records one has"),

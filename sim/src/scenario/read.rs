@@ -242,6 +242,10 @@ impl<'t> Section<'t> {
             Kind::Integer(_) | Kind::Float(_) => {
                 let written = sink.lines.slice(node.span).to_owned();
                 let [first, second] = readings;
+                // Who writes 0.3 for a share means 30 %.
+                let part =
+                    written.parse::<f64>().ok().filter(|part| first == "%" && 0.0 < *part && *part < 1.0);
+                let written = part.map_or(written, |part| ((part * 1e6).round() / 1e4).to_string());
                 let or = if first != second { format!(" or \"{written}{second}\"") } else { String::new() };
                 sink.push(
                     node.span,

@@ -55,6 +55,7 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "rate",
         "keys",
         "value-size",
+        "compresses-to",
         "transaction",
         "quota",
         "properties-file",

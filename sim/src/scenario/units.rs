@@ -325,6 +325,28 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
 
 /// Reads `5%`, `0.1%`, `100%` as a share from 0 to 1; nothing below a billionth of a percent.
 pub(crate) fn share(text: &str) -> Result<f64, TextProblem> {
+    percentage(text)?.filter(|share| *share > 0.0).ok_or_else(|| {
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))
+            .label("expected more than 0% and at most 100%")
+    })
+}
+
+/// The same where `0%` has a meaning, as the first step of a matrix.
+pub(crate) fn share_or_none(text: &str) -> Result<f64, TextProblem> {
+    percentage(text)?.ok_or_else(|| {
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))
+            .label("expected 0% to 100%")
+    })
+}
+
+/// A share from 0 to 1 in millionths.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share is from 0 to 1")]
+pub(crate) fn millionths(share: f64) -> u32 {
+    (share * 1e6).round() as u32
+}
+
+/// `None` if it is more than all.
+fn percentage(text: &str) -> Result<Option<f64>, TextProblem> {
     let quantity = Quantity::read(text, "share", "`5%`")?;
     if quantity.unit.is_empty() {
         return Err(bare_number(text, &format!("`{text}%`")));
@@ -336,11 +358,7 @@ pub(crate) fn share(text: &str) -> Result<f64, TextProblem> {
         return Err(problem.label("shares are percentages").help("write it like `5%`"));
     }
     let share = text.trim_end_matches('%').trim_end().parse::<f64>().unwrap_or(f64::NAN) / 100.0;
-    if share > 0.0 && share <= 1.0 {
-        return Ok(share);
-    }
-    Err(TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))
-        .label("expected more than 0% and at most 100%"))
+    Ok(Some(share).filter(|share| *share <= 1.0))
 }
 
 /// Reads a whole number from `min` to `max`.
@@ -473,6 +491,7 @@ mod tests {
     #[test]
     fn a_share_is_a_percentage_of_something() {
         assert_eq!((share("5%"), share("100%")), (Ok(0.05), Ok(1.0)));
+        assert_eq!((share_or_none("0%"), share_or_none("101%").is_err()), (Ok(0.0), true));
         for (text, code) in [("0%", "T010"), ("101%", "T010"), ("5", "T008"), ("5ms", "T009"), ("x", "T009")]
         {
             assert_eq!(share(text).expect_err(text).code.id, code);

@@ -1184,20 +1184,25 @@ fault.wipe = { at = "6s", for = "2s", action = "replace-disk", target = "broker 
     assert_eq!(judged("quiet.toml", &changes[..2], &[1]).variants[0].lost(), Some(0));
 }
 
-#[test]
-fn a_throttle_that_was_left_on_decides_the_outage_of_a_rolling_restart() {
+/// The followers' throttle decides the outage after this fault if it is below the load, and only then.
+#[track_caller]
+fn assert_throttle_decides(fault: &str, duration: &str) {
     let with_rate = |rate: u64| {
-        let keys = format!(
-            r#"cluster.config = {{ "follower.replication.throttled.rate" = {rate} }}
-fault.k = {{ at = "2s", for = "10s", stagger = "25s", action = "restart", target = "all-brokers" }}"#
-        );
+        let keys =
+            format!("cluster.config = {{ \"follower.replication.throttled.rate\" = {rate} }}\n{fault}");
         let throttled = "\"follower.replication.throttled.replicas\" = \"*\", \"min.insync";
         let changes =
-            [("5m", "90s"), ("\"20/m\"", "\"20/s\"\nvalue-size = \"5kB\""), ("\"min.insync", throttled)];
+            [("5m", duration), ("\"20/m\"", "\"20/s\"\nvalue-size = \"5kB\""), ("\"min.insync", throttled)];
         setting_of_outage(&quiet_but_for(&keys, &changes))
     };
     assert_eq!(with_rate(50_000), "follower.replication.throttled.rate=50000");
     assert!(!with_rate(20_000_000).contains("throttled"));
+}
+
+#[test]
+fn a_throttle_that_was_left_on_decides_the_outage_of_a_rolling_restart() {
+    let fault = r#"fault.k = { at = "2s", for = "10s", stagger = "25s", action = "restart", target = "all-brokers" }"#;
+    assert_throttle_decides(fault, "90s");
 }
 
 #[test]
@@ -1312,18 +1317,8 @@ fn a_group_that_waits_for_its_commits_all_the_time_is_not_too_slow() {
 
 #[test]
 fn a_throttle_below_the_load_decides_the_outage_of_a_new_leader_epoch() {
-    let with_rate = |rate: u64| {
-        let keys = format!(
-            r#"cluster.config = {{ "follower.replication.throttled.rate" = {rate} }}
-fault.k = {{ at = "20s", action = "reassign", partition = "orders/0", replicas = [1, 2] }}"#
-        );
-        let throttled = "\"follower.replication.throttled.replicas\" = \"*\", \"min.insync";
-        let changes =
-            [("5m", "40s"), ("\"20/m\"", "\"20/s\"\nvalue-size = \"5kB\""), ("\"min.insync", throttled)];
-        setting_of_outage(&quiet_but_for(&keys, &changes))
-    };
-    assert_eq!(with_rate(50_000), "follower.replication.throttled.rate=50000");
-    assert!(!with_rate(20_000_000).contains("throttled"));
+    let fault = r#"fault.k = { at = "20s", action = "reassign", partition = "orders/0", replicas = [1, 2] }"#;
+    assert_throttle_decides(fault, "40s");
 }
 
 #[test]
@@ -1394,4 +1389,143 @@ fault.c = { from = "6s", every = "6s", times = 5, for = "1s", action = "crash", 
     let shown = artifact.variants[0].exhibit.as_ref().expect("a run is shown");
     let crash = shown.recoveries.iter().find(|one| one.fault == "k").expect("it fired");
     assert!(crash.lag_zero_ns >= crash.new_leader_ns.max(Some(0)), "the group has caught up: {crash:?}");
+}
+
+#[test]
+fn members_that_die_faster_than_their_sessions_end_starve_their_group() {
+    let told = |times: u32| {
+        let keys = format!(
+            r#"fault.k = {{ every = "8s", times = {times}, for = "1s", action = "crash", target = "consumer billing" }}"#
+        );
+        let headline = headline(&quiet_but_for(&keys, &[("20/m", "2/s")]));
+        format!("{headline:?}")
+    };
+    assert_says(&told(20), "one after the other, and each was missed only after session.timeout.ms=45000");
+    assert!(!told(1).contains("one after the other"));
+}
+
+#[test]
+fn the_story_of_a_long_run_tells_that_faults_went_on_and_the_worst_of_them() {
+    let keys = r#"fault.k = { every = "20s", times = 8, for = "1s", action = "restart", target = "leader(orders/0)" }"#;
+    let artifact = quiet_but_for(keys, &[("5m", "3m"), ("20/m", "10/s")]);
+    let story = &artifact.variants[0].exhibit.as_ref().expect("a run is shown").story;
+    let story: Vec<&str> = story.iter().map(|step| step.text.as_str()).collect();
+    assert_says(&story.join("\n"), "From here on faults fire 7 more times");
+}
+
+#[test]
+fn compression_gets_more_through_as_far_as_values_shrink() {
+    let through = |codec: &str, share: &str| {
+        let producer = format!(
+            r#""10000/s"
+value-size = "1kB"
+compresses-to = "{share}"
+config = {{ "compression.type" = "{codec}", "max.in.flight.requests.per.connection" = 1 }}"#
+        );
+        let artifact =
+            quiet_but_for("cluster.profile = \"cloud-3az\"", &[("5m", "4s"), ("\"20/m\"", &producer)]);
+        assert_eq!(verdict(&artifact.variants[0], "no-acked-record-lost").outcome, Outcome::Held);
+        artifact.variants[0].figures.acked_per_second
+    };
+    let (plain, random, half) = (through("none", "50%"), through("lz4", "100%"), through("lz4", "50%"));
+    assert!(random <= plain && plain * 3 / 2 < half && half < plain * 2, "{plain}, {random}, {half}");
+}
+
+#[test]
+fn end_to_end_latency_has_the_wait_for_a_transaction_only_for_who_reads_committed_records() {
+    let keys = r#"expect = [{ that = "p50(end-to-end) < 20ms of billing" }, { that = "p99(end-to-end) < 20ms" }]
+consumer.audit = { topics = ["orders"], config = { "isolation.level" = "read_committed" } }"#;
+    let artifact =
+        quiet_but_for(keys, &[("5m", "30s"), ("\"20/m\"", "\"50/s\"\ntransaction = { records = 100 }")]);
+    // A transaction takes two seconds, and a record waits for half of that.
+    let committed = artifact.variants[0].figures.end_to_end["audit"].p50_ns / 1_000_000;
+    assert!((800..1_200).contains(&committed), "{committed} ms");
+    let met: Vec<bool> =
+        artifact.expectations.iter().take(2).map(|one| one.status == ExpectationStatus::Met).collect();
+    assert_eq!(met, [true, false]);
+}
+
+#[test]
+fn a_member_with_a_tenth_too_much_work_is_too_slow_in_a_short_run_however_it_commits() {
+    for commit in ["after-processing", "auto-async"] {
+        let member = format!("members = 1\nwork = \"11ms\"\ncommit = \"{commit}\"");
+        let artifact = quiet_but_for("", &[("5m", "30s"), ("20/m", "100/s"), ("members = 1", &member)]);
+        let figures = &artifact.variants[0].figures;
+        let by_hand = figures.acked - 30_000 / 11;
+        let behind = figures.groups[0].fell_behind.unwrap_or(0);
+        assert!(behind.abs_diff(by_hand) < 40, "{commit}: {behind}, not {by_hand}");
+    }
+}
+
+#[test]
+fn a_producer_whose_transactions_are_far_too_slow_has_a_latency_and_has_left_nearly_all() {
+    let artifact =
+        quiet_but_for("", &[("5m", "10s"), ("\"20/m\"", "\"2000/s\"\ntransaction = { records = 1 }")]);
+    let figures = &artifact.variants[0].figures;
+    assert_eq!(figures.latency.all.samples, figures.acked);
+    assert_says(&format!("{:?}", headline(&artifact)), "and left 9");
+}
+
+/// `quiet.toml` with more requests than a leader can flush one by one.
+fn more_than_can_be_flushed(
+    duration: &'static str,
+    producer: &'static str,
+) -> [(&'static str, &'static str); 3] {
+    [("5m", duration), ("\"20/m\"", producer), ("\"min.insync", "\"flush.messages\" = 1, \"min.insync")]
+}
+
+#[test]
+fn records_with_acks_0_that_heap_up_in_a_connection_have_not_got_through() {
+    let producer = "\"4000/s\"\nconfig = { acks = \"0\", \"batch.size\" = 1 }";
+    let artifact = quiet_but_for("", &more_than_can_be_flushed("3s", producer));
+    assert!(artifact.variants[0].figures.acked_per_second < 3_000);
+    assert_says(&format!("{:?}", headline(&artifact)), "got only");
+}
+
+#[test]
+fn larger_batches_are_advised_where_sends_fail_behind_small_ones() {
+    let producer = r#""2000/s"
+config = { "batch.size" = 1, "delivery.timeout.ms" = 5000, "request.timeout.ms" = 2000 }"#;
+    assert_says(&advice("quiet.toml", &more_than_can_be_flushed("10s", producer)), "fail: batch.size=16384");
+}
+
+#[test]
+fn of_variants_that_keep_up_the_one_that_promises_more_is_the_answer() {
+    let keys = r#"matrix = { members = [1, 3], commit = ["never", "auto"] }"#;
+    let members = "members = \"${members}\"\nwork = \"8ms\"\ncommit = \"${commit}\"";
+    let changes = [
+        ("5m", "20s"),
+        ("partitions = 1", "partitions = 3"),
+        ("\"20/m\"", "\"200/s\"\nkeys = 1000"),
+        ("members = 1", members),
+    ];
+    assert_says(&format!("{:?}", headline(&quiet_but_for(keys, &changes))), "members=3, commit=auto");
+}
+
+#[test]
+fn a_reader_that_stops_reading_does_not_meet_a_bound_on_end_to_end_latency() {
+    let keys = r#"expect = [{ that = "p99(end-to-end) < 100ms" }]
+fault.k = { at = "5s", for = "3s", action = "power-loss", target = "leader(orders/0)" }"#;
+    let artifact = quiet_but_for(keys, &[("5m", "20s"), ("20/m", "50/s"), ("members = 1\n", "")]);
+    assert!(artifact.variants[0].figures.unread["billing"] > 500);
+    assert_eq!(artifact.expectations[0].status, ExpectationStatus::NotMet);
+    assert_says(&headline(&artifact).cause, "broker.session.timeout.ms=9000");
+}
+
+#[test]
+fn variants_that_differ_only_for_readers_are_compared_end_to_end_and_the_page_repeats_the_slow_one() {
+    let with = |expect: &str| {
+        let keys = format!("{expect}\nmatrix = {{ least = [1, 100000] }}\n[topic.orders]");
+        let changes = [
+            ("5m", "10s"),
+            ("20/m", "50/s"),
+            ("\"earliest\"", "\"earliest\", \"fetch.min.bytes\" = \"${least}\""),
+            ("[topic.orders]", &keys),
+        ];
+        judged("quiet.toml", &changes, &[1, 2, 3])
+    };
+    assert_says(&headline(&with("")).sentence, "to their readers at p99; with least=100000");
+    let page = tribunal_reports::render(&with(r#"expect = [{ that = "p99(end-to-end) < 100ms" }]"#));
+    let first = page.split("Do this next").nth(1).and_then(|rest| rest.split("tribunal replay").nth(1));
+    assert!(first.is_some_and(|command| command.starts_with(" report.html --variant least=100000")));
 }

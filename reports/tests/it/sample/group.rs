@@ -11,6 +11,7 @@ pub(crate) fn figures(shape: &Shape) -> GroupFigures {
         stopped_millionths: Some(41_200),
         moved: 1_012,
         takeover: percentiles(40, 10 * S, 12 * S),
+        takeover_sessions: None,
         processed: 70_412,
         redelivered: 412,
         repeated: Some(212),

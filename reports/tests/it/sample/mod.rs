@@ -145,6 +145,7 @@ fn figures(shape: &Shape) -> Figures {
         acked_late: 0,
         transactions: None,
         unread: [].into(),
+        end_to_end: [].into(),
         longest_read_outage: Some(LongestOutage {
             fault: None,
             setting: None,

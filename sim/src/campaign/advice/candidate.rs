@@ -1,11 +1,12 @@
 //! Settings that may help, and which are tried first.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
 
-use super::problem::{IDEMPOTENT, Kind, Problem};
+use super::problem::{IDEMPOTENT, Kind, LARGER_BATCHES, Problem};
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
@@ -47,6 +48,7 @@ impl Candidate {
                 said(&["TOO_LARGE", "max.message.bytes", "max.request.size"])
             }
             "max.block.ms" | "message.timestamp.before.max.ms" => said(&[name]),
+            "batch.size" => said(&["earlier records waited"]),
             "segment.bytes" => said(&["RECORD_LIST_TOO_LARGE"]),
             _ => true,
         })
@@ -106,6 +108,11 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     }
     if plan.writers().all(|writer| writer.config.transactional_id.is_none()) {
         all.retain(|one| !one.names().any(|name| name == "transaction.timeout.ms"));
+    }
+    // The change is made for all who write.
+    let batches = || plan.writers().map(|writer| writer.config.batch_size.cmp(&16_384));
+    if batches().any(Ordering::is_gt) || batches().all(Ordering::is_eq) {
+        all.retain(|one| one.changes != [LARGER_BATCHES]);
     }
     if problem.kind == Kind::WritersWait {
         all.retain(|one| !one.changes.iter().any(|change| waits_longer(plan, change)));

@@ -104,6 +104,9 @@ pub(super) const IDEMPOTENT: &[Change] = &[
     Change::Producer("enable.idempotence", "true"),
 ];
 
+/// Kafka's default, for who has less.
+pub(super) const LARGER_BATCHES: Change = Change::Producer("batch.size", "16384");
+
 /// Long enough for any run, and the default.
 const RETENTION: &[(&str, &[Change])] = &[
     ("retention.bytes=-1", &[Change::Topic("retention.bytes", "-1")]),
@@ -327,6 +330,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
             THREE_BROKERS,
             ("min.insync.replicas=2", &[Change::Topic("min.insync.replicas", "2")]),
             ("retries=2147483647", &[Change::Producer("retries", "2147483647")]),
+            ("batch.size=16384", &[LARGER_BATCHES]),
             ("delivery.timeout.ms=120000", &[Change::Producer("delivery.timeout.ms", "120000")]),
             // Kafka's defaults first.
             ("max.message.bytes=1048588", &[Change::Topic("max.message.bytes", "1048588")]),

@@ -19,7 +19,7 @@ use super::condition::{conditional, happens};
 use super::untested::spoken_of;
 use super::{guarantees, outcome_of, with};
 use crate::campaign::{Campaign, VariantResult};
-use crate::judge::exhibit::hash_text;
+use crate::judge::exhibit::{hash_text, replay_command};
 use crate::judge::promise::Verdict;
 use crate::scenario::expect::{Claim, Expectation, Seeds};
 use crate::scenario::expr::Value;
@@ -112,6 +112,7 @@ fn failed_run(label: &str, result: &VariantResult, seed: Option<u64>) -> Option<
         variant: label.to_owned(),
         seed: summary.seed,
         event_hash: hash_text(summary.trace_hash),
+        reproduce: replay_command("report.html", label, summary.seed),
     })
 }
 

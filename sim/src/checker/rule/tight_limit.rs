@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Excuse;
 use crate::checker::FinishedRun;
 use crate::evidence::history::Send;
-use crate::scenario::plan::{RECORD_BYTES, Reached, Stops, TightLimit};
+use crate::scenario::plan::{Reached, Stops, TightLimit};
 
 impl FinishedRun<'_> {
     /// Excuses that the cluster gets nowhere, or the clients of a table.
@@ -32,7 +32,7 @@ impl FinishedRun<'_> {
     }
 
     fn has_reached(&self, table: &str, reached: Reached) -> bool {
-        let bytes = |send: &Send| send.size as u64 + RECORD_BYTES;
+        let bytes = |send: &Send| self.history.bytes_of(self.plan, send);
         let clients =
             (0..).zip(&self.history.sends).filter_map(|(index, sends)| Some((self.producer(index)?, sends)));
         match reached {

@@ -75,7 +75,7 @@ impl Checker for ZombieProducerFenced {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no transactional.id went from one producer to another".to_owned()
+        "no two producers had one transactional.id, and one that is restarted leaves no zombie".to_owned()
     }
 }
 

@@ -7,11 +7,12 @@
 mod group;
 mod progress;
 mod transaction;
+mod value;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use tribunal_engine::client::ConsumedRecord;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
@@ -19,16 +20,13 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
 
-use crate::scenario::plan::{Plan, Writer};
+use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
 
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use progress::Progress;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
+pub use value::RECORD_ID_BYTES;
 
-/// Bytes of a value that identify it; values are at least so long.
-pub const RECORD_ID_BYTES: usize = 16;
-const MAGIC: u32 = 0x5452_4942;
-const FILLING: u8 = b'.';
 const KEY_PREFIX: &str = "key-";
 
 /// Identity of a record: the client that sent it and its number there, from 0.
@@ -38,38 +36,6 @@ pub struct RecordId {
     pub producer: u32,
     /// Number of the record at its producer, in the order of the sends.
     pub sequence: u64,
-}
-
-impl RecordId {
-    /// A value of `size` bytes (at least [`RECORD_ID_BYTES`]) that carries this id. The rest is a fixed filling.
-    #[must_use]
-    pub fn to_value(self, size: usize) -> Bytes {
-        let mut value = BytesMut::with_capacity(size.max(RECORD_ID_BYTES));
-        value.put_u32(MAGIC);
-        value.put_u32(self.producer);
-        value.put_u64(self.sequence);
-        value.resize(size.max(RECORD_ID_BYTES), FILLING);
-        value.freeze()
-    }
-
-    /// Whether `value` is that of [`RecordId::to_value`], without making it.
-    fn is_value(self, size: usize, value: &[u8]) -> bool {
-        // Unlike `all` this looks at many bytes at once.
-        let is_filling = |rest: &[u8]| rest.iter().fold(0, |other, byte| other | (byte ^ FILLING)) == 0;
-        value.len() == size.max(RECORD_ID_BYTES)
-            && RecordId::of_value(value) == Some(self)
-            && is_filling(&value[RECORD_ID_BYTES..])
-    }
-
-    /// The id a value carries; `None` if it is not one of ours.
-    #[must_use]
-    pub fn of_value(value: &[u8]) -> Option<RecordId> {
-        let field = |from: usize, to: usize| value.get(from..to);
-        let magic = u32::from_be_bytes(field(0, 4)?.try_into().ok()?);
-        let producer = u32::from_be_bytes(field(4, 8)?.try_into().ok()?);
-        let sequence = u64::from_be_bytes(field(8, 16)?.try_into().ok()?);
-        (magic == MAGIC).then_some(RecordId { producer, sequence })
-    }
 }
 
 impl fmt::Display for RecordId {
@@ -170,8 +136,8 @@ pub struct Send {
 impl Send {
     /// What of a record that a client was given is not as it was sent; `None` if it is whole. Records are sent without
     /// headers. With `broker_time` the topic gives records another timestamp (`message.timestamp.type=LogAppendTime`).
-    fn altered(&self, record: &ConsumedRecord, broker_time: bool) -> Option<&'static str> {
-        if !record.value.as_ref().is_some_and(|value| self.record.is_value(self.size, value)) {
+    fn altered(&self, record: &ConsumedRecord, noise: u32, broker_time: bool) -> Option<&'static str> {
+        if !record.value.as_ref().is_some_and(|value| self.record.is_value(self.size, noise, value)) {
             Some("value")
         } else if !is_key(self.key, record.key.as_deref()) {
             Some("key")
@@ -287,6 +253,8 @@ pub struct History {
     pub compacted: BTreeSet<TopicPartition>,
     /// Topics whose brokers set the timestamps of records.
     pub broker_time: BTreeSet<TopicName>,
+    /// The millionths of each value that are random, of the producing clients with `compresses-to`.
+    pub noise: BTreeMap<u32, u32>,
     /// Records that were not as they were sent, each sighting once.
     pub altered: Vec<Altered>,
     /// Every transaction, by its begin.
@@ -312,12 +280,30 @@ impl History {
         self.sends.get(record.producer as usize)?.get(usize::try_from(record.sequence).ok()?)
     }
 
+    /// The value of a record.
+    pub(crate) fn value(&self, record: RecordId, size: usize) -> Bytes {
+        record.to_value_with_noise(size, self.noise_of(record))
+    }
+
+    /// About what a record takes in a request.
+    pub(crate) fn bytes_of(&self, plan: &Plan, send: &Send) -> u64 {
+        let table = self.producers.get(send.record.producer as usize).and_then(|info| info.table.as_ref());
+        let table = plan.producers.iter().find(|one| one.compresses_to.is_some() && Some(&one.name) == table);
+        table.map_or(send.size as u64, |table| table.shrunk(send.size as u64)) + RECORD_BYTES
+    }
+
+    fn noise_of(&self, record: RecordId) -> u32 {
+        self.noise.get(&record.producer).copied().unwrap_or(0)
+    }
+
     /// Which record a client was given: the whole record is compared with what was sent, and one that differs is none of
     /// ours.
     pub fn recognise(&mut self, record: &ConsumedRecord) -> Option<RecordId> {
         let id = RecordId::of_value(record.value.as_deref()?)?;
         let broker_time = self.broker_time.contains(&record.partition.topic);
-        let Some(what) = self.send(id)?.altered(record, broker_time) else { return Some(id) };
+        let Some(what) = self.send(id)?.altered(record, self.noise_of(id), broker_time) else {
+            return Some(id);
+        };
         let (partition, offset) = (record.partition.clone(), record.offset);
         self.altered.push(Altered { record: id, partition, offset, what });
         None

@@ -241,7 +241,7 @@ fn found_by_content(
             if built > BUILT_MAX {
                 return None;
             }
-            if checksum(records, writer.config.compression) == Some(append.batch.crc) {
+            if checksum(history, records, writer.config.compression) == Some(append.batch.crc) {
                 let offset = append.batch.base.plus(i64::try_from(place - first).ok()?);
                 return Some((offset, append.batch.epoch));
             }
@@ -251,10 +251,10 @@ fn found_by_content(
 }
 
 /// The checksum of a batch of these records from a producer without an id.
-fn checksum(records: &[&Send], compression: Compression) -> Option<u32> {
+fn checksum(history: &History, records: &[&Send], compression: Compression) -> Option<u32> {
     let mut batch = BatchBuilder::new(compression);
     for send in records {
-        let (key, value) = (send.key.map(key_bytes), send.record.to_value(send.size));
+        let (key, value) = (send.key.map(key_bytes), history.value(send.record, send.size));
         batch.push(send.timestamp, key.as_deref(), Some(&value), &[]);
     }
     RecordBatch::parse(batch.build()).ok().map(|batch| batch.crc())

@@ -22,6 +22,7 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         stopped_millionths: figures.stopped_share(),
         moved: figures.moved,
         takeover: percentiles(&figures.takeovers),
+        takeover_sessions: figures.sessions_in_a_row(),
         processed: figures.processed,
         redelivered: figures.redelivered,
         repeated: Some(figures.repeated),

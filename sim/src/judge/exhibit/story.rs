@@ -2,6 +2,7 @@
 //!
 //! Every candidate has a weight; if there are too many, the lightest go. What is told stays in the order of time.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use tribunal_engine::event::{ElectionReason, Event};
@@ -14,13 +15,16 @@ use super::{group_story, isr_story, result_story, transaction_story};
 use crate::evidence::view::{Happening, Phase, What};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
-use crate::run::RunOutcome;
+use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::action::Hardware;
 use crate::scenario::plan::{Action, Trigger};
 use crate::scenario::{Guarantee, Plan};
 
 /// Sentences in a story.
 const SENTENCES_MAX: usize = 9;
+
+/// From so many further firings on, a story cannot tell them one by one.
+const AGAIN_MANY: usize = 5;
 
 struct Candidate {
     at: Instant,
@@ -38,7 +42,17 @@ pub(super) fn story(
 ) -> Vec<StoryStep> {
     let mut told: Vec<Candidate> = Vec::new();
     told.extend(load_began(plan, run));
-    told.extend(run.faults.iter().flat_map(|fault| of_fault(plan, run, fault)));
+    let mut again: Vec<Instant> =
+        run.faults.iter().filter(|fault| is_again(fault.firing)).filter_map(|fault| fault.began).collect();
+    again.sort_unstable();
+    // Later ones than these have no chance, and a long run has thousands.
+    let may_be_told = |fault: &&FaultRecord| {
+        !is_again(fault.firing) || again.get(SENTENCES_MAX).is_none_or(|last| fault.began <= Some(*last))
+    };
+    told.extend(run.faults.iter().filter(may_be_told).flat_map(|fault| of_fault(plan, run, fault)));
+    if again.len() >= AGAIN_MANY {
+        told.extend(the_rest(run, &again).into_iter().chain(worst_of_the_rest(measured)));
+    }
     told.extend(measured.recoveries.iter().flat_map(of_recovery));
     told.extend(elections(run));
     told.extend(run.view.happenings.iter().filter_map(of_happening));
@@ -50,16 +64,36 @@ pub(super) fn story(
     told.extend(of_groups.map(|(at, weight, text)| Candidate { at, weight, text }));
     told.extend(first_case(judgements));
     told.extend(ending(run, measured));
-    while told.len() > SENTENCES_MAX {
-        // Of the lightest the last: the first of its kind is the one that explains.
-        let lightest = told.iter().map(|one| one.weight).min().unwrap_or(0);
-        let last =
-            told.iter().enumerate().filter(|(_, one)| one.weight == lightest).max_by_key(|(_, one)| one.at);
-        let Some((index, _)) = last else { break };
-        told.remove(index);
-    }
-    told.sort_by_key(|one| one.at);
-    told.into_iter().map(|one| StoryStep { at_ns: one.at.as_nanos(), text: one.text }).collect()
+    let mut told: Vec<(usize, Candidate)> = told.into_iter().enumerate().collect();
+    // Of equal weights the first stays: the first of its kind is the one that explains.
+    told.sort_by_key(|(_, one)| (Reverse(one.weight), one.at));
+    told.truncate(SENTENCES_MAX);
+    told.sort_by_key(|(index, one)| (one.at, *index));
+    told.into_iter().map(|(_, one)| StoryStep { at_ns: one.at.as_nanos(), text: one.text }).collect()
+}
+
+/// Of a fault that fires again and again, the first time explains.
+fn is_again(firing: Option<u32>) -> bool {
+    firing.is_some_and(|number| number > 1)
+}
+
+/// That the run goes on like its beginning: `again` are the moments of all further firings, in their order.
+fn the_rest(run: &RunOutcome, again: &[Instant]) -> Option<Candidate> {
+    let (times, last) = (format::count(again.len() as u64), seconds(run.began(Phase::Load)?, *again.last()?));
+    let text =
+        format!("From here on faults fire {times} more times, for the last time after {last} of load.");
+    Some(Candidate { at: *again.first()?, weight: 98, text })
+}
+
+/// The longest outage, if a further firing is behind it.
+fn worst_of_the_rest(measured: &Measured) -> Option<Candidate> {
+    let (partition, outage) = measured.longest_outage()?;
+    let label = measured.fault_behind(outage)?;
+    measured.recoveries.iter().find(|one| one.label == label && one.stopped && is_again(one.firing))?;
+    let time = seconds(outage.start, outage.end);
+    let text =
+        format!("The longest outage follows fault {label}: nobody can write to {partition} for {time}.");
+    Some(Candidate { at: outage.start, weight: 88, text })
 }
 
 fn list(brokers: &[NodeId]) -> String {
@@ -96,7 +130,7 @@ fn described(action: &Action) -> String {
     }
 }
 
-fn of_fault(plan: &Plan, run: &RunOutcome, fault: &crate::run::FaultRecord) -> Vec<Candidate> {
+fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate> {
     let Some(at) = fault.began else { return Vec::new() };
     let planned = fault.planned(plan);
     let action = planned.map_or_else(String::new, |(_, strike)| described(&strike.action));
@@ -107,8 +141,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &crate::run::FaultRecord) -> V
         }
         Some(Trigger::At(_) | Trigger::After { .. } | Trigger::Every { .. }) | None => String::new(),
     };
-    // Of a fault that fires again and again, the first time explains.
-    let (begins, ends) = if fault.firing.is_some_and(|number| number > 1) { (45, 20) } else { (100, 40) };
+    let (begins, ends) = if is_again(fault.firing) { (45, 20) } else { (100, 40) };
     let before = Instant::from_nanos(at.as_nanos().saturating_sub(1));
     let leaders = leaders_at(&run.view, before);
     let led = leaders.iter().filter(|(_, leader)| {
@@ -141,8 +174,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &crate::run::FaultRecord) -> V
 fn of_recovery(recovery: &FaultRecovery) -> Vec<Candidate> {
     let mut told = Vec::new();
     let since = |at| seconds(recovery.began, at);
-    // Of a fault that fires again and again, the first time explains.
-    let lighter = if recovery.firing.is_some_and(|number| number > 1) { 40 } else { 0 };
+    let lighter = if is_again(recovery.firing) { 40 } else { 0 };
     if let Some(at) = recovery.detected {
         let text =
             format!("The controller fences the broker, {} after fault {} began.", since(at), recovery.label);

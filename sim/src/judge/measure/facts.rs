@@ -9,7 +9,7 @@ use tribunal_engine::time::Instant;
 use super::{GroupFigures, Latencies, Measured};
 use crate::evidence::view::{GroupView, PartitionView, What};
 use crate::run::RunOutcome;
-use crate::scenario::expr::{Facts, MaxOf, Quantity, Value, Window};
+use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 
 /// A run and its figures, as facts.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +29,23 @@ impl RunFacts<'_> {
         self.measured.groups.get(table)
     }
 
-    fn latencies(&self, window: Option<&Window>) -> Option<&Latencies> {
+    /// A figure of a latency. Of several consumers the slowest counts, however few its records are.
+    fn latency(
+        &self,
+        metric: Metric,
+        window: Option<&Window>,
+        figure: impl Fn(&Latencies) -> Option<Duration>,
+    ) -> Option<Value> {
+        let of_readers = &self.measured.end_to_end;
+        let time = match (metric, window) {
+            (Metric::Produce, _) => figure(self.of_writes(window)?),
+            (Metric::EndToEnd, Some(Window::Of(consumer))) => figure(of_readers.get(consumer)?),
+            (Metric::EndToEnd, _) => of_readers.values().filter_map(figure).max(),
+        };
+        time.map(Value::Duration)
+    }
+
+    fn of_writes(&self, window: Option<&Window>) -> Option<&Latencies> {
         match window {
             None | Some(Window::ByEnd) => Some(&self.measured.latency.all),
             Some(Window::OutsideFaults) => Some(&self.measured.latency.outside_faults),
@@ -112,10 +128,10 @@ impl Facts for RunFacts<'_> {
             }
             Quantity::Lost => self.measured.lost.map(Value::Count),
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),
-            Quantity::Percentile(hundredths, _) => {
-                self.latencies(window)?.percentile(*hundredths).map(Value::Duration)
+            Quantity::Percentile(hundredths, metric) => {
+                self.latency(*metric, window, |all| all.percentile(*hundredths))
             }
-            Quantity::Max(MaxOf::Metric(_)) => self.latencies(window)?.max().map(Value::Duration),
+            Quantity::Max(MaxOf::Metric(metric)) => self.latency(*metric, window, Latencies::max),
             Quantity::Max(MaxOf::Quantity(quantity)) => self.largest(quantity),
             Quantity::Violations(guarantee) => {
                 let finding = self.run.finding(*guarantee).filter(|finding| finding.checked > 0)?;

@@ -14,7 +14,9 @@
 
 mod availability;
 mod blame;
+mod counts;
 mod down;
+mod end_to_end;
 mod facts;
 mod group;
 mod held_up;
@@ -39,7 +41,10 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
 pub use availability::Availability;
+pub use counts::Counts;
 pub use facts::RunFacts;
+#[expect(deprecated, reason = "programs made for a release may call it")]
+pub use group::lag;
 pub use group::{GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
 pub use recovery::{FaultRecovery, leaders_at};
@@ -49,7 +54,7 @@ use held_up::Turns;
 use pauses::Pauses;
 
 use crate::checker::Finding;
-use crate::evidence::history::{ProducerInfo, Send, SendOutcome};
+use crate::evidence::history::{ProducerInfo, Send};
 use crate::evidence::view::Phase;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::{Guarantee, Plan};
@@ -98,31 +103,6 @@ impl Span {
     }
 }
 
-/// How many records ended how. Pending counts as unknown.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Counts {
-    /// Handed to producers.
-    pub sent: u64,
-    /// Acknowledged.
-    pub acked: u64,
-    /// Provably not written.
-    pub failed: u64,
-    /// Nobody knows.
-    pub unknown: u64,
-    /// Returned to consumers during the run.
-    pub consumed: u64,
-    /// Requests that wrote records: what a client was told at one moment came with one answer.
-    #[serde(default)]
-    pub requests: u64,
-    /// Of those that were acknowledged, the ones that had heaped up when the load ended; none if all had their answer within a second,
-    /// `linger.ms` aside.
-    #[serde(default)]
-    pub late: u64,
-    /// Of those that were acknowledged, the ones that were only sent after the load, by clients that worked off what was left.
-    #[serde(default)]
-    pub afterwards: u64,
-}
-
 /// Produce latency of one run or of many.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct ProduceLatency {
@@ -167,6 +147,8 @@ pub struct Measured {
     pub counts: Counts,
     /// Produce latency.
     pub latency: ProduceLatency,
+    /// From the moment a record was due until a consumer had it, by the name of the consumer's table.
+    pub end_to_end: BTreeMap<String, Latencies>,
     /// When partitions could not be written, by partition.
     pub partitions: BTreeMap<TopicPartition, Availability>,
     /// What decided how long the longest of these times was, if anything explains it: a setting, or machines that were down.
@@ -219,7 +201,8 @@ impl Measured {
         let groups = self.groups.values().flat_map(|group| {
             let missed = group.takeovers.max().zip(group.session.as_deref());
             let missed = missed.filter(|(time, session)| {
-                tribunal_reports::lasted(session, u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
+                let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
+                tribunal_reports::lasted(session, nanos) || group.sessions_in_a_row().is_some()
             });
             group.longest_standstill.zip(group.standstill_setting.as_deref()).into_iter().chain(missed)
         });
@@ -280,8 +263,9 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let mut measured = Measured {
         load,
         end,
-        counts: count(plan, run, &pauses, &started),
+        counts: counts::measure(plan, run, &pauses, &started),
         latency: latency_of(plan, run, end, (&recoveries, &partitions), &started),
+        end_to_end: end_to_end::measure(plan, run, &started, end),
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),
@@ -304,42 +288,6 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         );
     }
     measured
-}
-
-fn count(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &Started) -> Counts {
-    let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
-    let (start, load_end) = run.load();
-    let in_time = load_end.after(linger);
-    let mut last_answer = in_time;
-    let mut counts = Counts::default();
-    let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
-    for (producer, send) in run.history.load_sends() {
-        if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
-            answers.insert((send.record.producer, at));
-            // A client that starts at the end of the load waits for its connection, not behind others.
-            let is_start = || started.get(&send.record.producer) == Some(&at);
-            if send.intended.since(start) >= plan.run.duration {
-                counts.afterwards += 1;
-            } else if in_time < at && pauses.since(&producer.name, send) < load_end && !is_start() {
-                counts.late += 1;
-                last_answer = last_answer.max(at);
-            }
-        }
-        counts.sent += 1;
-        match send.outcome {
-            SendOutcome::Acknowledged { .. } => counts.acked += 1,
-            SendOutcome::Failed(_) => counts.failed += 1,
-            SendOutcome::Unknown(_) | SendOutcome::Pending => counts.unknown += 1,
-        }
-    }
-    let read = run.history.readers.iter().map(|reader| reader.reads.len() as u64);
-    let given = run.history.members.iter().map(|life| life.deliveries.len() as u64);
-    counts.consumed = read.chain(given).sum();
-    counts.requests = answers.len() as u64;
-    if last_answer.since(in_time) <= ON_ITS_WAY {
-        counts.late = 0;
-    }
-    counts
 }
 
 /// The time of an acknowledged send, from its intended start.
@@ -374,7 +322,7 @@ fn felt(
 /// When each client got its first answer: until then it was starting.
 type Started = BTreeMap<u32, Instant>;
 
-/// Without the clients that a fault struck before, and those that waited far longer than a start takes.
+/// Without the clients that a fault struck before, and those that waited, or worked off their start, far longer than a start takes.
 fn started(plan: &Plan, run: &RunOutcome) -> Started {
     let struck = run.faults.iter().filter_map(|fault| fault.began).min();
     let mut started = BTreeMap::new();
@@ -387,8 +335,14 @@ fn started(plan: &Plan, run: &RunOutcome) -> Started {
     let longest = START_MAX + plan.round_trip() * START_ROUND_TRIPS;
     started.retain(|client, at| {
         let linger = run.history.writer(plan, *client).map_or(Duration::ZERO, |writer| writer.config.linger);
-        let first = run.history.sends[*client as usize].first().map_or(*at, |send| send.intended);
-        struck.is_none_or(|struck| *at < struck) && at.since(first) <= longest + linger
+        let sends = &run.history.sends[*client as usize];
+        let first = sends.first().map_or(*at, |send| send.intended);
+        // A client that is too slow for its load needs most of the run for what was due in its start, before it is even called.
+        let last =
+            sends.iter().take_while(|send| send.intended < *at).last().map_or(*at, |send| send.invoked);
+        let is_calm_until = |until: Instant| struck.is_none_or(|struck| until < struck);
+        let is_too_slow = last.since(*at) > longest && is_calm_until(at.after(longest));
+        is_calm_until(*at) && at.since(first) <= longest + linger && !is_too_slow
     });
     started
 }

@@ -23,7 +23,8 @@ use tribunal_engine::time::Instant;
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
 use super::strikes::{barrier, during, sides, writers};
-use super::{Span, UNDER_WAY, throttle};
+use super::throttle::Wait;
+use super::{Span, UNDER_WAY};
 use crate::evidence::view::{ClusterView, Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -48,10 +49,14 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outa
     let takeovers = during(run, outage.start, outage.end).filter(is_takeover).count();
     let is_long = outage.length() > plan.cluster.config.broker_session_timeout * 2 + REJOINS_WITHIN;
     // A controller that takes over has heard no heartbeat yet, and gives every broker a whole session.
-    Some(match setting.starts_with("broker.session.timeout.ms") && is_long && takeovers > 1 {
+    Some(match setting == session_setting(plan) && is_long && takeovers > 1 {
         true => format!("the active controller changed {takeovers} times, and each began {setting} anew"),
         false => setting,
     })
+}
+
+fn session_setting(plan: &Plan) -> String {
+    format!("broker.session.timeout.ms={}", plan.cluster.config.broker_session_timeout.as_millis())
 }
 
 fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
@@ -74,7 +79,7 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
     let was_refused = is_one_session && waited_to_register(run, &steps, outage, awaited.least.1);
     if was_refused || kept_out(&run.view, partition, outage, session) {
-        return Some(format!("broker.session.timeout.ms={}", session.as_millis()));
+        return Some(session_setting(plan));
     }
     if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
         return Some(machines);
@@ -99,8 +104,8 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
         return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
     }
     let ended_by = awaited.ended_by(plan, &steps, outage);
-    let throttled =
-        || awaited.waits_for_all.then(|| throttle::of(plan, run, (topic, partition), &steps, outage))?;
+    let wait = Wait { plan, run, topic, partition, steps: &steps, outage };
+    let throttled = || awaited.waits_for_all.then(|| wait.throttle())?;
     if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
         return throttled().or_else(|| left_without_a_fault(plan, run, &steps, outage)).or(ended_by);
     }
@@ -111,7 +116,7 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
         let was_away =
             || before.is_none_or(|step| too_few(&run.view, step.isr, 1, outage) >= outage.length() / 2);
         return match topic.replication == 1 && lasted(outage, session) && !was_away() {
-            true => Some(format!("broker.session.timeout.ms={}", session.as_millis())),
+            true => Some(session_setting(plan)),
             false => ended_by,
         };
     }
@@ -142,9 +147,7 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
     if pairs.any(|(before, step)| within(step) && before.leader != step.leader) {
         // Another leader was there before, and clients heard of it late.
         let decides = session >= outage.length() / 2 && lasted(outage, session);
-        return decides
-            .then(|| format!("broker.session.timeout.ms={}", session.as_millis()))
-            .or_else(throttled);
+        return decides.then(|| session_setting(plan)).or_else(throttled);
     }
     let mut tables = plan.producers.iter().filter(|table| table.topic == partition.topic);
     if let Some(quota) = tables.find_map(|table| table.exceeded_quota()) {
@@ -467,7 +470,7 @@ impl Awaited {
             } else if self.copies.1 == 1 && before.leader.is_none() && step.leader.is_some() {
                 only_copy.clone()
             } else if left(Gone::Fenced) && lasted(outage, cluster.broker_session_timeout) {
-                format!("broker.session.timeout.ms={}", cluster.broker_session_timeout.as_millis())
+                session_setting(plan)
             } else if left(Gone::Lagging) && lasted(outage, cluster.replica_lag_time_max) {
                 format!("replica.lag.time.max.ms={}", cluster.replica_lag_time_max.as_millis())
             } else {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, is_listed};
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::Instant;
 
 use super::down::too_few;
 use super::in_sync::Step;
@@ -11,90 +12,85 @@ use super::recovery::leaders_at;
 use super::{Span, UNDER_WAY};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
-use crate::scenario::plan::{RECORD_BYTES, TopicPlan};
+use crate::scenario::plan::TopicPlan;
 
 /// An outage begins with an election if they are no further apart.
 const AT_ONCE: Duration = Duration::from_millis(1_500);
 
-/// The throttled rates behind an outage of writes with acks=all, if there are any.
-pub(super) fn of(
-    plan: &Plan,
-    run: &RunOutcome,
-    place: (&TopicPlan, &TopicPartition),
-    steps: &[Step<'_>],
-    outage: Span,
-) -> Option<String> {
-    if !place.0.is_throttled() {
-        return None;
+/// An outage of writes with acks=all.
+pub(super) struct Wait<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) run: &'a RunOutcome,
+    pub(super) topic: &'a TopicPlan,
+    pub(super) partition: &'a TopicPartition,
+    pub(super) steps: &'a [Step<'a>],
+    pub(super) outage: Span,
+}
+
+impl Wait<'_> {
+    /// The throttled rates behind it, if there are any.
+    pub(super) fn throttle(&self) -> Option<String> {
+        self.topic.is_throttled().then(|| self.of_copying().or_else(|| self.of_new_epoch()))?
     }
-    of_copying(plan, run, place, steps, outage).or_else(|| of_new_epoch(plan, run, place, steps, outage))
-}
 
-/// The throttled rates at which a replica that was running again needed at least half of an outage for what it had missed. Writes wait
-/// for it if too few others are in sync, and also while it was in sync less than `replica.lag.time.max.ms` ago.
-fn of_copying(
-    plan: &Plan,
-    run: &RunOutcome,
-    (topic, partition): (&TopicPlan, &TopicPartition),
-    steps: &[Step<'_>],
-    outage: Span,
-) -> Option<String> {
-    let before = &steps[..steps.partition_point(|step| step.at <= outage.start.after(UNDER_WAY))];
-    let replicas = run.view.partitions.get(partition)?.replicas.keys();
-    let running =
-        replicas.filter(|replica| too_few(&run.view, &[**replica], 1, outage) < outage.length() / 2);
-    let out_since =
-        |replica: &NodeId| before.iter().rev().take_while(|step| !step.isr.contains(replica)).last();
-    let left = running.filter_map(out_since).map(|step| step.at).min()?;
-    let missed = run.history.load_sends().filter(|(_, send)| {
-        send.acknowledged().is_some_and(|(to, _)| to == partition)
-            && (left..outage.start).contains(&send.invoked)
-    });
-    let bytes: u64 = missed.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
-    let rates = &plan.cluster.config.throttle;
-    let sides = [
-        (LEADER_THROTTLED, "leader", rates.leader_rate),
-        (FOLLOWER_THROTTLED, "follower", rates.follower_rate),
-    ];
-    let is_slow = |rate: u64| Duration::from_secs(bytes / rate.max(1)) >= outage.length() / 2;
-    let slow =
-        sides.into_iter().filter(|(list, _, rate)| topic.properties.contains_key(*list) && is_slow(*rate));
-    let slow: Vec<String> =
-        slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
-    (!slow.is_empty()).then(|| slow.join(" with "))
-}
+    /// The throttled rates at which a replica that was running again needed at least half of an outage for what it had missed. Writes wait
+    /// for it if too few others are in sync, and also while it was in sync less than `replica.lag.time.max.ms` ago.
+    fn of_copying(&self) -> Option<String> {
+        let Wait { plan, run, topic, partition, steps, outage } = *self;
+        let before = &steps[..steps.partition_point(|step| step.at <= outage.start.after(UNDER_WAY))];
+        let replicas = run.view.partitions.get(partition)?.replicas.keys();
+        let running =
+            replicas.filter(|replica| too_few(&run.view, &[**replica], 1, outage) < outage.length() / 2);
+        let out_since =
+            |replica: &NodeId| before.iter().rev().take_while(|step| !step.isr.contains(replica)).last();
+        let left = running.filter_map(out_since).map(|step| step.at).min()?;
+        let bytes = self.written(|to, at| to == partition && (left..outage.start).contains(&at));
+        let rates = &plan.cluster.config.throttle;
+        let sides = [
+            (LEADER_THROTTLED, "leader", rates.leader_rate),
+            (FOLLOWER_THROTTLED, "follower", rates.follower_rate),
+        ];
+        let is_slow = |rate: u64| Duration::from_secs(bytes / rate.max(1)) >= outage.length() / 2;
+        let slow = sides
+            .into_iter()
+            .filter(|(list, _, rate)| topic.properties.contains_key(*list) && is_slow(*rate));
+        let slow: Vec<String> =
+            slow.map(|(_, side, rate)| format!("{side}.replication.throttled.rate={rate}")).collect();
+        (!slow.is_empty()).then(|| slow.join(" with "))
+    }
 
-/// The followers' throttled rate, if an outage began with an election while one of them copied more than that allows. What a follower in
-/// sync copies counts against the rate, and in a new epoch it counts as behind until its first fetch: so it waits for the rate to fall.
-fn of_new_epoch(
-    plan: &Plan,
-    run: &RunOutcome,
-    (topic, partition): (&TopicPlan, &TopicPartition),
-    steps: &[Step<'_>],
-    outage: Span,
-) -> Option<String> {
-    let is_at_start =
-        |step: &&Step<'_>| step.at.since(outage.start).max(outage.start.since(step.at)) <= AT_ONCE;
-    let election = steps.iter().filter(is_at_start).rfind(|step| step.is_election)?;
-    let throttle = &plan.cluster.config.throttle;
-    let window = throttle.window_size.saturating_mul(u32::try_from(throttle.window_num).ok()?);
-    let leaders = leaders_at(&run.view, election.at);
-    let copies = |follower: NodeId, log: &TopicPartition| {
-        log.topic == topic.name
-            && leaders.get(log) != Some(&Some(follower))
-            && run.view.partitions.get(log).is_some_and(|state| state.replicas.contains_key(&follower))
-            && is_listed(&topic.properties, FOLLOWER_THROTTLED, log.partition.0, follower.0)
-    };
-    let is_over_its_rate = |follower: NodeId| {
-        let recent = run.history.load_sends().filter(|(_, send)| {
-            send.invoked <= outage.start
-                && outage.start.since(send.invoked) < window
-                && send.acknowledged().is_some_and(|(to, _)| copies(follower, to))
-        });
-        let bytes: u64 = recent.map(|(_, send)| send.size as u64 + RECORD_BYTES).sum();
-        bytes / window.as_secs().max(1) > throttle.follower_rate
-    };
-    let waited = election.isr.iter().any(|replica| copies(*replica, partition) && is_over_its_rate(*replica));
-    (waited && outage.length() <= window + AT_ONCE * 2)
-        .then(|| format!("follower.replication.throttled.rate={}", throttle.follower_rate))
+    /// The followers' throttled rate, if an outage began with an election while one of them copied more than that allows. What a follower in
+    /// sync copies counts against the rate, and in a new epoch it counts as behind until its first fetch: so it waits for the rate to fall.
+    fn of_new_epoch(&self) -> Option<String> {
+        let Wait { plan, run, topic, partition, steps, outage } = *self;
+        let is_at_start =
+            |step: &&Step<'_>| step.at.since(outage.start).max(outage.start.since(step.at)) <= AT_ONCE;
+        let election = steps.iter().filter(is_at_start).rfind(|step| step.is_election)?;
+        let throttle = &plan.cluster.config.throttle;
+        let window = throttle.window_size.saturating_mul(u32::try_from(throttle.window_num).ok()?);
+        let leaders = leaders_at(&run.view, election.at);
+        let copies = |follower: NodeId, log: &TopicPartition| {
+            log.topic == topic.name
+                && leaders.get(log) != Some(&Some(follower))
+                && run.view.partitions.get(log).is_some_and(|state| state.replicas.contains_key(&follower))
+                && is_listed(&topic.properties, FOLLOWER_THROTTLED, log.partition.0, follower.0)
+        };
+        let is_over_its_rate = |follower: NodeId| {
+            let bytes = self.written(|to, at| {
+                at <= outage.start && outage.start.since(at) < window && copies(follower, to)
+            });
+            bytes / window.as_secs().max(1) > throttle.follower_rate
+        };
+        let waited =
+            election.isr.iter().any(|replica| copies(*replica, partition) && is_over_its_rate(*replica));
+        (waited && outage.length() <= window + AT_ONCE * 2)
+            .then(|| format!("follower.replication.throttled.rate={}", throttle.follower_rate))
+    }
+
+    /// The bytes of the acknowledged records that `counts` chooses by their partition and the moment they were sent.
+    fn written(&self, counts: impl Fn(&TopicPartition, Instant) -> bool) -> u64 {
+        let sends = self.run.history.load_sends().map(|(_, send)| send);
+        let chosen = sends.filter(|send| send.acknowledged().is_some_and(|(to, _)| counts(to, send.invoked)));
+        chosen.map(|send| self.run.history.bytes_of(self.plan, send)).sum()
+    }
 }

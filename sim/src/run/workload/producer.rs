@@ -61,13 +61,15 @@ pub(super) fn most_records(plan: &Plan, kind: &ProducerPlan) -> usize {
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ProducerPlan, number: u32) {
     let name = format!("{}-{number}", kind.name);
     let info = ProducerInfo { name: name.clone(), table: Some(kind.name.clone()), acks: kind.config.acks };
+    let index = load.add_producer(info);
+    load.history.borrow_mut().noise.extend(kind.compresses_to.map(|millionths| (index, millionths)));
     let client = Rc::new(Client {
         load: load.clone(),
         members: cluster.members().clone(),
         kind: kind.clone(),
         config: config_of_writer(&kind.config, number, kind.transaction.is_some_and(|one| one.shares_id)),
         keys: KeyChoice::new(kind.keys),
-        index: load.add_producer(info),
+        index,
         most_records: most_records(plan, kind),
         bootstrap: cluster.bootstrap(),
         rng: std::cell::RefCell::new(cluster.rng().fork(&format!("workload/{}/{number}", kind.name))),

@@ -37,7 +37,7 @@ impl Load {
             topic,
             partition: None,
             key: key.map(key_bytes),
-            value: Some(record.to_value(size)),
+            value: Some(self.history.borrow().value(record, size)),
             timestamp: Some(timestamp),
         };
         let load = self.clone();

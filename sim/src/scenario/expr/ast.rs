@@ -90,6 +90,8 @@ pub enum MaxOf {
 pub enum Metric {
     /// From the intended start of a send to its acknowledgement.
     Produce,
+    /// From the intended start of a send until a consumer has read the record, or a group has processed it.
+    EndToEnd,
 }
 
 /// A part of the run.
@@ -99,7 +101,7 @@ pub enum Window {
     OutsideFaults,
     /// While this fault is active.
     During(String),
-    /// Of the clients of this producer's table.
+    /// Of the clients of this table: a producer's, or for `end-to-end` a consumer's.
     Of(String),
     /// At the end of the run, when everything has settled.
     ByEnd,

@@ -88,6 +88,7 @@ impl fmt::Display for Metric {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Metric::Produce => formatter.write_str("produce"),
+            Metric::EndToEnd => formatter.write_str("end-to-end"),
         }
     }
 }

@@ -277,8 +277,20 @@ impl Quantity {
     /// Whether it can be measured over that part of the run: latencies while something lasts, the others at a moment.
     #[must_use]
     pub fn can_be_measured(&self, window: &Window) -> bool {
-        let latency = matches!(self, Quantity::Percentile(..) | Quantity::Max(MaxOf::Metric(_)));
-        latency != matches!(window, Window::ByEnd)
+        match self.metric() {
+            Some(Metric::Produce) => *window != Window::ByEnd,
+            // A fault holds readers up for long after it has ended, and nothing says until when.
+            Some(Metric::EndToEnd) => matches!(window, Window::Of(_)),
+            None => *window == Window::ByEnd,
+        }
+    }
+
+    /// The latency that it is a figure of.
+    pub(crate) fn metric(&self) -> Option<Metric> {
+        match self {
+            Quantity::Percentile(_, metric) | Quantity::Max(MaxOf::Metric(metric)) => Some(*metric),
+            _ => None,
+        }
     }
 
     /// The consumer table whose group it is about.

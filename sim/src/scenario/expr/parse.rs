@@ -109,7 +109,7 @@ fn window(tokens: &mut Tokens<'_>) -> Result<Option<(Window, Range<usize>)>, Tex
         return Ok(Some((Window::During(fault.to_owned()), at.start..end.end)));
     }
     if tokens.accept("of") {
-        let (producer, end) = tokens.word(codes::BAD_EXPRESSION, "the name of a producer")?;
+        let (producer, end) = tokens.word(codes::BAD_EXPRESSION, "the name of a producer or a consumer")?;
         return Ok(Some((Window::Of(producer.to_owned()), at.start..end.end)));
     }
     Ok(None)
@@ -129,7 +129,7 @@ fn windowed(expr: Expr, window: Window, start: usize, at: Range<usize>) -> Resul
         None => Ok(Expr::Within(Box::new(expr), window)),
         Some(message) => Err(TextProblem::new(codes::BAD_EXPRESSION, start..at.end, message)
             .label("this window has no meaning here")
-            .help("`outside faults`, `during FAULT` and `of PRODUCER` go with latencies, `by end` with everything else")),
+            .help("`outside faults`, `during FAULT` and `of PRODUCER` go with `produce`, `of CONSUMER` with `end-to-end`, `by end` with everything else")),
     }
 }
 

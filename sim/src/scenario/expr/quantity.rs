@@ -18,7 +18,7 @@ fn names() -> impl Iterator<Item = &'static str> + Clone {
     TABLE.iter().map(|row| row.name).chain(OTHERS.iter().copied())
 }
 
-const METRICS_NOT_BUILT: &[&str] = &["consume", "end-to-end"];
+const METRICS_NOT_BUILT: &[&str] = &["consume"];
 
 /// Reads one side of a comparison.
 pub(super) fn term(tokens: &mut Tokens<'_>) -> Result<(Term, ValueType), TextProblem> {
@@ -50,7 +50,7 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
     if word.ends_with('%') {
         return match word {
             "0%" => Ok(Value::Share(0)),
-            _ => units::share(word).map(|share| Value::Share(millionths(share))),
+            _ => units::share(word).map(|share| Value::Share(units::millionths(share))),
         };
     }
     if word.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -68,12 +68,6 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
         .help(format!("did you mean `{word}s` or `{word}ms`?")));
     }
     units::duration(word).map(Value::Duration)
-}
-
-/// A share from 0 to 1 in millionths.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share is from 0 to 1")]
-fn millionths(share: f64) -> u32 {
-    (share * 1e6).round() as u32
 }
 
 fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
@@ -149,6 +143,7 @@ fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
     let (word, at) = tokens.word(codes::BAD_EXPRESSION, "a latency like `produce`")?;
     match word {
         "produce" => Ok(Metric::Produce),
+        "end-to-end" => Ok(Metric::EndToEnd),
         _ if METRICS_NOT_BUILT.contains(&word) => Err(TextProblem::new(
             codes::NOT_BUILT,
             at,
@@ -157,7 +152,7 @@ fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
         .label("not built yet")),
         _ => Err(TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a latency"))
             .label("unknown latency")
-            .help("measured is `produce`")),
+            .help("measured are `produce` and `end-to-end`")),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::id::TopicName;
+use tribunal_engine::record::Compression;
 
 use crate::scenario::distribution::Distribution;
 use crate::scenario::units::{Rate, SizeRange};
@@ -21,6 +22,8 @@ pub struct ProducerPlan {
     pub keys: Keys,
     /// Size of a record's value, uniform between the two.
     pub value_size: SizeRange,
+    /// The millionths of a value that are left after compression; none: next to nothing is.
+    pub compresses_to: Option<u32>,
     /// `producer.properties` as given.
     pub properties: Properties,
     /// The same, read, with defaults.
@@ -100,10 +103,16 @@ pub enum Skew {
 }
 
 impl ProducerPlan {
+    /// What a value of this size takes in a request, as far as the scenario says how well it compresses.
+    pub(crate) fn shrunk(&self, size: u64) -> u64 {
+        let left = self.compresses_to.filter(|_| self.config.compression != Compression::None);
+        left.map_or(size, |millionths| size * u64::from(millionths) / 1_000_000)
+    }
+
     /// The quota of a client that sends more than it may.
     #[must_use]
     pub fn exceeded_quota(&self) -> Option<u64> {
-        let size = (self.value_size.min / 2 + self.value_size.max / 2) as f64;
+        let size = self.shrunk(self.value_size.min / 2 + self.value_size.max / 2) as f64;
         self.quota.filter(|quota| self.rate.per_second() * size > *quota as f64)
     }
 

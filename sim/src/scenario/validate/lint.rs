@@ -30,6 +30,22 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
         deposed_again_and_again(sink, plan, marks);
         never_flushed(sink, variants, plan, marks);
         tight_limits(sink, plan, marks);
+        unlike_real_data(sink, variants, plan, marks);
+    }
+}
+
+/// Producers that compress, beside a variant in which they do it otherwise, and do not say how well.
+fn unlike_real_data(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], plan: &Plan, marks: &Marks) {
+    for producer in plan.producers.iter().filter(|one| one.compresses_to.is_none()) {
+        let (name, codec) = (&producer.name, producer.config.compression);
+        let mut all = variants.iter().flat_map(|(plan, _)| &plan.producers);
+        if codec != Compression::None && all.any(|one| one.name == *name && one.config.compression != codec) {
+            let message = format!("the values of `{name}` compress far better than real data");
+            let problem =
+                TextProblem::new(codes::UNLIKE_REAL_DATA, 0..0, message).label("compression is compared");
+            let span = marks.get(&mark_of(plan, name)).copied().unwrap_or_default();
+            sink.push(span, problem.help("say how much is left of yours: compresses-to = \"30%\""));
+        }
     }
 }
 
@@ -126,12 +142,14 @@ fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         let request =
             ("max.request.size", u64::try_from(producer.config.max_request_size).unwrap_or(u64::MAX));
         let topic = plan.topics.iter().find(|topic| topic.name == producer.topic);
-        // The records of the load shrink little.
-        let batch = topic.filter(|_| producer.config.compression == Compression::None).map(|topic| {
-            ("max.message.bytes", u64::try_from(topic.config.max_message_bytes).unwrap_or(u64::MAX))
+        // Nobody knows what is left of a value that is compressed, unless the scenario says it.
+        let is_known = producer.config.compression == Compression::None || producer.compresses_to.is_some();
+        let batch = topic.filter(|_| is_known).map(|topic| {
+            let limit = u64::try_from(topic.config.max_message_bytes).unwrap_or(u64::MAX);
+            (producer.shrunk(size), ("max.message.bytes", limit))
         });
-        let Some((name, limit)) =
-            [Some(request), batch].into_iter().flatten().find(|(_, limit)| size > *limit)
+        let Some((size, (name, limit))) =
+            [Some((size, request)), batch].into_iter().flatten().find(|(size, (_, limit))| size > limit)
         else {
             continue;
         };

@@ -125,6 +125,13 @@ fn producer(
     let rate = rate(sink, section);
     let keys = keys::keys(sink, section);
     let value_size = value_size(sink, section);
+    let compresses_to = match section.entry("compresses-to") {
+        Some(_) => section
+            .quantity(sink, "compresses-to", "a share", ["%", "%"], units::share)
+            .map(units::millionths)
+            .map(Some),
+        None => Some(None),
+    };
     let mut given = Given::read(sink, section, Scope::Producer);
     let transaction = transaction::transaction(sink, section, &mut given);
     let quota = quota(sink, section);
@@ -150,6 +157,7 @@ fn producer(
         rate: rate?,
         keys: keys?,
         value_size: value_size?,
+        compresses_to: compresses_to?,
         properties: given.properties,
         config: config?,
         transaction: transaction?,

@@ -5,7 +5,7 @@ use tribunal_engine::id::TopicPartition;
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::expect::Expectation;
-use super::super::expr::{MaxOf, Quantity, Window};
+use super::super::expr::{MaxOf, Metric, Quantity, Window};
 use super::super::lexer::Tokens;
 use super::super::plan::{ClusterPlan, ConsumerPlan, Plan, TopicPlan};
 use super::super::read::Section;
@@ -244,6 +244,7 @@ pub(super) fn expectations(
             let names = Names::of_plan(plan);
             let faults: Vec<&str> = plan.faults.iter().map(|fault| fault.name.as_str()).collect();
             let producers: Vec<&str> = plan.producers.iter().map(|one| one.name.as_str()).collect();
+            let consumers: Vec<&str> = plan.consumers.iter().map(|one| one.name.as_str()).collect();
             for (quantity, window) in expr.quantities() {
                 names.check_quantity(sink, node, quantity);
                 let inner = match quantity {
@@ -255,6 +256,9 @@ pub(super) fn expectations(
                 }
                 match window {
                     Some(Window::During(fault)) => names.check_name(sink, node, "fault", fault, &faults),
+                    Some(Window::Of(consumer)) if quantity.metric() == Some(Metric::EndToEnd) => {
+                        names.check_name(sink, node, "consumer", consumer, &consumers)
+                    }
                     Some(Window::Of(producer)) => {
                         names.check_name(sink, node, "producer", producer, &producers)
                     }

@@ -51,7 +51,7 @@ pub(super) fn transaction(
         None => Some(RECORDS),
     };
     let abort = match table.entry("abort") {
-        Some(_) => table.quantity(sink, "abort", "a share", ["%", "%"], units::share),
+        Some(_) => table.quantity(sink, "abort", "a share", ["%", "%"], units::share_or_none),
         None => Some(0.0),
     };
     let wait = match table.entry("wait") {

@@ -18,6 +18,7 @@ use crate::evidence::history::{ProducerInfo, Send};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::distribution::Distribution;
+use crate::scenario::plan::Commit;
 
 /// How long a member that keeps up may work on the records of one poll.
 const POLL_MAX: Duration = Duration::from_secs(5);
@@ -109,7 +110,12 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
     let later = later.filter(|_| !last.is_empty());
     let has_shrunk = later.is_some() && last.len() < first.len();
     let has_grown = last.len() > first.len();
-    if keeps_up(&first) && (!has_shrunk || keeps_up(&last)) || has_grown && keeps_up(&last) {
+    let is_enough = match (has_shrunk, has_grown) {
+        (true, _) => keeps_up(&first) && keeps_up(&last),
+        (_, true) => keeps_up(&first) || keeps_up(&last),
+        _ => keeps_up(&first),
+    };
+    if is_enough {
         return None;
     }
     let (partition, most) = records.iter().max_by_key(|(_, records)| **records)?;
@@ -152,8 +158,10 @@ pub(super) fn fell_behind(
     if end.since(calm) < end.since(start) / 2 {
         return None;
     }
+    // Commits that do not wait for the work say nothing of it.
+    let runs_ahead = group.table.group.as_ref().is_some_and(|planned| planned.commit == Commit::AutoAsync);
+    let uncommitted = if runs_ahead { Lag::of_work(group).at(end) } else { lag.at(end) };
     // Markers of transactions are no work: commits pass them.
-    let uncommitted = lag.at(end);
     if uncommitted == 0 {
         return Some(0);
     }
@@ -162,8 +170,8 @@ pub(super) fn fell_behind(
     let Some(since) = last.and_then(|step| step.oldest) else { return Some(0) };
     let behind = work.at(end).saturating_sub(work.at(calm)).min(uncommitted);
     let offered = if is_overloaded { since } else { offered(group, &run.finished(plan), since) };
-    // What came while a member works on its last poll is on its way.
-    let on_its_way = if is_overloaded { POLL_MAX.min(end.since(start) / 4) } else { POLL_MAX };
+    // What came while a member works on its last poll is on its way. For an overloaded group that is a twentieth of the load at most.
+    let on_its_way = if is_overloaded { POLL_MAX.min(end.since(start) / 20) } else { POLL_MAX };
     Some(if end.since(offered) < on_its_way { 0 } else { behind })
 }
 

@@ -60,6 +60,9 @@ pub struct GroupFigures {
     pub moved: u64,
     /// Times from the death of an owner, or the moment a fault silenced it, to the next one.
     pub takeovers: Latencies,
+    /// The longest of them, and how many sessions ended in it one after the other; zero if those do not explain most of it.
+    #[serde(default)]
+    pub takeover_sessions: (Duration, u64),
     /// Records processed, each time counted.
     pub processed: u64,
     /// Records given to members beyond the first time.
@@ -123,6 +126,12 @@ impl GroupFigures {
         Some(u32::try_from(share).unwrap_or(u32::MAX))
     }
 
+    /// How many sessions the longest takeover waited for, if they were several.
+    #[must_use]
+    pub fn sessions_in_a_row(&self) -> Option<u64> {
+        Some(self.takeover_sessions.1).filter(|sessions| *sessions > 1)
+    }
+
     /// Adds the figures of another run. The order of additions does not matter.
     pub fn add(&mut self, other: &GroupFigures) {
         self.rebalances += other.rebalances;
@@ -132,6 +141,7 @@ impl GroupFigures {
         self.member_time += other.member_time;
         self.moved += other.moved;
         self.takeovers.add(&other.takeovers);
+        self.takeover_sessions = self.takeover_sessions.max(other.takeover_sessions);
         self.processed += other.processed;
         self.redelivered += other.redelivered;
         self.repeated += other.repeated;
@@ -169,6 +179,14 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, end: Instant) -> BTreeMap<S
     let pauses = Pauses::of(plan, run, end);
     let of = |group: Group<'_>| (group.table.name.clone(), figures(&group, plan, run, &pauses, end));
     groups(plan, &run.history, &run.view).map(of).collect()
+}
+
+/// How far a group was behind, step by step.
+#[deprecated(note = "`measure` gives the figures of every group, with its largest lag")]
+#[must_use]
+pub fn lag(plan: &Plan, run: &RunOutcome, table: &str) -> Option<Lag> {
+    let mut groups = groups(plan, &run.history, &run.view);
+    groups.find(|group| group.table.name == table).map(|group| Lag::of(&group))
 }
 
 /// The rebalances of a group: from its start to its end, or to the start of the next.

@@ -169,15 +169,36 @@ fn owners<'a>(
 /// Partitions that got another owner, and how long those waited whose owner died, or was cut off or stood still until it was
 /// counted out.
 pub(super) fn between_owners(group: &Group<'_>, plan: &Plan, run: &RunOutcome, figures: &mut GroupFigures) {
+    let mut longest = None;
     for owners in owners(group, plan, run).into_values() {
         for pair in owners.windows(2) {
             let [(_, before, gone), (from, after, _)] = pair else { continue };
             figures.moved += u64::from(before.name != after.name);
             if let Some(gone) = gone.filter(|gone| gone <= from) {
                 figures.takeovers.record(from.since(gone));
+                longest = longest.max(Some((from.since(gone), gone)));
             }
         }
     }
+    if let Some(((time, gone), (_, timeout))) = longest.zip(session(group, plan)) {
+        figures.takeover_sessions = (time, sessions_within(group, gone, time, timeout));
+    }
+}
+
+/// How many sessions ended in a wait, if they outlasted one timeout and took most of it. Members that die faster than their sessions
+/// end keep a dead one in the group at all times, and every assignment may give it the partition again.
+fn sessions_within(group: &Group<'_>, from: Instant, wait: Duration, timeout: Duration) -> u64 {
+    let (mut count, mut waited, mut last) = (0, Duration::ZERO, from);
+    for end in missed(group).filter(|end| from < *end && end.since(from) <= wait) {
+        (count, waited, last) = (count + 1, waited + end.since(last).min(timeout), end);
+    }
+    if waited > timeout + IN_FLIGHT && waited >= wait / 4 * 3 { count } else { 0 }
+}
+
+/// When sessions of members ended.
+pub(super) fn missed(group: &Group<'_>) -> impl Iterator<Item = Instant> {
+    let departures = group.view.into_iter().flat_map(|view| &view.departures);
+    departures.filter(|left| left.why == LeaveReason::SessionTimedOut).map(|left| left.at)
 }
 
 /// Records processed, given again, and processed by somebody who was no member any more.

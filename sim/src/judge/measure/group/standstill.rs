@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::event::LeaveReason;
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_reports::lasted;
 
 use super::GroupFigures;
+use super::moves::{missed, session};
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
 use crate::checker::group::gaps::{gaps, running};
@@ -40,7 +40,7 @@ fn of_the_whole(
     open_offsets: Option<&(Duration, String)>,
     figures: &mut GroupFigures,
 ) {
-    let session = super::moves::session(group, run.plan);
+    let session = session(group, run.plan);
     // A static member may be back before it is missed: then its session has decided nothing.
     let expired = session.filter(|_| missed(group).next().is_some());
     figures.session = expired.map(|(name, timeout)| format!("{name}={}", timeout.as_millis()));
@@ -205,12 +205,6 @@ fn waited_for_a_dead_owner(group: &Group<'_>, time: Span) -> Duration {
         Some(next.min(time.end).since(death.max(time.start)))
     });
     waits.max().unwrap_or_default()
-}
-
-/// When sessions of members ended.
-fn missed(group: &Group<'_>) -> impl Iterator<Item = Instant> {
-    let departures = group.view.into_iter().flat_map(|view| &view.departures);
-    departures.filter(|left| left.why == LeaveReason::SessionTimedOut).map(|left| left.at)
 }
 
 /// The longest part of this time in which a rebalance waited for a member whose session then ended.
