@@ -5,7 +5,7 @@
 //! setting allowed; and only then that everything held.
 
 use crate::artifact::{
-    Expectation, ExpectationStatus, GuaranteeVerdict, LongestOutage, NotTested, Outcome, Refusal,
+    Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LongestOutage, NotTested, Outcome, Refusal,
     RunArtifact, TransactionFigures, Variant,
 };
 use crate::comparison::{
@@ -107,6 +107,12 @@ pub fn first_unmet(artifact: &RunArtifact) -> Option<(&Expectation, Option<(&Var
         missed().find(|one| about(one).is_some_and(|(_, verdict)| verdict.outcome == Outcome::Broken));
     let first = broken.or_else(|| missed().next())?;
     Some((first, about(first)))
+}
+
+/// The run that shows the [`first_unmet`] expectation, if the artifact names one.
+#[must_use]
+pub fn failed_run(artifact: &RunArtifact) -> Option<&FailedRun> {
+    first_unmet(artifact)?.0.case.as_ref()
 }
 
 fn unexpected(artifact: &RunArtifact) -> Option<Lead> {

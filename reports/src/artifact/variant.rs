@@ -57,11 +57,11 @@ pub struct Figures {
     pub recovery_times: Vec<RecoveryTime>,
     /// Acknowledged records per second of load, over all seeds, without those that were late or only sent after the load.
     pub acked_per_second: u64,
-    /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them.
+    /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them, or with acks=0 to append them.
     #[serde(default)]
     pub acked_late: u64,
     /// From the moment a record was due at its producer until it was read, or processed in a group, faults included, by consumer;
-    /// only of those that were given one, and absent in older files.
+    /// what it never got to counts until the end of the run. Absent in older files.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub end_to_end: BTreeMap<String, Percentiles>,
     /// The consumer groups.

@@ -24,7 +24,7 @@ pub use load::render_load_test;
 
 use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use crate::embed;
-use crate::headline::{Headline, first_unmet, headline};
+use crate::headline::{Headline, failed_run, headline};
 use base64::Engine as _;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -143,7 +143,7 @@ type Shown<'a> = (usize, &'a Variant, &'a Exhibit);
 /// The variant whose run is shown open: the one the headline speaks of, by an expectation that is not met, the worst outcome, then by loss.
 fn principal(artifact: &RunArtifact) -> Option<Shown<'_>> {
     let mut best: Option<Shown<'_>> = None;
-    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.as_ref());
+    let failed = failed_run(artifact);
     let rank = |variant: &Variant, exhibit: &Exhibit| {
         let worst = variant.verdicts.iter().map(|verdict| verdict.outcome).min();
         let broken = worst == Some(Outcome::Broken);

@@ -3,7 +3,7 @@
 use super::parts::{self, numbers, words};
 use crate::artifact::{Exhibit, Expectation, ExpectationStatus, RunArtifact, Variant};
 use crate::format;
-use crate::headline::{Headline, first_unmet};
+use crate::headline::{Headline, failed_run, first_unmet};
 use maud::{Markup, html};
 
 /// What came out, why, and whether it was expected.
@@ -33,9 +33,8 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
 pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhibit)>) -> Markup {
     let again = shown.map(|(_, exhibit)| exhibit.reproduce.as_str()).filter(|command| !command.is_empty());
     let again = again.unwrap_or(&artifact.run.reproduce);
-    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.as_ref());
-    let failed =
-        failed.map(|case| case.reproduce.as_str()).filter(|command| !command.is_empty() && *command != again);
+    let failed = failed_run(artifact).map(|case| case.reproduce.as_str());
+    let failed = failed.filter(|command| !command.is_empty() && *command != again);
     let went_wrong =
         shown.is_some_and(|(variant, _)| variant.verdicts.iter().any(|verdict| verdict.seeds_affected > 0));
     // What fails because something does not happen cannot be made smaller.

@@ -1,7 +1,7 @@
 //! Who ran, and how to run it again.
 
 use tribunal_reports::artifact::{ExpectationStatus, RunArtifact};
-use tribunal_reports::first_unmet;
+use tribunal_reports::{failed_run, first_unmet};
 
 use crate::campaign::Campaign;
 use crate::campaign::verdict::worst;
@@ -33,8 +33,7 @@ pub fn run_id(scenario: &Scenario, campaign: &Campaign) -> String {
 
 /// The run that shows the first expectation that is not met; without one the [`leading_case`].
 pub(crate) fn first_failure(artifact: &RunArtifact) -> Option<(String, u64)> {
-    let failed = first_unmet(artifact).and_then(|(expectation, _)| expectation.case.clone());
-    failed.map(|case| (case.variant, case.seed)).or_else(|| leading_case(artifact))
+    failed_run(artifact).map(|case| (case.variant.clone(), case.seed)).or_else(|| leading_case(artifact))
 }
 
 /// What `tribunal shrink --of` is to be given for the [`first_failure`]; `None` if it fails because something does not happen, or if it is

@@ -331,7 +331,7 @@ pub(crate) fn share(text: &str) -> Result<f64, TextProblem> {
     })
 }
 
-/// The same where `0%` has a meaning, as the first step of a matrix.
+/// The same, and `0%`, too.
 pub(crate) fn share_or_none(text: &str) -> Result<f64, TextProblem> {
     percentage(text)?.ok_or_else(|| {
         TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))

@@ -1411,6 +1411,7 @@ fn the_story_of_a_long_run_tells_that_faults_went_on_and_the_worst_of_them() {
     let story = &artifact.variants[0].exhibit.as_ref().expect("a run is shown").story;
     let story: Vec<&str> = story.iter().map(|step| step.text.as_str()).collect();
     assert_says(&story.join("\n"), "From here on faults fire 7 more times");
+    assert_says(&story.join("\n"), "The longest outage follows fault k #2");
 }
 
 #[test]

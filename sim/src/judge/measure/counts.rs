@@ -70,13 +70,13 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &
     if last_answer.since(in_time) <= ON_ITS_WAY {
         counts.late = 0;
     }
-    counts.late += written_late(run, in_time);
+    counts.late += written_late(plan, run, in_time);
     counts
 }
 
 /// The records with acks=0 that had left their client by `in_time`, and that their leader appended later, if it was still at it when they
 /// should have arrived. They heap up in the buffers of connections, where no latency shows them.
-fn written_late(run: &RunOutcome, in_time: Instant) -> u64 {
+fn written_late(plan: &Plan, run: &RunOutcome, in_time: Instant) -> u64 {
     let history = &run.history;
     if history.producers.iter().all(|producer| producer.acks != Acks::None) {
         return 0;
@@ -84,6 +84,8 @@ fn written_late(run: &RunOutcome, in_time: Instant) -> u64 {
     let is_unanswered = |record: &RecordId| {
         let send =
             history.send(*record).filter(|_| history.producers[record.producer as usize].acks == Acks::None);
+        // What was only due after the load is counted apart.
+        let send = send.filter(|send| send.intended.since(run.load().0) < plan.run.duration);
         send.is_some_and(|send| send.acknowledged().is_some() && send.completed <= Some(in_time))
     };
     let behind = |at: Instant| -> u64 {

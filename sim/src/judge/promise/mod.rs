@@ -35,6 +35,7 @@
 //! | | retries | allowed: `enable.idempotence=false` |
 //! | | no retries | broken |
 //! | offset held another record than acknowledged | wherever the loss of that record is allowed | allowed |
+//! | | retention had taken it, and a replica went back behind it when it lost later records as above | allowed: what allows that loss |
 //! | two readers disagree about an offset | unclean election, or committed records lost with their machines' power as above | allowed |
 //! | | otherwise | broken |
 //! | record skipped | unclean election of the partition | allowed |

@@ -48,10 +48,7 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
             .label("nothing that is measured is below zero"));
     }
     if word.ends_with('%') {
-        return match word {
-            "0%" => Ok(Value::Share(0)),
-            _ => units::share(word).map(|share| Value::Share(units::millionths(share))),
-        };
+        return units::share_or_none(word).map(|share| Value::Share(units::millionths(share)));
     }
     if word.bytes().all(|byte| byte.is_ascii_digit()) {
         return word.parse().map(Value::Count).map_err(|_| {
