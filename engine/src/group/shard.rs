@@ -198,7 +198,7 @@ impl Shard {
         if request.member_id.is_empty() {
             self.groups.entry(name.to_owned()).or_insert_with(|| ClassicGroup::empty(name));
         }
-        let known = self.with_group(now, name, out, |group, turn| group.join(turn, caller, request));
+        let known = self.with_living_group(now, name, out, |group, turn| group.join(turn, caller, request));
         if known.is_none() {
             let response = join_refused(&request.member_id, ErrorCode::UnknownMemberId);
             out.answers.push((caller.ticket, response.into()));
@@ -214,7 +214,7 @@ impl Shard {
             let refused = sync_refused(ErrorCode::InconsistentGroupProtocol);
             return out.answers.push((caller.ticket, refused.into()));
         }
-        let known = self.with_group(now, &name, out, |group, turn| group.sync(turn, caller, request));
+        let known = self.with_living_group(now, &name, out, |group, turn| group.sync(turn, caller, request));
         if known.is_none() {
             let error = if name.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId };
             out.answers.push((caller.ticket, sync_refused(error).into()));
@@ -266,11 +266,11 @@ impl Shard {
         out: &mut Outcome,
         act: impl FnOnce(&mut ClassicGroup, &mut Turn<'_>) -> T,
     ) -> Option<T> {
-        self.groups.get_mut(name)?.hurried = true;
+        self.groups.get_mut(name)?.note_deadline(Instant::START);
         self.with_living_group(now, name, out, act)
     }
 
-    /// The same for what is no more than a sign of life, which costs the same however many members there are.
+    /// The same for what notes the deadlines that it sets, so that it costs the same however many members there are.
     pub(super) fn with_living_group<T>(
         &mut self,
         now: Now,
@@ -292,8 +292,8 @@ impl Shard {
         }
         self.forget_unborn(name);
         let armed = self.armed.get(name).copied();
-        let hurried = self.groups.get_mut(name).map(|group| std::mem::take(&mut group.hurried));
-        if armed.is_some() && hurried == Some(false) {
+        let new = self.groups.get_mut(name).map(|group| group.new_deadline.take());
+        if armed.zip(new).is_some_and(|(armed, new)| new.is_none_or(|new| armed <= new)) {
             return;
         }
         let classic = self.groups.get(name).and_then(ClassicGroup::next_deadline);

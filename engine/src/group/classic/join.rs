@@ -1,10 +1,12 @@
 //! JoinGroup: who gets in, and what it does to the group.
 
+use super::member::NEW_MEMBER_JOIN_TIMEOUT;
 use super::{ClassicGroup, GroupState, Member, join_refused, supersede};
 use crate::error::ErrorCode;
 use crate::event::{Event, LeaveReason, RebalanceReason};
 use crate::group::{Caller, Ticket, Turn};
 use crate::message::{JoinGroupRequest, JoinGroupResponse, JoinedMember};
+use crate::time::Instant;
 
 /// The first version in which a member must have its id before it is let in (KIP-394).
 const MEMBER_ID_REQUIRED: i16 = 4;
@@ -14,13 +16,21 @@ const PENDING_JOINS_MAX: usize = 100_000;
 const CLIENT_ID_BYTES_MAX: usize = 1000;
 
 impl ClassicGroup {
-    /// A member wants to join, or to stay.
+    /// A member wants to join, or to stay. Every member does so in a rebalance, so the usual case looks at few of the others.
     pub(in crate::group) fn join(
         &mut self,
         turn: &mut Turn<'_>,
         caller: &Caller,
         request: &JoinGroupRequest,
     ) {
+        let before = (self.state, self.generation);
+        self.admit(turn, caller, request);
+        // Unless the group has moved on, only the caller's own deadline is new.
+        let own = turn.now.mono.after(request.session_timeout.min(NEW_MEMBER_JOIN_TIMEOUT));
+        self.note_deadline(if before == (self.state, self.generation) { own } else { Instant::START });
+    }
+
+    fn admit(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest) {
         let member_id = request.member_id.as_str();
         if !self.has_room_for(member_id, turn.config.max_size) {
             turn.answer(caller.ticket, join_refused("", ErrorCode::GroupMaxSizeReached));
@@ -48,8 +58,10 @@ impl ClassicGroup {
         match self.state {
             GroupState::Empty => true,
             GroupState::PreparingRebalance => {
-                let waiting = self.members.values().filter(|member| member.join.is_some()).count();
-                member.is_some_and(|member| member.join.is_some()) || waiting < size_max
+                let waits = |member: &Member| member.join.is_some();
+                self.members.len() < size_max
+                    || member.is_some_and(waits)
+                    || self.members.values().filter(|member| waits(member)).count() < size_max
             }
             GroupState::CompletingRebalance | GroupState::Stable => {
                 member.is_some() || self.members.len() < size_max
@@ -63,9 +75,14 @@ impl ClassicGroup {
             return !request.protocol_type.is_empty() && !request.protocols.is_empty();
         }
         let common = |name: &String| self.members.values().all(|member| member.knows(name));
+        // Everybody knows one of the protocols of each member, or it would not have got in.
+        let is_offered = |name: &String| request.protocols.iter().any(|(offered, _)| offered == name);
+        let first = self.members.values().next();
+        let knows_as_much =
+            first.is_some_and(|first| first.protocols.iter().all(|(name, _)| is_offered(name)));
         // With nobody left in it, a group that prepares a rebalance takes whoever comes.
         self.protocol_type.as_ref() == Some(&request.protocol_type)
-            && request.protocols.iter().any(|(name, _)| common(name))
+            && (knows_as_much || request.protocols.iter().any(|(name, _)| common(name)))
     }
 
     fn join_new(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest) {

@@ -36,8 +36,9 @@ impl ClassicGroup {
     /// A sign of life of a member.
     pub(in crate::group) fn keep_session(&mut self, turn: &Turn<'_>, member_id: &str) {
         if let Some(member) = self.members.get_mut(member_id) {
-            self.hurried |= member.deadline.is_none();
             member.touch(turn.now.mono);
+            let at = turn.now.mono.after(member.session_timeout);
+            self.note_deadline(at);
         }
     }
 

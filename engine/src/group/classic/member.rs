@@ -9,7 +9,7 @@ use crate::time::{Duration, Instant};
 
 /// How long a new member may wait for its first JoinGroup to be answered. It knows no id, so it cannot send
 /// heartbeats, and a connection that broke is not seen while its request is parked.
-const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
+pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A member.
 #[derive(Debug)]

@@ -98,8 +98,8 @@ pub struct ClassicGroup {
     new_member_added: bool,
     /// The topics its members subscribe to, if all of them can be read.
     subscribed: Option<BTreeSet<TopicName>>,
-    /// Something may be due earlier than it was. Signs of life alone only move deadlines away.
-    pub(super) hurried: bool,
+    /// No deadline that was set since the shard last looked is earlier than this. It saves looking at every member.
+    pub(super) new_deadline: Option<Instant>,
 }
 
 impl ClassicGroup {
@@ -123,7 +123,7 @@ impl ClassicGroup {
             join_timer: None,
             new_member_added: false,
             subscribed: Some(BTreeSet::new()),
-            hurried: true,
+            new_deadline: Some(Instant::START),
         }
     }
 
@@ -257,6 +257,11 @@ impl ClassicGroup {
     fn transition(&mut self, now: Now, state: GroupState) {
         self.previous = std::mem::replace(&mut self.state, state);
         self.state_since = now.wall;
+    }
+
+    /// Something may be due from this moment on.
+    pub(super) fn note_deadline(&mut self, at: Instant) {
+        self.new_deadline = Some(self.new_deadline.map_or(at, |noted| noted.min(at)));
     }
 
     fn is_leader(&self, member_id: &str) -> bool {

@@ -47,8 +47,11 @@ impl ClassicGroup {
 
     /// The first rebalance of a group always waits for its delay.
     pub(super) fn maybe_complete_join(&mut self, turn: &mut Turn<'_>) {
-        let all = self.pending_joins.is_empty() && self.members.values().all(|member| member.join.is_some());
-        if self.state == GroupState::PreparingRebalance && self.previous != GroupState::Empty && all {
+        let may_end = self.state == GroupState::PreparingRebalance && self.previous != GroupState::Empty;
+        if may_end
+            && self.pending_joins.is_empty()
+            && self.members.values().all(|member| member.join.is_some())
+        {
             self.complete_join(turn);
         }
     }

@@ -1,5 +1,7 @@
 //! SyncGroup: the leader's assignment is stored, then everybody gets theirs.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use super::{CONSUMER, ClassicGroup, GroupState, Member, supersede, sync_refused};
@@ -27,7 +29,10 @@ impl ClassicGroup {
         }
         if self.is_leader(member_id) {
             let assignments = request.assignments;
-            let record = self.record(|id, _| assignment_of(&assignments, id));
+            let record = {
+                let assignment_of = by_member(&assignments);
+                self.record(|id, _| assignment_of(id))
+            };
             let (group, generation) = (self.id.clone(), self.generation);
             turn.write(vec![record], Continuation::Assigned { group, generation, assignments });
         }
@@ -68,8 +73,9 @@ impl ClassicGroup {
         if self.state != GroupState::CompletingRebalance || self.generation != generation {
             return;
         }
+        let assignment_of = by_member(assignments);
         for (id, member) in &mut self.members {
-            member.assignment = assignment_of(assignments, id);
+            member.assignment = assignment_of(id);
         }
         self.transition(turn.now, GroupState::Stable);
         turn.note(self.assignment());
@@ -122,8 +128,11 @@ impl ClassicGroup {
     }
 }
 
-/// Members the leader did not think of get nothing.
-fn assignment_of(assignments: &[(String, Bytes)], member_id: &str) -> Bytes {
-    let found = assignments.iter().find(|(id, _)| id == member_id);
-    found.map(|(_, assignment)| assignment.clone()).unwrap_or_default()
+/// Finds the assignment of a member: the first, if the leader names it twice. Members the leader did not think of get nothing.
+fn by_member(assignments: &[(String, Bytes)]) -> impl Fn(&str) -> Bytes {
+    let mut found: BTreeMap<&str, &Bytes> = BTreeMap::new();
+    for (id, assignment) in assignments {
+        found.entry(id).or_insert(assignment);
+    }
+    move |id| found.get(id).copied().cloned().unwrap_or_default()
 }
