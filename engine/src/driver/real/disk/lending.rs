@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Weak;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
 
 use super::FileDisk;
 use crate::storage::{BatchSearch, DiskDone, FileName};
@@ -20,6 +21,9 @@ pub(super) struct Lending {
     /// What all ranges of one open file hold, by its descriptor. While one of them lives, the descriptor means that file.
     #[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "nothing is lent there"))]
     leases: BTreeMap<i32, Weak<()>>,
+    /// Bytes that were read although they could have been lent, and are still held.
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "nothing is lent there"))]
+    held: Arc<AtomicU64>,
 }
 
 impl Lending {
@@ -50,20 +54,28 @@ impl FileDisk {
 
 #[cfg(target_os = "linux")]
 #[cfg(test)]
-pub(super) use linux::{FILES_MIN, LENT_BYTES_MIN};
+pub(super) use linux::{FILES_MIN, HELD_BYTES_MAX, LENT_BYTES_MIN};
 
 #[cfg(target_os = "linux")]
 mod linux {
     use std::fs::File;
     use std::os::fd::AsRawFd;
     use std::os::unix::fs::{FileExt, MetadataExt};
+    use std::sync::atomic::{AtomicU64, Ordering};
     use std::sync::{Arc, Weak};
+
+    use bytes::Bytes;
 
     use super::{BatchSearch, DiskDone, FileDisk, FileName, Lending, io};
     use crate::file_range::{FileRange, Lease};
 
     /// Fewer bytes are read: two system calls for one would cost more than the copy.
     pub(in super::super) const LENT_BYTES_MIN: u64 = 32 * 1024;
+    /// Once this many bytes are held, smaller ranges are lent, too. An answer may have thousands of them, and stays in memory until its
+    /// reader takes it: a hundred readers would need gigabytes.
+    pub(in super::super) const HELD_BYTES_MAX: u64 = 2 << 20;
+    /// Fewer bytes are read even then.
+    const PAGE_BYTES: u64 = 4096;
     /// So many files may have ranges that live, or as many as the disk keeps open: nobody else may have them open any more.
     pub(in super::super) const FILES_MIN: usize = 128;
 
@@ -81,7 +93,35 @@ mod linux {
         }
     }
 
+    /// Bytes that count in [`Lending::held`] while somebody has them.
+    struct Held(Bytes, Arc<AtomicU64>);
+
+    impl AsRef<[u8]> for Held {
+        fn as_ref(&self) -> &[u8] {
+            &self.0
+        }
+    }
+
+    impl Drop for Held {
+        fn drop(&mut self) {
+            self.1.fetch_sub(self.0.len() as u64, Ordering::Relaxed);
+        }
+    }
+
     impl Lending {
+        /// The fewest bytes that are lent now.
+        fn bytes_min(&self) -> u64 {
+            if self.held.load(Ordering::Relaxed) < HELD_BYTES_MAX { LENT_BYTES_MIN } else { PAGE_BYTES }
+        }
+
+        fn hold(&self, bytes: Bytes) -> Bytes {
+            if (bytes.len() as u64) < PAGE_BYTES {
+                return bytes;
+            }
+            self.held.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+            Bytes::from_owner(Held(bytes, self.held.clone()))
+        }
+
         fn lend(
             &mut self,
             name: &FileName,
@@ -121,8 +161,12 @@ mod linux {
             length: u64,
             search: Option<BatchSearch>,
         ) -> io::Result<DiskDone> {
-            let bytes = async |position, length| self.read(name, position, length).await.map(DiskDone::Read);
-            if length < LENT_BYTES_MIN {
+            let bytes = async |position, length| {
+                let bytes = self.read(name, position, length).await?;
+                Ok(DiskDone::Read(self.0.lending.borrow().hold(bytes)))
+            };
+            let bytes_min = self.0.lending.borrow().bytes_min();
+            if length < bytes_min {
                 return bytes(position, length).await;
             }
             let (file, target) = self.open_to_read(name).await?;
@@ -145,9 +189,12 @@ mod linux {
             };
             let length = found.end.saturating_sub(found.start);
             match usize::try_from(length) {
-                Ok(count) if length >= LENT_BYTES_MIN => Ok(DiskDone::InFile(
-                    self.0.lending.borrow_mut().lend(name, &file, (found.start, count), lease),
-                )),
+                Ok(count) if length >= bytes_min => Ok(DiskDone::InFile(self.0.lending.borrow_mut().lend(
+                    name,
+                    &file,
+                    (found.start, count),
+                    lease,
+                ))),
                 _ => bytes(found.start, length).await,
             }
         }

@@ -163,7 +163,7 @@ fn many(byte: u8) -> Bytes {
 mod lent {
     use std::os::unix::fs::FileExt;
 
-    use super::super::lending::{FILES_MIN, LENT_BYTES_MIN};
+    use super::super::lending::{FILES_MIN, HELD_BYTES_MAX, LENT_BYTES_MIN};
     use super::*;
     use crate::file_range::FileRange;
 
@@ -198,6 +198,21 @@ mod lent {
             let to_send = DiskOp::ReadToSend { file: name.clone(), position, length, search: None };
             assert_eq!(perform(&disk, to_send), perform(&disk, read));
         }
+    }
+
+    #[test]
+    fn few_bytes_are_lent_too_while_many_that_were_read_are_held() {
+        let (_root, disk, name) = with_file("disk-lent-held");
+        let read = |length| {
+            perform(&disk, DiskOp::ReadToSend { file: name.clone(), position: 0, length, search: None })
+        };
+        let is_read = |outcome: &DiskOutcome| matches!(outcome, Ok(DiskDone::Read(_)));
+        let mut held: Vec<DiskOutcome> = (0..HELD_BYTES_MAX / 8192).map(|_| read(8192)).collect();
+        assert!(held.iter().all(is_read));
+        assert_eq!(content(&lend(&disk, &name, 0, 8192)), many(1)[..8192]);
+        assert!(is_read(&read(100)));
+        held.pop();
+        assert!(is_read(&read(8192)));
     }
 
     #[test]
