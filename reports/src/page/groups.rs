@@ -142,3 +142,27 @@ fn owners(track: &GroupTrack) -> Markup {
     let columns = [words("Partition"), words("Owner"), numbers("Epoch"), numbers("From"), numbers("To")];
     parts::table("untitled", &format!("Owners of the partitions of {}", track.group), &columns, &body)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rebalance_that_did_not_end_is_not_the_longest() {
+        let told = |bands: &[(u64, bool)]| {
+            let band = |(seconds, ended): &(u64, bool)| RebalanceBand {
+                epoch: 1,
+                why: String::new(),
+                start_ns: 0,
+                end_ns: seconds * 1_000_000_000,
+                ended: *ended,
+            };
+            rebalances(&bands.iter().map(band).collect::<Vec<_>>()).replace(format::THIN_SPACE, " ")
+        };
+        assert_eq!(
+            told(&[(3, true), (9, false)]),
+            "2 rebalances; the longest that ended took 3.00 s, and 1 did not end, after up to 9.00 s."
+        );
+        assert_eq!(told(&[(9, false)]), "1 rebalance; none ended, after up to 9.00 s.");
+    }
+}

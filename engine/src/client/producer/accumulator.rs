@@ -407,9 +407,19 @@ mod tests {
     }
 
     fn append(accumulator: &mut Accumulator, number: u64, millis: u64) -> Option<bool> {
+        append_this(accumulator, &record(), number, millis)
+    }
+
+    /// Whether it began a new batch; `None` if there was no room.
+    fn append_this(
+        accumulator: &mut Accumulator,
+        record: &Content,
+        number: u64,
+        millis: u64,
+    ) -> Option<bool> {
         let (promise, _) = oneshot::channel();
         accumulator
-            .append(&partition(), &record(), number, (at(millis), Timestamp(0)), promise)
+            .append(&partition(), record, number, (at(millis), Timestamp(0)), promise)
             .ok()
             .map(|appended| appended.is_new)
     }
@@ -444,14 +454,7 @@ mod tests {
             let mut value = vec![0; 1_000];
             value[..300].fill_with(|| rng.next_u64().to_le_bytes()[0]);
             let record = Content { value: Some(value.into()), ..record() };
-            let appended = accumulator.append(
-                &partition(),
-                &record,
-                number,
-                (at(0), Timestamp(0)),
-                oneshot::channel().0,
-            );
-            if appended.is_ok_and(|appended| appended.is_new) && number > 0 {
+            if append_this(&mut accumulator, &record, number, 0) == Some(true) && number > 0 {
                 let mut full = accumulator.take(&partition()).expect("a batch");
                 assert!(full.seal().len() <= 16_384);
                 counts.push(full.count);
@@ -472,16 +475,7 @@ mod tests {
             accumulator.estimates.learn(&partition().topic, super::super::shrinking::Share::of(0, 1));
         }
         let record = Content { value: Some(vec![0; 1 << 20].into()), ..record() };
-        let mut is_new = |number| {
-            let appended = accumulator.append(
-                &partition(),
-                &record,
-                number,
-                (at(0), Timestamp(0)),
-                oneshot::channel().0,
-            );
-            appended.is_ok_and(|appended| appended.is_new)
-        };
+        let mut is_new = |number| append_this(&mut accumulator, &record, number, 0) == Some(true);
         assert_eq!((0..40).filter(|number| is_new(*number)).collect::<Vec<u64>>(), [0, 31]);
     }
 
