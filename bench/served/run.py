@@ -51,7 +51,10 @@ class Case(NamedTuple):
         # Without acks=all the reader may have to wait for the end of the writing.
         if self.rate in [CROWD, TRANSACTIONS] or self.acks != "all":
             return ["written/s", "CPU µs/record"]
-        return ["written/s", "read/s", "CPU µs/record"] if self.rate in [FLOOD, PREPARED] else ["p50 ms", "p99 ms", "p99.9 ms"]
+        if self.rate not in [FLOOD, PREPARED]:
+            return ["p50 ms", "p99 ms", "p99.9 ms"]
+        # Processor time would be that of making and deleting so many partitions.
+        return ["written/s", "read/s"] + (["CPU µs/record"] if self not in WIDE else [])
 
     def __str__(self):
         others = {
@@ -79,6 +82,7 @@ VARIED = [Case(1000, partitions=12), Case(1000, acks="1"), Case(1000, acks="0"),
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
+WIDE = [Case(100, partitions=1000), Case(100, partitions=1000, rate=2000, java=True)]
 TRANSACTIONAL = [Case(100, rate=TRANSACTIONS, java=True)]
 # A JVM compiles what is called thousands of times, and a flood is only some hundred requests.
 # With three partitions each node leads one.
@@ -280,9 +284,10 @@ def main():
 
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
-    # The bytes of LONG would be most of the totals, and a disk is busy with DISTURBED for some time afterwards.
+    # The bytes of LONG would be most of the totals, and a disk is busy with DISTURBED and WIDE for some time afterwards.
     in_c = [cases] + ([] if given.all else [VARIED]) + [MANY, LONG]
     series = [(librdkafka, some) for some in in_c] + [(java_client, in_java), (java_client, TRANSACTIONAL), (librdkafka, DISTURBED)]
+    series += [(java_client if case.java else librdkafka, [case]) for case in WIDE]
     name, peer, nodes, warming = "Apache Kafka", kafka, 3, WARMING
     if given.noida:
         name, peer, nodes, warming, series = "noida-db", noida, 1, [], [(librdkafka, ALONE)]
