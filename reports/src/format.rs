@@ -48,6 +48,12 @@ pub fn duration(nanos: u64) -> String {
     unreachable!("the last unit always answers")
 }
 
+/// The same of a [`Duration`](std::time::Duration).
+#[must_use]
+pub fn time(time: std::time::Duration) -> String {
+    duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
+}
+
 /// A difference of durations with its sign: `+1.70 ms`, `−3.00 ms`, `±0`.
 #[must_use]
 pub fn difference(to_nanos: u64, from_nanos: u64) -> String {

@@ -117,24 +117,42 @@ pub fn failed_run(artifact: &RunArtifact) -> Option<&FailedRun> {
 
 fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
     let (first, case) = first_unmet(artifact)?;
-    let is_about_time =
-        ["(produce)", "(end-to-end)", "rto(", "unavailable("].iter().any(|word| first.text.contains(word));
-    let why_slow = || if is_about_time { waits(artifact) } else { String::new() };
-    let cause = case.map_or_else(why_slow, |(variant, verdict)| {
-        // The sentence of an expectation counts seeds.
-        let number = match counts_records(verdict) {
-            true => format!("{} ", happened(artifact, variant, verdict)),
-            false => String::new(),
-        };
-        let example = verdict.examples.first().filter(|example| !verdict.explanation.contains(*example));
-        match example {
-            Some(example) => {
-                format!("{number}{} First case: {}.", verdict.explanation, example.trim_end_matches('.'))
+    let cause = case.map_or_else(
+        || why_slow(artifact, first),
+        |(variant, verdict)| {
+            // The sentence of an expectation counts seeds.
+            let number = match counts_records(verdict) {
+                true => format!("{} ", happened(artifact, variant, verdict)),
+                false => String::new(),
+            };
+            let example = verdict.examples.first().filter(|example| !verdict.explanation.contains(*example));
+            match example {
+                Some(example) => {
+                    format!("{number}{} First case: {}.", verdict.explanation, example.trim_end_matches('.'))
+                }
+                None => format!("{number}{}", verdict.explanation),
             }
-            None => format!("{number}{}", verdict.explanation),
-        }
-    });
+        },
+    );
     Some(Lead { outcome: Outcome::Broken, word: "UNEXPECTED", sentence: first.sentence.clone(), cause })
+}
+
+/// Why a bound on a time or a lag was missed; empty for other expectations.
+fn why_slow(artifact: &RunArtifact, missed: &Expectation) -> String {
+    let says = |words: &[&str]| words.iter().any(|word| missed.text.contains(word));
+    if !says(&["(produce)", "(end-to-end)", "rto(", "unavailable(", "lag("]) {
+        return String::new();
+    }
+    let (waits, is_about_a_part) = (waits(artifact), says(&[" of ", " during ", " outside faults"]));
+    match &missed.cause {
+        // What others waited for, or at other times, would pass for the reason.
+        Some(cause) if is_about_a_part || waits.is_empty() => cause.clone(),
+        Some(cause) => format!("{cause} {waits}"),
+        None if is_about_a_part && !waits.is_empty() => {
+            format!("Over the whole run and all clients: {waits}")
+        }
+        None => waits,
+    }
 }
 
 /// The guarantee that was hit most, of those with this outcome.

@@ -158,6 +158,9 @@ pub struct Expectation {
     /// A run that shows that it is not met; absent otherwise, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub case: Option<FailedRun>,
+    /// Where the time went in that run, if a latency is above its bound; absent otherwise, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 /// A run in which an expectation is not met.

@@ -55,6 +55,35 @@ fn of_several_variants_the_one_to_take_is_named_with_its_price() {
 }
 
 #[test]
+fn the_price_has_what_readers_wait_longer_only_if_the_writes_do_not_explain_it() {
+    let price = |later: u64| {
+        let mut artifact = calm();
+        for (index, variant) in artifact.variants.iter_mut().rev().enumerate() {
+            let lost = u64::from(index > 0);
+            loses(variant, 18 * lost, 12 * lost);
+            variant.figures.groups.clear();
+            let mut read = variant.figures.latency.outside_faults;
+            read.p50_ns += if index == 0 { later } else { 0 };
+            variant.figures.end_to_end = [("audit".to_owned(), read)].into();
+        }
+        headline(&artifact).cause
+    };
+    assert!(price(2_400_000_000).contains("; end-to-end +2.40"), "{}", price(2_400_000_000));
+    assert!(!price(0).contains("end-to-end"), "{}", price(0));
+}
+
+#[test]
+fn a_slow_group_whose_lag_retention_keeps_small_is_told_what_it_skipped() {
+    let mut artifact = calm();
+    artifact.variants.truncate(1);
+    let group = &mut artifact.variants[0].figures.groups[0];
+    (group.too_slow_for, group.skipped) = (Some(90), Some(700));
+    group.overload = Some("It has too much work.".to_owned());
+    let told = format!("{:?}", headline(&artifact));
+    assert!(told.contains(", and it skipped 700 in 40 runs. It has too much work."), "{told}");
+}
+
+#[test]
 fn what_a_setting_of_all_variants_allows_is_nothing_to_choose_by() {
     let mut artifact = calm();
     let last = artifact.variants.len() - 1;

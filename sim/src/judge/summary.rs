@@ -11,7 +11,7 @@ use crate::checker;
 use crate::evidence::history::DIED;
 use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
-use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, measure};
+use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::stored;
 use crate::run::RunOutcome;
@@ -64,6 +64,12 @@ pub struct ClaimAnswer {
     pub holds: Option<bool>,
     /// The value of each quantity of the condition, from left to right.
     pub values: Vec<Option<Value>>,
+    /// Why the run does not say, if other seeds must not decide in its place.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
+    /// Where the time went, if a latency is above its bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 /// One time a fault fired, or that it never did, and how it was recovered from.
@@ -206,11 +212,7 @@ pub fn summarise(
         .expectations
         .iter()
         .filter_map(|index| Some((*index, scenario.expectations.get(*index)?.claim.condition()?)))
-        .map(|(expectation, condition)| ClaimAnswer {
-            expectation,
-            holds: condition.evaluate(&facts),
-            values: values(condition, &facts),
-        })
+        .map(|(expectation, condition)| answer(plan, facts, expectation, condition))
         .collect();
     let lost = measured.lost.unwrap_or(0);
     RunSummary {
@@ -259,8 +261,14 @@ fn judged(plan: &Plan, judgement: &Judgement<'_>) -> Judged {
     }
 }
 
-fn values(condition: &Expr, facts: &dyn Facts) -> Vec<Option<Value>> {
-    condition.quantities().into_iter().map(|(quantity, window)| facts.value(quantity, window)).collect()
+fn answer(plan: &Plan, facts: RunFacts<'_>, expectation: usize, condition: &Expr) -> ClaimAnswer {
+    let (holds, doubt) = match decide(plan, facts, condition) {
+        Ok(holds) => (holds, None),
+        Err(why) => (None, Some(why)),
+    };
+    let values = condition.quantities().into_iter().map(|(quantity, window)| facts.value(quantity, window));
+    let cause = if holds == Some(false) { cause(plan, facts, condition) } else { None };
+    ClaimAnswer { expectation, holds, values: values.collect(), doubt, cause }
 }
 
 fn rank(judged: &[Judged]) -> Rank {

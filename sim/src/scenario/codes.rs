@@ -185,6 +185,9 @@ codes! {
     UNLIKE_REAL_DATA = "T116" whole "compression compared with values that shrink to next to nothing":
         "Values are filled with one byte, so every codec makes them far smaller than real data, and variants with compression look \
          better than they are. Say with `compresses-to` how much is left of yours: Kafka's producer reports it as compression-rate-avg.";
+    RTO_OF_READERS = "T117" whole "a bound on the recovery time of a fault that only hits consumers":
+        "`rto` is the time until writes go on, and those do not wait for consumers: the bound is met however long nobody reads. \
+         Bound `max(end-to-end)` or `max(lag(GROUP))` instead.";
 }
 
 #[cfg(test)]

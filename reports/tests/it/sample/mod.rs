@@ -188,6 +188,7 @@ fn curve(samples: u64, p50_ns: u64, max_ns: u64) -> Curve {
 fn expectations() -> Vec<Expectation> {
     let row = |text: &str, line, on: &[&str], status, measured: Option<&str>, sentence: &str| Expectation {
         case: None,
+        cause: None,
         text: text.to_owned(),
         line,
         on: on.iter().map(|label| (*label).to_owned()).collect(),

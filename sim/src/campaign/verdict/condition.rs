@@ -20,11 +20,24 @@ fn answers(index: usize, result: &VariantResult) -> Vec<(u64, &ClaimAnswer)> {
         .collect()
 }
 
+/// The answer if some seed is in doubt: that one might be the one that decides.
+fn in_doubt(label: &str, condition: &Expr, answers: &[(u64, &ClaimAnswer)]) -> Option<Answer> {
+    let doubts = || answers.iter().filter_map(|(seed, answer)| Some((seed, answer.doubt.as_ref()?)));
+    let (seed, why) = doubts().next()?;
+    let (some, all) = (format::count(doubts().count() as u64), format::plural(answers.len() as u64, "seed"));
+    let sentence =
+        format!("`{condition}` is not known{} in {some} of {all}. In seed {seed} {why}.", with(label));
+    Some(Answer::new(ExpectationStatus::Inconclusive, sentence, None))
+}
+
 pub(super) fn happens(label: &str, index: usize, condition: &Expr, result: &VariantResult) -> Answer {
     let answers = answers(index, result);
     let seeds = format::plural(answers.len() as u64, "seed");
     let happened: Vec<u64> =
         answers.iter().filter(|(_, answer)| answer.holds == Some(true)).map(|(seed, _)| *seed).collect();
+    if let Some(answer) = in_doubt(label, condition, &answers).filter(|_| happened.is_empty()) {
+        return answer;
+    }
     let unknown = answers.iter().all(|(_, answer)| answer.holds.is_none());
     let measured = Some(format!("{} of {seeds}", happened.len()));
     let (status, sentence) = match happened.first() {
@@ -48,7 +61,7 @@ pub(super) fn happens(label: &str, index: usize, condition: &Expr, result: &Vari
             ),
         ),
     };
-    Answer { status, sentence, measured, worst: None, seed: None }
+    Answer::new(status, sentence, measured)
 }
 
 pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &VariantResult) -> Answer {
@@ -56,66 +69,80 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     let known: Vec<&(u64, &ClaimAnswer)> =
         answers.iter().filter(|(_, answer)| answer.holds.is_some()).collect();
     let failed = known.iter().filter(|(_, answer)| answer.holds == Some(false)).count() as u64;
+    if let Some(answer) = in_doubt(label, condition, &answers).filter(|_| failed == 0) {
+        return answer;
+    }
     let Some((seed, decisive)) = decisive(condition, &known) else {
         let why = match condition.quantities().as_slice() {
             [(Quantity::Rto(_), _)] => "the fault did not fire, or nobody wrote to its partitions afterwards",
             [(Quantity::Lost | Quantity::LostWindow, _)] => {
                 "no record was acknowledged, or the partitions could not be read at the end"
             }
+            [(Quantity::Unavailable(_), _)] => "nobody wrote to that partition",
             _ => "nothing of the kind happened",
         };
-        return Answer {
-            status: ExpectationStatus::Inconclusive,
-            sentence: format!("`{condition}` is not known{}: {why}.", with(label)),
-            measured: None,
-            worst: None,
-            seed: None,
-        };
+        let sentence = format!("`{condition}` is not known{}: {why}.", with(label));
+        return Answer::new(ExpectationStatus::Inconclusive, sentence, None);
     };
     let status = if failed > 0 { ExpectationStatus::NotMet } else { ExpectationStatus::Met };
     let seeds = format::plural(known.len() as u64, "seed");
     let quantities = condition.quantities();
+    let first = decisive.values.first().copied().flatten();
+    let look_alike =
+        |(value, (_, bound)): (Value, (Comparison, Value))| value != bound && shown(value) == shown(bound);
+    let show =
+        if failed > 0 && first.zip(bound(condition)).is_some_and(look_alike) { in_full } else { shown };
     let named = quantities.iter().zip(&decisive.values).map(|((quantity, window), value)| {
         let window = window.map_or_else(String::new, |window| format!(" {window}"));
-        let value = value.map_or_else(|| "not known".to_owned(), shown);
+        let value = value.map_or_else(|| "not known".to_owned(), show);
         (format!("{quantity}{window}"), value)
     });
     let named: Vec<(String, String)> = named.collect();
     let values: Vec<String> = named.iter().map(|(name, value)| format!("{name} was {value}")).collect();
     let values = values.join(" and ");
+    let others = match (answers.len() - known.len()) as u64 {
+        0 => String::new(),
+        others if failed > 0 => format!(", and not known in {} more", format::count(others)),
+        others => format!("; {} more had nothing to measure", format::count(others)),
+    };
     let sentence = if failed > 0 {
         let of = format!("not met in {} of {seeds}", format::count(failed));
-        format!("{}{} in seed {seed}, expected {}; {of}.", values, with(label), expected(condition))
+        let expected = match bound(condition) {
+            Some((comparison, value)) => format!("{} {}", comparison.symbol(), show(value)),
+            None => format!("`{}`", without_window(condition)),
+        };
+        format!("{values}{} in seed {seed}, expected {expected}; {of}{others}.", with(label))
     } else {
-        format!("{}{} in the worst of {seeds} (seed {seed}).", values, with(label))
+        format!("{values}{} in the worst of {seeds} (seed {seed}){others}.", with(label))
     };
     let single = (named.len() == 1).then(|| named[0].1.clone());
-    let worst = direction(condition)
-        .and_then(|larger_is_worse| Some((decisive.values.first().copied()??, larger_is_worse)));
-    Answer { status, sentence, measured: single.or(Some(values)), worst, seed: Some(seed) }
+    let (worst, cause) = (first.zip(direction(condition)), decisive.cause.clone());
+    Answer { status, sentence, measured: single.or(Some(values)), worst, seed: Some(seed), cause }
 }
 
-/// What stands on the other side of a simple comparison, or the whole condition.
-fn expected(condition: &Expr) -> String {
+fn without_window(condition: &Expr) -> &Expr {
     match condition {
-        Expr::Compare { left: Term::Quantity(_), comparison, right: Term::Constant(value) } => {
-            format!("{} {}", comparison.symbol(), shown(*value))
-        }
-        Expr::Within(inner, _) => expected(inner),
-        _ => format!("`{condition}`"),
+        Expr::Within(inner, _) => without_window(inner),
+        _ => condition,
     }
 }
 
-/// Whether a larger value is worse; `None` if the condition is no comparison of one quantity with a constant.
-fn direction(condition: &Expr) -> Option<bool> {
-    match condition {
-        Expr::Within(inner, _) => direction(inner),
-        Expr::Compare { left: Term::Quantity(_), comparison, right: Term::Constant(_) } => match comparison {
-            Comparison::Less | Comparison::LessOrEqual => Some(true),
-            Comparison::Greater | Comparison::GreaterOrEqual => Some(false),
-            Comparison::Equal | Comparison::NotEqual => None,
-        },
+/// `None` if the condition is no comparison of one quantity with a constant.
+fn bound(condition: &Expr) -> Option<(Comparison, Value)> {
+    match without_window(condition) {
+        Expr::Compare { left: Term::Quantity(_), comparison, right: Term::Constant(value) } => {
+            Some((*comparison, *value))
+        }
         _ => None,
+    }
+}
+
+/// Whether a larger value is worse, if the condition has a bound on one side.
+fn direction(condition: &Expr) -> Option<bool> {
+    match bound(condition)?.0 {
+        Comparison::Less | Comparison::LessOrEqual => Some(true),
+        Comparison::Greater | Comparison::GreaterOrEqual => Some(false),
+        Comparison::Equal | Comparison::NotEqual => None,
     }
 }
 
@@ -134,11 +161,21 @@ fn decisive<'a>(condition: &Expr, known: &[&(u64, &'a ClaimAnswer)]) -> Option<(
     failed.or_else(|| known.first()).map(|found| **found)
 }
 
+/// For two values that would look the same.
+fn in_full(value: Value) -> String {
+    match value {
+        Value::Duration(time) => {
+            format!("{}.{:06}{}ms", time.as_millis(), time.subsec_nanos() % 1_000_000, format::THIN_SPACE)
+        }
+        _ => shown(value),
+    }
+}
+
 fn shown(value: Value) -> String {
     match value {
         Value::Count(count) => format::count(count),
         Value::Share(millionths) => percent(millionths),
         Value::Duration(std::time::Duration::MAX) => "without end".to_owned(),
-        Value::Duration(duration) => format::duration(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)),
+        Value::Duration(duration) => format::time(duration),
     }
 }

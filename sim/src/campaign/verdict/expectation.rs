@@ -6,8 +6,8 @@
 //! - `may break G`: met either way.
 //! - `happens E`: true at the end of one seed at least. False everywhere is not met, not known anywhere is
 //!   inconclusive.
-//! - a condition: true at the end of every seed that can say; the seed with the worst value is named. If no seed can
-//!   say, it is inconclusive.
+//! - a condition: true at the end of every seed that has something to measure; the seed with the worst value is named. If no
+//!   seed has, or one is in doubt, it is inconclusive.
 //!
 //! An expectation is about each of its variants: the worst answer counts. A promise that broke and of which no
 //! expectation speaks is an expectation not met, too: Kafka's promises are expected without saying so.
@@ -34,6 +34,15 @@ pub(super) struct Answer {
     pub(super) worst: Option<(Value, bool)>,
     /// The seed that shows it, if one does.
     pub(super) seed: Option<u64>,
+    /// Where the time went in that seed, if a latency is above its bound.
+    pub(super) cause: Option<String>,
+}
+
+impl Answer {
+    /// One that names no value and no seed.
+    pub(super) fn new(status: ExpectationStatus, sentence: String, measured: Option<String>) -> Answer {
+        Answer { status, sentence, measured, worst: None, seed: None, cause: None }
+    }
 }
 
 /// Judges every expectation of the scenario, in the order of the file, and the promises nobody spoke of.
@@ -102,6 +111,7 @@ fn stated_one(
         status: decisive.status,
         measured: decisive.measured,
         sentence: decisive.sentence,
+        cause: decisive.cause,
     })
 }
 
@@ -146,7 +156,7 @@ fn answer(label: &str, index: usize, expectation: &Expectation, result: &Variant
             let status = ExpectationStatus::Met;
             let sentence =
                 format!("{} broke{} in {}.", guarantee, with(label), tally.in_seeds(tally.violated));
-            Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: None }
+            Answer::new(status, sentence, Some(tally.share()))
         }
         Claim::Happens(condition) => happens(label, index, condition, result),
         Claim::Condition(condition) => conditional(label, index, condition, result),
@@ -234,7 +244,7 @@ fn holds(label: &str, guarantee: Guarantee, result: &VariantResult) -> Answer {
             format!("{guarantee} held{} in {}.", with(label), tally.in_seeds(tested)),
         ),
     };
-    Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: tally.first }
+    Answer { seed: tally.first, ..Answer::new(status, sentence, Some(tally.share())) }
 }
 
 fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResult) -> Answer {
@@ -255,7 +265,7 @@ fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResul
             format!("{guarantee} held{} in {}, expected to break.", with(label), tally.in_seeds(tested))
         }
     };
-    Answer { status, sentence, measured: Some(tally.share()), worst: None, seed: tally.first_held }
+    Answer { seed: tally.first_held, ..Answer::new(status, sentence, Some(tally.share())) }
 }
 
 /// Why a guarantee has no verdict.
@@ -287,6 +297,7 @@ fn unspoken(scenario: &Scenario, result: &VariantResult) -> Vec<Judgement> {
                 status: ExpectationStatus::NotMet,
                 sentence: format!("{guarantee} is promised and broke{} in {share}{first}.", with(label)),
                 measured: Some(share),
+                cause: None,
             })
         })
         .collect()

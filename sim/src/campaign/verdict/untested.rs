@@ -85,14 +85,19 @@ pub fn not_tested(scenario: &Scenario, campaign: &Campaign) -> Vec<NotTested> {
             else {
                 continue;
             };
-            let happened = result.summaries().any(|summary| {
-                summary
-                    .answers
-                    .iter()
-                    .any(|answer| answer.expectation == *index && answer.holds == Some(true))
-            });
-            if !happened {
-                note(format!("happens {condition}"), "it happened in no seed".to_owned(), &plan.label);
+            let answers = || {
+                result
+                    .summaries()
+                    .flat_map(|summary| &summary.answers)
+                    .filter(|answer| answer.expectation == *index)
+            };
+            if !answers().any(|answer| answer.holds == Some(true)) {
+                let doubt = answers().find_map(|answer| answer.doubt.clone());
+                note(
+                    format!("happens {condition}"),
+                    doubt.unwrap_or_else(|| "it happened in no seed".to_owned()),
+                    &plan.label,
+                );
             }
         }
         for summary in result.summaries() {

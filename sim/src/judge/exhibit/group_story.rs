@@ -45,7 +45,7 @@ fn told(group: &Group<'_>, load: Instant, figures: &BTreeMap<String, measure::Gr
     let ended = during_load.filter_map(|one| Some((one.ended?.since(one.began), one)));
     let longest = ended.reduce(|best, next| if next.0 > best.0 { next } else { best });
     if let Some((time, rebalance)) = longest {
-        let time = format::duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX));
+        let time = format::time(time);
         let why = rebalance.why.replace('-', " ");
         let text = format!("Group {name} begins to rebalance ({why}), which takes {time}.");
         told.push((rebalance.began, 76, text));

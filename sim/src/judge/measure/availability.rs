@@ -3,8 +3,10 @@
 //! An outage begins with the first send that was wanted after the last acknowledgement, and ends with the next
 //! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
 //! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
-//! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted. A client does not wait
-//! while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
+//! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted.
+//! If no send follows at all, it ends when the faults were over.
+//!
+//! A client does not wait while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
 //! partition of its topic. One without a key goes elsewhere while a partition has no leader: that partition was wanted all the
 //! same, for as long as it has none. What a client keeps back is no partition's fault: records that linger for others, and those that wait
 //! for their turn while the client gets answers, as they do in a client that is slower than its load.
@@ -52,6 +54,8 @@ struct Observed {
     failed: BTreeMap<Instant, Instant>,
     /// When all that was sent under load had its answer; the end of the run if some never had.
     last_answer: Option<Instant>,
+    /// When the last fault was over; `None` if none struck.
+    healed: Option<Instant>,
 }
 
 impl Observed {
@@ -105,6 +109,13 @@ impl Observed {
                     // Before this one nobody waited for a while.
                     _ => waited.replace(own).into_iter().for_each(|before| found.note(before)),
                 }
+            }
+            let given_up = self.healed.map(|healed| healed.max(unanswered));
+            if let Some((last, over)) = waited.as_mut().zip(given_up)
+                && !is_answer
+                && next.since(over) >= REST_MIN
+            {
+                last.end = last.end.min(over.max(last.start));
             }
             waited.into_iter().filter(|last| last.start < next).for_each(|last| found.note(last));
         }
@@ -214,7 +225,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
 }
 
 /// When the records of transactions were committed, as far as they were.
-fn committed(history: &History) -> BTreeMap<RecordId, Option<Instant>> {
+pub(super) fn committed(history: &History) -> BTreeMap<RecordId, Option<Instant>> {
     let records = history.transactions.iter().flat_map(|one| {
         let at = one.ended.filter(|_| one.end == TransactionEnd::Committed);
         one.records.clone().map(move |sequence| (RecordId { producer: one.producer, sequence }, at))
@@ -339,9 +350,11 @@ pub(super) fn measure(
             observed.wanted.extend(first.map(|(start, _)| Span { start: *start, end: gap.end }));
         }
     }
-    let partitions = partitions.into_iter().map(|(name, found)| (name, found.until_answered(load))).collect();
-    let clients =
-        clients.into_iter().map(|(name, found)| (name.to_owned(), found.until_answered(load))).collect();
+    let healed =
+        run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
+    let of = |found: Observed| Observed { healed, ..found }.until_answered(load);
+    let partitions = partitions.into_iter().map(|(name, found)| (name, of(found))).collect();
+    let clients = clients.into_iter().map(|(name, found)| (name.to_owned(), of(found))).collect();
     (partitions, clients)
 }
 

@@ -3,26 +3,113 @@
 //!
 //! It has all that a reader waits for: the write, the high watermark, the end of a transaction, `fetch.min.bytes`, rebalances, and the
 //! work on earlier records. A record that the table skipped or never got to counts until the end of the run, or whoever stops reading
-//! would be the fastest. Left out are the records of a producer's start, those before the first that the table had, and lost ones.
+//! would be the fastest. Left out are the records of a producer's start, those before the first that the table had unless a fault
+//! struck before it had that, and those that were lost or compacted away.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
-use super::{Latencies, Started};
+use super::unread::is_on_its_way;
+use super::{Latencies, Started, started};
 use crate::checker::group::groups;
 use crate::evidence::history::{History, RecordId, Send};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::plan::ConsumerPlan;
 
-/// The latencies of every table that had something to read.
+/// What a table did not have when the run ended.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Missed {
+    /// How many records.
+    pub records: u64,
+    /// Those of them behind which it had others of their partition: it will never get these.
+    pub skipped: u64,
+    /// Its latencies if they come as late as they may: never, unless they were on their way.
+    pub at_worst: Latencies,
+}
+
+/// The latencies of every table that had something to read, and what those missed that did not have all of it.
 pub(super) fn measure(
     plan: &Plan,
     run: &RunOutcome,
     started: &Started,
     end: Instant,
-) -> BTreeMap<String, Latencies> {
+) -> (BTreeMap<String, Latencies>, BTreeMap<String, Missed>) {
+    let (mut all, mut missed) = (BTreeMap::new(), BTreeMap::new());
+    for (table, firsts) in firsts(plan, run, end) {
+        let (mut latencies, mut lacked) = (Latencies::default(), Vec::new());
+        for (send, first) in firsts.after(started) {
+            if first < end {
+                latencies.record(first.since(send.intended));
+            } else {
+                lacked.push(send);
+            }
+        }
+        if !lacked.is_empty() {
+            let at_worst = at_worst(table, &firsts, &lacked, end, latencies.clone());
+            let skipped = firsts.passed(&lacked, end);
+            missed.insert(table.name.clone(), Missed { records: lacked.len() as u64, skipped, at_worst });
+        }
+        lacked.iter().for_each(|send| latencies.record(end.since(send.intended)));
+        all.extend((latencies.samples() > 0).then(|| (table.name.clone(), latencies)));
+    }
+    (all, missed)
+}
+
+/// Adds the most that each record may take. A table that is not behind gets it with its next fetch, and works off what it has.
+fn at_worst(
+    table: &ConsumerPlan,
+    firsts: &Firsts<'_>,
+    lacked: &[&Send],
+    end: Instant,
+    mut latencies: Latencies,
+) -> Latencies {
+    let written = |send: &Send| send.completed.unwrap_or(end);
+    let is_behind =
+        lacked.iter().filter(|send| !is_on_its_way(table, written(send), end)).count() > firsts.in_hand;
+    let each = table.group.as_ref().map_or(Duration::ZERO, |group| group.work.max());
+    let work = each.saturating_mul(u32::try_from(lacked.len()).unwrap_or(u32::MAX));
+    for send in lacked {
+        let fetched = written(send).after(table.config.fetch_max_wait).max(end);
+        latencies.record(if is_behind {
+            Duration::MAX
+        } else {
+            fetched.since(send.intended).saturating_add(work)
+        });
+    }
+    latencies
+}
+
+/// The records that were acknowledged by partitions which could not be read at the end.
+pub(super) fn in_unread(history: &History) -> impl Iterator<Item = &Send> {
+    let unread: BTreeSet<&TopicPartition> = history.unread.iter().collect();
+    let sends =
+        (!unread.is_empty()).then(|| history.load_sends()).into_iter().flatten().map(|(_, send)| send);
+    sends.filter(move |send| send.acknowledged().is_some_and(|(partition, _)| unread.contains(partition)))
+}
+
+/// Calls `note` with each record that counts for a table, and the moment that counts.
+pub(super) fn each_of(
+    plan: &Plan,
+    run: &RunOutcome,
+    table: &ConsumerPlan,
+    end: Instant,
+    mut note: impl FnMut(&Send, Instant),
+) {
+    if let Some((_, firsts)) = firsts(plan, run, end).find(|(one, _)| one.name == table.name) {
+        firsts.after(&started(plan, run)).for_each(|(send, first)| note(send, first));
+    }
+}
+
+/// When each table had each record; at `end` if it never had.
+fn firsts<'a>(
+    plan: &'a Plan,
+    run: &'a RunOutcome,
+    end: Instant,
+) -> impl Iterator<Item = (&'a ConsumerPlan, Firsts<'a>)> {
     let history = &run.history;
     let alone = plan.consumers.iter().filter(|table| table.group.is_none()).map(|table| {
         let reads = history.readers.iter().filter(|one| one.name == table.name).flat_map(|one| &one.reads);
@@ -30,25 +117,28 @@ pub(super) fn measure(
     });
     let in_groups = groups(plan, history, &run.view).map(|group| {
         let given = group.lives.iter().flat_map(|life| &life.deliveries);
-        (group.table, Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed))))
+        let living = group
+            .lives
+            .iter()
+            .filter(|life| life.ended.is_none())
+            .flat_map(|life| life.deliveries.iter().rev().take_while(|one| one.processed.is_none()));
+        let firsts = Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed)));
+        (group.table, Firsts { in_hand: living.count(), ..firsts })
     });
-    let of_table = |(table, mut firsts): (&ConsumerPlan, Firsts<'_>)| {
-        let began = firsts.all().map(|(send, _)| send.intended).min().unwrap_or(Instant::START);
+    alone.chain(in_groups).map(move |(table, mut firsts)| {
+        let first = firsts.all().map(|(send, had)| (send.intended, had)).min();
+        let is_start = |(_, had): &(Instant, Instant)| {
+            run.faults.iter().filter_map(|fault| fault.began).all(|struck| *had < struck)
+        };
+        let began = first.filter(is_start).map_or(Instant::START, |(due, _)| due);
         meant_for(table, run)
             .filter(|send| began <= send.intended)
             .for_each(|send| firsts.note(send.record, end));
-        let has_started =
-            |send: &Send| started.get(&send.record.producer).is_none_or(|at| *at <= send.intended);
-        let mut latencies = Latencies::default();
-        for (send, first) in firsts.all().filter(|(send, _)| has_started(send)) {
-            latencies.record(first.since(send.intended));
-        }
-        (latencies.samples() > 0).then(|| (table.name.clone(), latencies))
-    };
-    alone.chain(in_groups).filter_map(of_table).collect()
+        (table, firsts)
+    })
 }
 
-/// The acknowledged records that a table was to read: those that are there at the end, and those that retention took.
+/// The acknowledged records that a table was to read: those that are there at the end or may be, and those that retention took.
 fn meant_for<'a>(table: &'a ConsumerPlan, run: &'a RunOutcome) -> impl Iterator<Item = &'a Send> {
     let history = &run.history;
     let kept = history.final_reads.values().flatten().filter_map(|(_, record)| history.send((*record)?));
@@ -59,7 +149,7 @@ fn meant_for<'a>(table: &'a ConsumerPlan, run: &'a RunOutcome) -> impl Iterator<
         run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
     });
     let hidden = if table.config.read_committed { history.uncommitted() } else { BTreeMap::new() };
-    kept.chain(deleted).filter(move |send| {
+    kept.chain(deleted).chain(in_unread(history)).filter(move |send| {
         send.acknowledged().is_some_and(|(partition, _)| table.topics.contains(&partition.topic))
             && !hidden.contains_key(&send.record)
     })
@@ -72,13 +162,15 @@ struct Firsts<'a> {
     times: Vec<Vec<Instant>>,
     /// Stands for none, in half the memory of an `Option`.
     never: Instant,
+    /// How many records its members were still working off when the run ended.
+    in_hand: usize,
 }
 
 impl<'a> Firsts<'a> {
     /// `given` need not be in the order of time: members take over from each other.
     fn of(history: &'a History, given: impl Iterator<Item = (RecordId, Instant)>) -> Firsts<'a> {
         let times = vec![Vec::new(); history.sends.len()];
-        let mut firsts = Firsts { history, times, never: Instant::from_nanos(u64::MAX) };
+        let mut firsts = Firsts { history, times, never: Instant::from_nanos(u64::MAX), in_hand: 0 };
         given.for_each(|(record, at)| firsts.note(record, at));
         firsts
     }
@@ -92,6 +184,26 @@ impl<'a> Firsts<'a> {
         if let Some(first) = usize::try_from(record.sequence).ok().and_then(|place| times.get_mut(place)) {
             *first = at.min(*first);
         }
+    }
+
+    /// How many of these lie before a record that it had.
+    fn passed(&self, lacked: &[&Send], end: Instant) -> u64 {
+        let mut last = BTreeMap::new();
+        for (partition, offset) in
+            self.all().filter(|(_, at)| *at < end).filter_map(|(send, _)| send.acknowledged())
+        {
+            let known = last.entry(partition).or_insert(offset);
+            *known = offset.max(*known);
+        }
+        let places = lacked.iter().filter_map(|send| send.acknowledged());
+        places.filter(|(partition, offset)| last.get(partition).is_some_and(|last| offset < last)).count()
+            as u64
+    }
+
+    /// Without the records of each producer's start.
+    fn after(&self, started: &Started) -> impl Iterator<Item = (&'a Send, Instant)> {
+        self.all()
+            .filter(|(send, _)| started.get(&send.record.producer).is_none_or(|at| *at <= send.intended))
     }
 
     fn all(&self) -> impl Iterator<Item = (&'a Send, Instant)> {

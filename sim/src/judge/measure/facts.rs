@@ -30,12 +30,8 @@ impl RunFacts<'_> {
     }
 
     /// A figure of a latency. Of several consumers the slowest counts, however few its records are.
-    fn latency(
-        &self,
-        metric: Metric,
-        window: Option<&Window>,
-        figure: impl Fn(&Latencies) -> Option<Duration>,
-    ) -> Option<Value> {
+    fn latency(&self, quantity: &Quantity, metric: Metric, window: Option<&Window>) -> Option<Value> {
+        let figure = |all: &Latencies| all.figure(quantity);
         let of_readers = &self.measured.end_to_end;
         let time = match (metric, window) {
             (Metric::Produce, _) => figure(self.of_writes(window)?),
@@ -54,6 +50,13 @@ impl RunFacts<'_> {
             Some(Window::Of(_)) if self.measured.latency.of.is_empty() => Some(&self.measured.latency.all),
             Some(Window::Of(producer)) => self.measured.latency.of.get(producer),
         }
+    }
+
+    /// `None` if nobody wrote to the partition or wanted to.
+    fn unavailable(&self, name: &TopicPartition) -> Option<Duration> {
+        let longest = self.measured.partitions.get(name)?.longest.map(|span| span.length());
+        let mut acked = self.run.history.load_sends().filter_map(|(_, send)| send.acknowledged());
+        longest.or_else(|| acked.any(|(partition, _)| partition == name).then_some(Duration::ZERO))
     }
 
     /// The largest value a quantity had. Most only grow; an ISR is looked up in the happenings.
@@ -78,6 +81,11 @@ impl RunFacts<'_> {
             _ => self.value(quantity, None),
         }
     }
+}
+
+/// Whether a quantity with this window is about the clients of a table.
+pub(super) fn is_about(window: Option<&Window>, table: &str) -> bool {
+    !matches!(window, Some(Window::Of(name)) if name != table)
 }
 
 /// The most members a group had at a time.
@@ -122,16 +130,12 @@ impl Facts for RunFacts<'_> {
             Quantity::RebalanceDuration(table) => self.group(table)?.longest_rebalance.map(Value::Duration),
             Quantity::Repeated(table) => Some(Value::Count(self.group(table)?.repeated)),
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
-            Quantity::Unavailable(name) => {
-                let availability = self.measured.partitions.get(name)?;
-                Some(Value::Duration(availability.longest.map_or(Duration::ZERO, |span| span.length())))
-            }
+            Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
             Quantity::Lost => self.measured.lost.map(Value::Count),
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),
-            Quantity::Percentile(hundredths, metric) => {
-                self.latency(*metric, window, |all| all.percentile(*hundredths))
+            Quantity::Percentile(_, metric) | Quantity::Max(MaxOf::Metric(metric)) => {
+                self.latency(quantity, *metric, window)
             }
-            Quantity::Max(MaxOf::Metric(metric)) => self.latency(*metric, window, Latencies::max),
             Quantity::Max(MaxOf::Quantity(quantity)) => self.largest(quantity),
             Quantity::Violations(guarantee) => {
                 let finding = self.run.finding(*guarantee).filter(|finding| finding.checked > 0)?;

@@ -8,7 +8,8 @@
 //!
 //! One client may also wait for longer than the cluster and the other clients, as when its request went to a broker that lost its
 //! power. What it sends before it has the answers to all that it sent during the fault was held up, too. So it goes on while
-//! its answers take more than twice as long as they used to, and ever less: it is working off its backlog.
+//! its answers take more than twice as long as they used to, and ever less: it is working off its backlog. What takes much longer than
+//! anything that was sent during the fault waits for something else, such as a quota.
 
 use std::time::Duration;
 
@@ -52,6 +53,8 @@ struct Near {
     answered: Instant,
     /// How long the last send took that was waited for so.
     took: Duration,
+    /// The longest that a send took while the fault was felt.
+    longest: Duration,
 }
 
 impl<'a> Turns<'a> {
@@ -99,13 +102,19 @@ impl<'a> Turns<'a> {
                 hit: false,
                 answered: Instant::START,
                 took: Duration::ZERO,
+                longest: Duration::ZERO,
             });
         }
-        for Near { number, hit, answered, took } in &mut self.near {
+        for Near { number, hit, answered, took, longest } in &mut self.near {
             let felt = &self.faults[*number];
             let kept_up = on_time.is_some_and(|at| at.after(LATELY) >= felt.start);
             let is_felt = own.overlaps(felt);
-            let is_queued = kept_up && (felt.start..*answered).contains(&send.intended);
+            if is_felt {
+                *longest = own.length().max(*longest);
+            }
+            let is_queued = kept_up
+                && (felt.start..*answered).contains(&send.intended)
+                && own.length() <= *longest + *longest / 4;
             let catches_up = is_queued && is_slow && own.length() < *took;
             if let Some(at) = send.completed.filter(|at| (is_felt || catches_up) && *answered <= *at) {
                 (*answered, *took) = (at, own.length());
@@ -184,6 +193,8 @@ mod tests {
             (22_000, 22_000, 25_000),
         ];
         assert_eq!(hit(&sends), [false, true, true, false]);
+        let over_its_quota = [sends[0], (19_000, 19_000, 25_000), (21_000, 21_000, 35_000)];
+        assert_eq!(hit(&over_its_quota), [false, true, false]);
     }
 
     #[test]

@@ -5,6 +5,8 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
+use crate::scenario::expr::Quantity;
+
 /// Significant digits of every value but the largest, which is exact.
 const SIGNIFICANT_DIGITS: u8 = 3;
 
@@ -55,7 +57,22 @@ impl Latencies {
         (self.samples() > 0).then(|| Duration::from_nanos(self.nanos_at(hundredths)))
     }
 
-    /// The same in nanoseconds; 0 without values.
+    /// What a quantity asks for: its percentile, or else the largest value.
+    pub(super) fn figure(&self, quantity: &Quantity) -> Option<Duration> {
+        match quantity {
+            Quantity::Percentile(hundredths, _) => self.percentile(*hundredths),
+            _ => self.max(),
+        }
+    }
+
+    /// How many values are as large as this one, as far as the histogram tells them apart.
+    pub(super) fn at_least(&self, latency: Duration) -> u64 {
+        let nanos = u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX);
+        let steps = self.histogram.iter_recorded().filter(|step| step.value_iterated_to() >= nanos);
+        steps.map(|step| step.count_at_value()).sum()
+    }
+
+    /// A percentile in nanoseconds; 0 without values.
     #[must_use]
     pub fn nanos_at(&self, hundredths: u16) -> u64 {
         if self.samples() == 0 {

@@ -15,6 +15,8 @@
 mod availability;
 mod blame;
 mod counts;
+mod delay;
+mod doubt;
 mod down;
 mod end_to_end;
 mod facts;
@@ -42,6 +44,9 @@ use tribunal_engine::time::Instant;
 
 pub use availability::Availability;
 pub use counts::Counts;
+pub use delay::cause;
+pub use doubt::decide;
+pub use end_to_end::Missed;
 pub use facts::RunFacts;
 #[expect(deprecated, reason = "programs made for a release may call it")]
 pub use group::lag;
@@ -149,6 +154,8 @@ pub struct Measured {
     pub latency: ProduceLatency,
     /// From the moment a record was due until a consumer had it, by the name of the consumer's table.
     pub end_to_end: BTreeMap<String, Latencies>,
+    /// What consumers did not have when the run ended, by the same name. For those records `end_to_end` has only a lower limit.
+    pub missed: BTreeMap<String, Missed>,
     /// When partitions could not be written, by partition.
     pub partitions: BTreeMap<TopicPartition, Availability>,
     /// What decided how long the longest of these times was, if anything explains it: a setting, or machines that were down.
@@ -260,12 +267,14 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions));
     let recoveries = blame::with_late_outages(plan, run, at_once, &partitions, usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
+    let (end_to_end, missed) = end_to_end::measure(plan, run, &started, end);
     let mut measured = Measured {
         load,
         end,
         counts: counts::measure(plan, run, &pauses, &started),
         latency: latency_of(plan, run, end, (&recoveries, &partitions), &started),
-        end_to_end: end_to_end::measure(plan, run, &started, end),
+        end_to_end,
+        missed,
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),

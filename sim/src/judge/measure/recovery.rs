@@ -3,7 +3,8 @@
 //! The recovery time (RTO) of a fault: from its start until, on every partition it hit, a send that was *wanted after
 //! the fault began* is acknowledged. Only partitions where one had to wait count: producers without keys write to
 //! one partition for a while, so another can be back long before anybody finds out. For the same reason a send that is
-//! first wanted when its partition has a new leader counts only with its own wait, unless it waited for a change of the ISR, too.
+//! first wanted when its partition has a new leader, or that a fault only slows, counts only with its own wait, unless it waited for a
+//! change of the ISR, too.
 //! The longest of these times is the RTO. If none had to wait, it is what the
 //! first of these sends took. An outage that begins later may count instead ([`super::blame`]).
 //!
@@ -231,9 +232,17 @@ fn of_fault(
         }
     }
     let new_leader = changed.values().max().copied();
+    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+    let only_slows = action.is_some_and(Action::only_slows);
     let held_up =
         back().filter(|(_, acked, wanted)| acked.since(*wanted) > usual).map(|(name, acked, wanted)| {
-            let is_late = changed.get(name).is_some_and(|elected| *elected < wanted)
+            // Earlier sends may have been given up.
+            let earlier = Span { start: began, end: wanted };
+            let mut own = outages.get(name).into_iter().flat_map(|found| &found.outages);
+            let was_out =
+                own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
+            let is_late = (only_slows && !was_out
+                || changed.get(name).is_some_and(|elected| *elected < wanted))
                 && !has_changed(run, name, Span { start: wanted, end: acked });
             (acked, if is_late { wanted } else { began })
         });
@@ -245,8 +254,6 @@ fn of_fault(
     let of_clients = of_clients(fault);
     let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
     let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
-    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
-    let only_slows = action.is_some_and(Action::only_slows);
     FaultRecovery {
         fault: fault.name.clone(),
         firing: fault.firing,

@@ -14,9 +14,14 @@ pub(super) fn measure(plan: &Plan, history: &History, end: Instant) -> BTreeMap<
     let behind = plan.consumers.iter().filter_map(|table| {
         let reader = history.readers.iter().rfind(|reader| reader.name == table.name)?;
         let (records, oldest) = ahead(table, reader, history)?;
-        (end.since(oldest) > table.config.fetch_max_wait + ON_ITS_WAY).then(|| (table.name.clone(), records))
+        (!is_on_its_way(table, oldest, end)).then(|| (table.name.clone(), records))
     });
     behind.collect()
+}
+
+/// Whether a consumer that is not behind may still lack a record at the end that was acknowledged then.
+pub(super) fn is_on_its_way(table: &ConsumerPlan, acknowledged: Instant, end: Instant) -> bool {
+    end.since(acknowledged) <= table.config.fetch_max_wait + ON_ITS_WAY
 }
 
 /// How many records of the load come after the last that a reader got, and when the first of them was acknowledged.

@@ -17,30 +17,31 @@ impl Expr {
     /// Whether the expression holds; `None` when the facts do not decide it.
     #[must_use]
     pub fn evaluate(&self, facts: &dyn Facts) -> Option<bool> {
-        self.evaluate_in(facts, None)
+        self.combine(None, &mut |(left, comparison, right), window| {
+            Some(comparison.holds(left.value(facts, window)?, right.value(facts, window)?))
+        })
     }
 
-    fn evaluate_in(&self, facts: &dyn Facts, window: Option<&Window>) -> Option<bool> {
+    /// The same, where `compare` answers each comparison.
+    pub(crate) fn combine(
+        &self,
+        window: Option<&Window>,
+        compare: &mut impl FnMut((&Term, Comparison, &Term), Option<&Window>) -> Option<bool>,
+    ) -> Option<bool> {
         match self {
-            Expr::And(left, right) => {
-                match (left.evaluate_in(facts, window), right.evaluate_in(facts, window)) {
-                    (Some(false), _) | (_, Some(false)) => Some(false),
-                    (Some(true), Some(true)) => Some(true),
-                    _ => None,
-                }
-            }
-            Expr::Or(left, right) => {
-                match (left.evaluate_in(facts, window), right.evaluate_in(facts, window)) {
-                    (Some(true), _) | (_, Some(true)) => Some(true),
-                    (Some(false), Some(false)) => Some(false),
-                    _ => None,
-                }
-            }
-            Expr::Not(inner) => inner.evaluate_in(facts, window).map(|holds| !holds),
-            Expr::Within(inner, window) => inner.evaluate_in(facts, Some(window)),
-            Expr::Compare { left, comparison, right } => {
-                Some(comparison.holds(left.value(facts, window)?, right.value(facts, window)?))
-            }
+            Expr::And(left, right) => match (left.combine(window, compare), right.combine(window, compare)) {
+                (Some(false), _) | (_, Some(false)) => Some(false),
+                (Some(true), Some(true)) => Some(true),
+                _ => None,
+            },
+            Expr::Or(left, right) => match (left.combine(window, compare), right.combine(window, compare)) {
+                (Some(true), _) | (_, Some(true)) => Some(true),
+                (Some(false), Some(false)) => Some(false),
+                _ => None,
+            },
+            Expr::Not(inner) => inner.combine(window, compare).map(|holds| !holds),
+            Expr::Within(inner, window) => inner.combine(Some(window), compare),
+            Expr::Compare { left, comparison, right } => compare((left, *comparison, right), window),
         }
     }
 }

@@ -7,7 +7,7 @@ use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::expect::Expectation;
 use super::super::expr::{MaxOf, Metric, Quantity, Window};
 use super::super::lexer::Tokens;
-use super::super::plan::{ClusterPlan, ConsumerPlan, Plan, TopicPlan};
+use super::super::plan::{ClusterPlan, ConsumerPlan, Plan, Strike, TopicPlan};
 use super::super::read::Section;
 use super::super::target::Target;
 use super::super::tree::Node;
@@ -232,6 +232,28 @@ pub(super) fn place(node: &Node, written: &str) -> std::ops::Range<usize> {
     }
 }
 
+fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
+    let only_reads = |target: &Target| {
+        let is = |table: &ConsumerPlan| matches!(target, Target::Consumer(name) if *name == table.name);
+        plan.consumers.iter().any(|table| is(table) && table.output.is_none())
+    };
+    let only_hits_readers = |strike: &Strike| {
+        let mut targets = strike.targets.0.iter().map(|target| match target {
+            Target::Any(of) => of,
+            target => target,
+        });
+        !strike.targets.0.is_empty() && targets.all(only_reads)
+    };
+    if plan.faults.iter().any(|one| one.name == fault && one.strikes.iter().all(only_hits_readers)) {
+        let message = format!("`{fault}` only hits consumers, and `rto` measures writes");
+        let problem = TextProblem::new(codes::RTO_OF_READERS, place(node, &format!("rto({fault})")), message);
+        sink.text(
+            node,
+            problem.label("met however long nobody reads").help("bound `max(end-to-end)` instead"),
+        );
+    }
+}
+
 /// Notes partitions and faults that expectations mention and that no variant they are about has.
 pub(super) fn expectations(
     sink: &mut Sink<'_>,
@@ -253,6 +275,7 @@ pub(super) fn expectations(
                 };
                 if let Quantity::Rto(fault) = inner {
                     names.check_name(sink, node, "fault", fault, &faults);
+                    rto_of_readers(sink, node, plan, fault);
                 }
                 match window {
                     Some(Window::During(fault)) => names.check_name(sink, node, "fault", fault, &faults),

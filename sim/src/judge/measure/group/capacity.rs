@@ -18,7 +18,6 @@ use crate::evidence::history::{ProducerInfo, Send};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::distribution::Distribution;
-use crate::scenario::plan::Commit;
 
 /// How long a member that keeps up may work on the records of one poll.
 const POLL_MAX: Duration = Duration::from_secs(5);
@@ -143,7 +142,7 @@ fn mean(work: Distribution) -> Duration {
     (0..STEPS).map(|step| work.at((f64::from(step) + 0.5) / f64::from(STEPS)) / STEPS).sum()
 }
 
-/// By how many records the group fell behind, with its lag as it commits.
+/// By how many records the group fell behind. `lag` is by its commits, or by its work if those do not wait for it.
 pub(super) fn fell_behind(
     group: &Group<'_>,
     plan: &Plan,
@@ -158,9 +157,7 @@ pub(super) fn fell_behind(
     if end.since(calm) < end.since(start) / 2 {
         return None;
     }
-    // Commits that do not wait for the work say nothing of it.
-    let runs_ahead = group.table.group.as_ref().is_some_and(|planned| planned.commit == Commit::AutoAsync);
-    let uncommitted = if runs_ahead { Lag::of_work(group).at(end) } else { lag.at(end) };
+    let uncommitted = lag.at(end);
     // Markers of transactions are no work: commits pass them.
     if uncommitted == 0 {
         return Some(0);

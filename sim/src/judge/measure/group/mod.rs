@@ -251,17 +251,12 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     figures.max_lag = lag.max(end);
     let at_end = |lag: &Lag| lag.steps.last().map(|step| step.records);
     figures.lag_at_end = at_end(&lag);
-    let mut unread = figures.lag_at_end;
-    if group
-        .table
-        .group
-        .as_ref()
-        .is_some_and(|group| matches!(group.commit, Commit::Auto | Commit::AutoAsync))
-    {
-        // What is processed has been read, though its commit is not due yet.
-        unread = unread.min(at_end(&Lag::of_work(group)));
-    }
+    let commit = group.table.group.as_ref().map(|group| group.commit);
+    // What is processed has been read, though its commit is not due yet.
+    let by_work = matches!(commit, Some(Commit::Auto | Commit::AutoAsync)).then(|| Lag::of_work(group));
+    let unread = figures.lag_at_end.min(at_end(by_work.as_ref().unwrap_or(&lag)));
     figures.unread_at_end = unread;
+    let lag = by_work.filter(|_| commit == Some(Commit::AutoAsync)).unwrap_or(lag);
     let overload = capacity::overload(group, run);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
     let still_waits =

@@ -1,0 +1,174 @@
+//! Where a run cannot vouch for a figure: it is missing because everything failed, or it is only a lower limit.
+//!
+//! A figure that is missing because nothing of the kind happened is no doubt: the other seeds decide. But a seed in which every write
+//! failed must not leave the decision to those in which none did.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::message::Acks;
+use tribunal_reports::format;
+
+use super::end_to_end::in_unread;
+use super::facts::is_about;
+use super::{RunFacts, Span, active};
+use crate::evidence::history::{ProducerInfo, Send};
+use crate::scenario::Plan;
+use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
+use crate::scenario::plan::ConsumerPlan;
+
+/// Whether a condition holds; `None` if nothing of the kind happened.
+///
+/// # Errors
+/// Why the run cannot tell, if the answer depends on a figure that is in doubt.
+pub fn decide(plan: &Plan, facts: RunFacts<'_>, condition: &Expr) -> Result<Option<bool>, String> {
+    let (doubts, mut why) = (Doubts { plan, facts }, None);
+    let holds = condition.combine(None, &mut |(left, comparison, right), window| {
+        let [(left, of_left), (right, of_right)] = [left, right].map(|term| doubts.range(term, window));
+        let holds = left.zip(right).and_then(|(left, right)| for_all(&left, comparison, &right));
+        if holds.is_none() {
+            why = why.take().or(of_left).or(of_right);
+        }
+        holds
+    });
+    why.filter(|_| holds.is_none()).map_or(Ok(holds), Err)
+}
+
+/// The answer, if it is the same for all values of both ranges.
+fn for_all(
+    left: &RangeInclusive<Value>,
+    comparison: Comparison,
+    right: &RangeInclusive<Value>,
+) -> Option<bool> {
+    let extremes = [(left.start(), right.end()), (left.end(), right.start())];
+    let [one, other] = extremes.map(|(left, right)| comparison.holds(*left, *right));
+    let is_equality = matches!(comparison, Comparison::Equal | Comparison::NotEqual);
+    let may_be_equal_between = left.start() < right.end() && right.start() < left.end();
+    (one == other && !(is_equality && may_be_equal_between)).then_some(one)
+}
+
+struct Doubt {
+    /// The most that the figure may be.
+    at_most: Value,
+    why: String,
+}
+
+const WITHOUT_END: Value = Value::Duration(Duration::MAX);
+const ANY_NUMBER: Value = Value::Count(u64::MAX);
+
+struct Doubts<'a> {
+    plan: &'a Plan,
+    facts: RunFacts<'a>,
+}
+
+impl Doubts<'_> {
+    /// The values that a term may have, and why it is in doubt, if it is.
+    fn range(&self, term: &Term, window: Option<&Window>) -> (Option<RangeInclusive<Value>>, Option<String>) {
+        let doubt = match term {
+            Term::Quantity(quantity) => self.doubt(quantity, window),
+            Term::Constant(_) => None,
+        };
+        // Another consumer may be slower for certain.
+        let at_most = |least: Value| doubt.as_ref().map(|doubt| doubt.at_most).filter(|most| *most > least);
+        let range = term.value(&self.facts, window).map(|least| least..=at_most(least).unwrap_or(least));
+        (range, doubt.map(|doubt| doubt.why))
+    }
+
+    fn doubt(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Doubt> {
+        match (quantity.metric(), quantity) {
+            (Some(Metric::Produce), _) => self.of_writes(quantity, window),
+            (Some(Metric::EndToEnd), _) => {
+                let tables = self.plan.consumers.iter().filter(|table| is_about(window, &table.name));
+                let doubts = tables.filter_map(|table| self.of_reads(table, quantity));
+                doubts.reduce(|worst, next| if next.at_most > worst.at_most { next } else { worst })
+            }
+            (_, Quantity::Max(MaxOf::Quantity(inner))) => self.doubt(inner, None),
+            (_, Quantity::Lag(table)) => self.of_lag(table),
+            (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
+            (_, Quantity::Lost) => self.of_loss(ANY_NUMBER),
+            (_, Quantity::LostWindow) => self.of_loss(WITHOUT_END),
+            _ => None,
+        }
+    }
+
+    fn of_writes(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Doubt> {
+        let RunFacts { run, measured } = self.facts;
+        if self.facts.value(quantity, window).is_some() {
+            return None;
+        }
+        let is_hit = |send: &Send, name: Option<&String>| {
+            let own = Span { start: send.intended, end: send.completed.unwrap_or(measured.end) };
+            let faults = run.faults.iter().filter(|fault| name.is_none_or(|name| fault.name == *name));
+            faults.filter_map(|fault| active(fault, measured.end)).any(|fault| fault.overlaps(&own))
+        };
+        let counts = |(by, send): &(&ProducerInfo, &Send)| match window {
+            Some(Window::Of(producer)) => by.table.as_ref() == Some(producer),
+            Some(Window::During(fault)) => is_hit(send, Some(fault)),
+            Some(Window::OutsideFaults) => !is_hit(send, None),
+            Some(Window::ByEnd) | None => true,
+        };
+        let failed =
+            run.history.load_sends().filter(|(_, send)| send.acknowledged().is_none()).filter(counts).count();
+        (failed > 0).then(|| Doubt {
+            at_most: WITHOUT_END,
+            why: format!(
+                "no such write was acknowledged, and {} failed",
+                format::plural(failed as u64, "send")
+            ),
+        })
+    }
+
+    fn of_reads(&self, table: &ConsumerPlan, quantity: &Quantity) -> Option<Doubt> {
+        let (RunFacts { run, measured }, name) = (self.facts, &table.name);
+        if let Some(missed) = measured.missed.get(name) {
+            let lacked =
+                format!("{name} lacked {} when the run ended", format::plural(missed.records, "record"));
+            let why = match (missed.skipped, &table.group) {
+                (1.., _) => format!(
+                    "{name} skipped {}, and those have no latency",
+                    format::plural(missed.skipped, "record")
+                ),
+                (0, Some(_)) => format!("{lacked}; if it was still at work, make `settle` longer"),
+                (0, None) => format!(
+                    "{lacked}; a run waits only for groups, so give it `members` or make `duration` longer"
+                ),
+            };
+            return Some(Doubt { at_most: Value::Duration(missed.at_worst.figure(quantity)?), why });
+        }
+        let is_its =
+            |name: &str| self.plan.writers().any(|one| one.name == name && table.topics.contains(one.topic));
+        let was_sent = || run.history.load_sends().any(|(by, _)| by.table.as_deref().is_some_and(is_its));
+        (!measured.end_to_end.contains_key(name) && was_sent()).then(|| Doubt {
+            at_most: WITHOUT_END,
+            why: format!("records were sent for {name}, and it got none that counts"),
+        })
+    }
+
+    /// With `auto.offset.reset=latest` a group has no position to count from before it has read.
+    fn of_lag(&self, table: &str) -> Option<Doubt> {
+        let measured = self.facts.measured;
+        let missed = measured.missed.get(table)?;
+        (measured.groups.get(table)?.processed == 0).then(|| Doubt {
+            at_most: ANY_NUMBER,
+            why: format!("{table} processed none of {}", format::plural(missed.records, "record")),
+        })
+    }
+
+    fn of_outage(&self, partition: &TopicPartition) -> Option<Doubt> {
+        let measured = self.facts.measured;
+        let mut writers = self.plan.writers().filter(|one| *one.topic == partition.topic).peekable();
+        let nobody_waits = writers.peek().is_some() && writers.all(|one| one.config.acks == Acks::None);
+        (nobody_waits && !measured.recoveries.is_empty() && measured.lost != Some(0)).then(|| Doubt {
+            at_most: WITHOUT_END,
+            why: "with acks=0 no producer waits for an answer, so an outage shows only in what is lost"
+                .to_owned(),
+        })
+    }
+
+    fn of_loss(&self, at_most: Value) -> Option<Doubt> {
+        let history = &self.facts.run.history;
+        let (partition, _) = in_unread(history).find_map(Send::acknowledged)?;
+        Some(Doubt { at_most, why: format!("{partition} could not be read at the end") })
+    }
+}
