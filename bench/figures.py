@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures everything in docs/figures.md and writes that file anew. That takes 75 minutes, in which the machine should do nothing else.
+"""Measures everything in docs/figures.md and writes that file anew. That takes 80 minutes, in which the machine should do nothing else.
 With the names of parts it measures only those, and the others stay as they are.
 
 Needs what bench/served/run.py and bench/tuned.sh need, and pip, with which it installs noida-db into target/."""
