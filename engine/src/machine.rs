@@ -249,6 +249,17 @@ impl Effects {
     }
 }
 
+/// Work for a request that needs nothing of the machine `M` while it runs; see [`Machine::preparation`].
+pub struct Preparation<M> {
+    /// Roughly how long it keeps a processor busy.
+    pub takes: Duration,
+    /// The work.
+    pub work: Box<dyn FnOnce() -> Prepared<M> + Send>,
+}
+
+/// Gives the result of a [`Preparation`] to the machine, just before the step of its request.
+pub type Prepared<M> = Box<dyn FnOnce(&mut M) + Send>;
+
 /// A state machine the shell can run: a broker or a controller.
 pub trait Machine {
     /// Takes one input; pushes what is to be done.
@@ -288,6 +299,20 @@ pub trait Machine {
     /// and the shell sends the answers in that order. Any other request is served alone, and so is a large one. Asked before the first step.
     fn may_overlap(&self) -> fn(&Request) -> bool {
         |_| false
+    }
+
+    /// The part of a request's step that takes long and can be done ahead. A shell that has other threads runs it there, and gives the
+    /// machine other inputs meanwhile. Any shell may leave it out: then the step does the work. Asked when the request arrives.
+    fn preparation(
+        &self,
+        _now: Now,
+        _context: &RequestContext,
+        _request: &Request,
+    ) -> Option<Preparation<Self>>
+    where
+        Self: Sized,
+    {
+        None
     }
 
     /// Checks every invariant; panics on a bug of ours.

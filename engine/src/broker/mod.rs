@@ -65,7 +65,9 @@ use crate::event::Event;
 use crate::group;
 use crate::id::{Endpoint, IncarnationId, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::log::{LogCompletion, LogIo, PartitionLog, RecoveryPoints, Turn, stray_directory};
-use crate::machine::{CallError, CallToken, Effect, Effects, Input, Lane, Machine, RequestContext, Wakeup};
+use crate::machine::{
+    CallError, CallToken, Effect, Effects, Input, Lane, Machine, Preparation, RequestContext, Wakeup,
+};
 use crate::message::{Request, Response, TopicIds, first_by_id};
 use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
 use crate::offset::Offset;
@@ -180,6 +182,8 @@ pub struct Broker {
     maintenance: maintenance::Maintenance,
     cleaner: cleaner::Cleaner,
     produces: produce::ParkedProduces,
+    /// For the request of the next step.
+    checked_ahead: produce::CheckedAhead,
     deletions: delete_records::ParkedDeletions,
     producer_ids: producer_ids::ProducerIds,
     fetches: fetch::Fetches,
@@ -228,6 +232,7 @@ impl Broker {
             maintenance: maintenance::Maintenance::default(),
             cleaner: cleaner::Cleaner::default(),
             produces: produce::ParkedProduces::default(),
+            checked_ahead: produce::CheckedAhead::default(),
             deletions: delete_records::ParkedDeletions::default(),
             producer_ids: producer_ids::ProducerIds::default(),
             fetches,
@@ -804,6 +809,16 @@ impl Machine for Broker {
             Flushes::Each => |_| false,
             Flushes::Shared => produce::may_overlap,
         }
+    }
+
+    fn preparation(
+        &self,
+        now: Now,
+        context: &RequestContext,
+        request: &Request,
+    ) -> Option<Preparation<Broker>> {
+        let Request::Produce(request) = request else { return None };
+        self.checks_ahead(request, context.api_version, now.wall)
     }
 
     fn invariants(&self) {

@@ -68,6 +68,10 @@ impl<T> Mailbox<T> {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.borrow().queue.is_empty()
+    }
+
     /// The next item, if one is there.
     pub(super) fn take(&self) -> Option<T> {
         self.0.borrow_mut().queue.pop_front()

@@ -17,6 +17,7 @@ mod mailbox;
 mod node;
 mod peer;
 pub mod platform;
+mod preparing;
 #[cfg(feature = "serve")]
 pub mod real;
 mod shutdown;

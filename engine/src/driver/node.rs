@@ -14,6 +14,7 @@ use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
 use super::peer::{Outgoing, Peer, converse};
 use super::platform::{Clock, Network, Platform, Spawner};
+use super::preparing::Preparing;
 use super::shutdown::ShutdownSignal;
 use crate::event::Event;
 use crate::id::{ConnectionId, Endpoint, NodeId};
@@ -79,6 +80,8 @@ pub trait Observer<M> {
 pub(super) enum Mail {
     /// An input for the machine that arrived in `bytes` bytes; 0 for what did not come over the network.
     Input { input: Input, bytes: usize },
+    /// The oldest request of a connection that waits for its preparation may be ready.
+    Prepared { connection: ConnectionId },
     /// A connection is over; `closed` if we ended it.
     ConnectionClosed { connection: ConnectionId, closed: Option<Closed> },
 }
@@ -97,6 +100,7 @@ pub struct Node<P: Platform, M: Machine> {
     gate: Rc<Gate>,
     /// Those that the machine has closed, until their task has ended. Further requests of theirs may be in the inbox.
     closing: SortedSet<ConnectionId>,
+    preparing: Preparing<M>,
     /// By process, lane, and whether the calls carry ends of transactions.
     peers: SortedMap<(NodeId, Lane, bool), Peer>,
     directories: Directories<P::Disk, P::Spawner>,
@@ -125,6 +129,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             limits: ConnectionLimits::none(),
             listener,
             observer,
+            preparing: Preparing::new(inbox.clone()),
             inbox,
             connections: Rc::default(),
             gate: Rc::default(),
@@ -214,7 +219,9 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 self.step_in_background(input, rest);
             }
             Some(Mail::Input { ref input, .. }) if self.comes_too_late(input) => {}
+            Some(Mail::Input { input, .. }) if P::Spawner::HAS_THREADS => self.step_or_prepare(input),
             Some(Mail::Input { input, .. }) => self.step(input),
+            Some(Mail::Prepared { connection }) => self.step_prepared(connection),
             Some(Mail::ConnectionClosed { connection, closed }) => self.forget(connection, closed),
             None => {
                 assert!(
@@ -225,6 +232,44 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 self.step(Input::Tick);
             }
         }
+    }
+
+    fn step_or_prepare(&mut self, input: Input) {
+        let now = self.platform.clock().now();
+        match &input {
+            Input::Request { context, request } => {
+                let may_begin = !self.preparing.is_stopping();
+                let preparation =
+                    may_begin.then(|| self.machine.preparation(now, context, request)).flatten();
+                if self.preparing.takes(context.connection, preparation.as_ref()) {
+                    return self.preparing.add(
+                        self.platform.spawner(),
+                        context.connection,
+                        input,
+                        preparation,
+                    );
+                }
+                self.step_at(now, input);
+            }
+            Input::Shutdown { .. } => {
+                if let Some(stop) = self.preparing.hold_stop(input) {
+                    self.step_at(now, stop);
+                }
+            }
+            _ => self.step_at(now, input),
+        }
+    }
+
+    #[inline(never)]
+    fn step_prepared(&mut self, connection: ConnectionId) {
+        let Some((request, prepared)) = self.preparing.take(connection) else { return };
+        if self.comes_too_late(&request) {
+            return;
+        }
+        if let Some(give) = prepared {
+            give(&mut self.machine);
+        }
+        self.step(request);
     }
 
     #[cold]
@@ -238,7 +283,10 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     }
 
     fn step(&mut self, input: Input) {
-        let now = self.platform.clock().now();
+        self.step_at(self.platform.clock().now(), input);
+    }
+
+    fn step_at(&mut self, now: Now, input: Input) {
         let mut effects = std::mem::take(&mut self.effects);
         self.machine.step(now, input, &mut effects);
         if cfg!(debug_assertions) {
@@ -294,6 +342,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     fn forget(&mut self, connection: ConnectionId, closed: Option<Closed>) {
         self.connections.remove(connection);
         self.closing.remove(&connection);
+        self.preparing.forget(connection);
         if let Some(Closed { client_id, reason }) = closed {
             let event = Event::ConnectionClosed { client_id, reason };
             self.observer.note(self.platform.clock().now(), &event);

@@ -176,8 +176,19 @@ pub trait Clock: Clone + 'static {
 
 /// Tasks.
 pub trait Spawner: Clone + 'static {
+    /// Whether [`Spawner::compute`] lets the tasks go on meanwhile. Not so in a simulation: there the work itself takes no time.
+    const HAS_THREADS: bool = false;
+
     /// Runs `task` beside the others. `name` is for traces.
     fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + 'static);
+
+    /// What `work` gives, which keeps a processor busy for long.
+    fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = T> {
+        async { work() }
+    }
 
     /// Asked by a task that goes on and on: ends at once, or after the others had their turn. In a simulation the work itself
     /// takes no time, and nobody has to wait for it.

@@ -40,7 +40,7 @@ const CRC_START: usize = 21;
 const RECORD_BYTES_MIN: usize = 7;
 
 const MAGIC: i8 = 2;
-const CODEC_MASK: i16 = 0b111;
+pub(super) const CODEC_MASK: i16 = 0b111;
 const LOG_APPEND_TIME: i16 = 1 << 3;
 pub(super) const TRANSACTIONAL: i16 = 1 << 4;
 pub(super) const CONTROL: i16 = 1 << 5;

@@ -2,7 +2,8 @@
 
 use bytes::Buf as _;
 
-use super::batch::{OFFSET_MAX, RecordBatch, TRANSACTIONAL, batch_size};
+use super::batch::{CODEC_MASK, OFFSET_MAX, RecordBatch, TRANSACTIONAL, batch_size};
+use super::compression::Compression;
 use super::error::BatchError;
 use crate::epoch::LeaderEpoch;
 use crate::id::ProducerId;
@@ -108,6 +109,13 @@ impl From<&RecordBatch> for BatchWriter {
             sequence: batch.base_sequence(),
             is_transactional: batch.is_transactional(),
         }
+    }
+}
+
+impl Compression {
+    /// The codec that the batch which `bytes` begins with claims to have; none if there are too few of them, or no such codec.
+    pub(crate) fn of_batch(bytes: &[u8]) -> Option<Compression> {
+        Compression::from_code(bytes.get(ATTRIBUTES_AT..)?.try_get_i16().ok()? & CODEC_MASK)
     }
 }
 

@@ -155,6 +155,22 @@ class Client:
         consumer.close()
         return found
 
+    def compressed_anew(self, topic, **settings):
+        """Large and small batches, several on their way, to a topic with a codec of its own: the broker packs the large ones on other threads."""
+        self.create(topic, **{"compression.type": "gzip"})
+        eventually(lambda: self.leader_answers(topic))
+        producer = Producer({**self.bootstrap, "batch.num.messages": 10, **settings})
+        values = [b"%d " % number * (3000 if number // 10 % 3 == 0 else 1) for number in range(COUNT)]
+        if "transactional.id" in settings:
+            producer.init_transactions(WAIT)
+            producer.begin_transaction()
+        for value in values:
+            producer.produce(topic, value, partition=0)
+        equal(producer.flush(WAIT), 0, "records not delivered in time")
+        if "transactional.id" in settings:
+            producer.commit_transaction(WAIT)
+        equal([value for _, _, value, _, _ in self.consume(topic, 0, COUNT)] == values, True, "the same values in the same order")
+
     def leader_answers(self, topic):
         # A new client each time: librdkafka remembers that a topic was unknown.
         consumer = self.consumer()
@@ -222,6 +238,8 @@ def main():
     for codec in CODECS:
         settings = {"enable.idempotence": True, "compression.type": codec}
         steps.run(f"idempotent {codec}", lambda: client.round_trip(f"ck-idempotent-{codec}", **settings))
+    for name, settings in [("idempotent", {"enable.idempotence": True}), ("transactional", {"transactional.id": "ck-anew"})]:
+        steps.run(f"{name}, compressed anew", lambda: client.compressed_anew(f"ck-anew-{name}", **settings))
     for codec in ["none", "zstd"]:
         topic = f"ck-all-{codec}"
         steps.run(f"read by offset, {codec}", client.by_offset, topic)

@@ -14,6 +14,7 @@ mod lost_disks;
 mod lost_metadata;
 mod mini_cluster;
 mod museum;
+mod preparing;
 mod quirks;
 mod quorum;
 mod reading;

@@ -377,20 +377,30 @@ impl MiniCluster {
         }
     }
 
+    /// Does ahead what a broker wants done for a request that is sent next. False if there is nothing.
+    pub(crate) fn prepare(&mut self, id: i32, version: i16, request: &Request) -> bool {
+        let (now, context) = (Now { mono: self.now, wall: self.wall }, self.context(version));
+        let process = self.hosts.get_mut(&id).and_then(|host| host.process.as_mut());
+        let Some(Process::Broker(broker)) = process else { return false };
+        broker.preparation(now, &context, request).map(|preparation| (preparation.work)()(broker)).is_some()
+    }
+
     fn send(&mut self, to: i32, api_version: i16, request: Request) {
         self.next_connection += 1;
         self.asked = CLIENT_CONNECTIONS + self.next_connection;
-        let connection = ConnectionId(self.asked);
-        let context = RequestContext {
-            connection,
+        let (boot, context) = (self.hosts[&to].boot, self.context(api_version));
+        self.queue.push_back((to, boot, Input::Request { context, request }));
+    }
+
+    fn context(&self, api_version: i16) -> RequestContext {
+        RequestContext {
+            connection: ConnectionId(self.asked),
             correlation: CorrelationId(0),
             api_version,
             client_id: None,
             client_address: None,
             topic_ids: None,
-        };
-        let boot = self.hosts[&to].boot;
-        self.queue.push_back((to, boot, Input::Request { context, request }));
+        }
     }
 
     /// Produces one batch with these values to `orders/0`.

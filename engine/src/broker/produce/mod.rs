@@ -14,11 +14,13 @@
 //! begins, so nobody is told that time is up before they are written. Else a short timeout would let requests in faster than the disk
 //! takes them.
 
+mod ahead;
 mod appended;
 mod waiting;
 
 use std::collections::BTreeMap;
 
+pub(super) use ahead::CheckedAhead;
 pub(super) use appended::Appended;
 pub(super) use waiting::ParkedProduces;
 use waiting::Waiting;
@@ -26,7 +28,7 @@ use waiting::Waiting;
 use super::Broker;
 use super::parked::ParkId;
 use super::transactions::Guards;
-use super::validate::{self, Refusal};
+use super::validate::Refusal;
 use crate::error::ErrorCode;
 use crate::event::Event;
 use crate::id::TopicPartition;
@@ -47,6 +49,14 @@ const NEW_LEADERS: i16 = 10;
 /// What coordinators have said of the transactions of a request: guards that hold, and partitions that are refused.
 pub(super) type Permission = (Guards, BTreeMap<TopicPartition, ErrorCode>);
 
+/// A request whose records are not appended yet.
+#[derive(Debug)]
+pub(super) struct Incoming {
+    pub(super) request: ProduceRequest,
+    acks: Acks,
+    checked: CheckedAhead,
+}
+
 impl Broker {
     pub(super) fn on_produce(
         &mut self,
@@ -55,16 +65,18 @@ impl Broker {
         request: ProduceRequest,
         effects: &mut Effects,
     ) {
+        let checked = std::mem::take(&mut self.checked_ahead);
         let Some(acks) = Acks::from_code(request.acks) else {
             let refused = |part: ProducePartition| refused(part.partition, ErrorCode::InvalidRequiredAcks);
             let partitions = request.partitions.into_iter().map(refused).collect();
             return effects.respond(&context, ProduceResponse::new(partitions).into());
         };
-        if request.transactional_id.is_none() {
-            return self.append_all(now, context, acks, request, None, effects);
+        let incoming = Incoming { request, acks, checked };
+        if incoming.request.transactional_id.is_none() {
+            return self.append_all(now, context, incoming, None, effects);
         }
-        if let Some((context, request)) = self.hold_produce(now, context, acks, request, effects) {
-            self.append_all(now, context, acks, request, Some(&Permission::default()), effects);
+        if let Some((context, incoming)) = self.hold_produce(now, context, incoming, effects) {
+            self.append_all(now, context, incoming, Some(&Permission::default()), effects);
         }
     }
 
@@ -73,8 +85,7 @@ impl Broker {
         &mut self,
         now: Now,
         context: RequestContext,
-        acks: Acks,
-        request: ProduceRequest,
+        Incoming { request, acks, mut checked }: Incoming,
         permission: Option<&Permission>,
         effects: &mut Effects,
     ) {
@@ -85,7 +96,7 @@ impl Broker {
             let partition = part.partition.clone();
             let appended = match permission.and_then(|(_, errors)| errors.get(&partition)) {
                 Some(error) => Err((*error).into()),
-                None => self.append(now, (acks, context.api_version, guards), part, effects),
+                None => self.append(now, (acks, context.api_version, guards), part, &mut checked, effects),
             };
             answers.push(match appended {
                 Ok(appended) => {
@@ -123,6 +134,7 @@ impl Broker {
         now: Now,
         (acks, version, guards): (Acks, i16, Option<&Guards>),
         part: ProducePartition,
+        checked: &mut CheckedAhead,
         effects: &mut Effects,
     ) -> Result<Appended, Refusal> {
         let replica = self.replica(&part.partition)?;
@@ -133,7 +145,7 @@ impl Broker {
             // Coordinators alone write there.
             return Err(ErrorCode::InvalidTopicException.into());
         }
-        let batch = validate::check(part.records, &replica.config(), version, now.wall)?;
+        let batch = checked.check(part, &replica.config(), version, now.wall)?;
         if acks == Acks::All && replica.is_under_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas.into());
         }

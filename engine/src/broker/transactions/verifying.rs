@@ -11,12 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::broker::Broker;
+use crate::broker::produce::Incoming;
 use crate::error::ErrorCode;
 use crate::id::{ProducerId, TopicName, TopicPartition};
 use crate::machine::{Effects, RequestContext};
-use crate::message::{
-    Acks, PartitionsToAdd, ProduceRequest, Request, TransactionOutcome, TxnOffsetCommitRequest,
-};
+use crate::message::{PartitionsToAdd, Request, TransactionOutcome, TxnOffsetCommitRequest};
 use crate::record::BatchWriter;
 use crate::time::{Duration, Instant, Now};
 
@@ -56,7 +55,7 @@ struct HeldRequest {
 
 #[derive(Debug)]
 enum Content {
-    Produce(Acks, ProduceRequest),
+    Produce(Incoming),
     Offsets(TxnOffsetCommitRequest),
 }
 
@@ -64,7 +63,9 @@ impl Content {
     /// `transactional.id`.
     fn id(&self) -> &str {
         match self {
-            Content::Produce(_, request) => request.transactional_id.as_deref().unwrap_or_default(),
+            Content::Produce(Incoming { request, .. }) => {
+                request.transactional_id.as_deref().unwrap_or_default()
+            }
             Content::Offsets(request) => &request.transactional_id,
         }
     }
@@ -118,15 +119,15 @@ impl Broker {
         &mut self,
         now: Now,
         context: RequestContext,
-        acks: Acks,
-        request: ProduceRequest,
+        incoming: Incoming,
         effects: &mut Effects,
-    ) -> Option<(RequestContext, ProduceRequest)> {
-        let writers = request.partitions.iter().filter_map(|part| BatchWriter::of(part.records.as_ref()?));
+    ) -> Option<(RequestContext, Incoming)> {
+        let parts = incoming.request.partitions.iter();
+        let writers = parts.filter_map(|part| BatchWriter::of(part.records.as_ref()?));
         let Some(writer) = writers.into_iter().find(|writer| writer.is_transactional) else {
-            return Some((context, request));
+            return Some((context, incoming));
         };
-        self.hold(now, context, Content::Produce(acks, request), (writer.producer, writer.epoch), effects);
+        self.hold(now, context, Content::Produce(incoming), (writer.producer, writer.epoch), effects);
         None
     }
 
@@ -202,7 +203,7 @@ impl Broker {
             return Vec::new();
         }
         let wanted: Vec<(TopicPartition, i32)> = match &held.content {
-            Content::Produce(_, request) => {
+            Content::Produce(Incoming { request, .. }) => {
                 let parts = request.partitions.iter();
                 let writers = parts.filter_map(|part| Some((part, BatchWriter::of(part.records.as_ref()?)?)));
                 let its =
@@ -294,12 +295,12 @@ impl Broker {
         let epoch_each = held.is_epoch_each();
         let HeldRequest { context, content, guards, .. } = held;
         match content {
-            Content::Produce(acks, request) => {
+            Content::Produce(incoming) => {
                 let version = context.api_version;
                 let said = |error: &ErrorCode| to_producer(*error, epoch_each, version);
                 let errors =
                     errors.iter().map(|(partition, error)| (partition.clone(), said(error))).collect();
-                self.append_all(now, context, acks, request, Some(&(guards, errors)), effects);
+                self.append_all(now, context, incoming, Some(&(guards, errors)), effects);
             }
             Content::Offsets(request) => {
                 let lifted = guards.iter().any(|(partition, token)| {

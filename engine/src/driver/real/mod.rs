@@ -8,6 +8,7 @@
 //! protocol decision: what runs here is what runs in the simulation.
 
 mod clock;
+mod computing;
 mod directory;
 mod disk;
 mod entropy;
@@ -112,6 +113,8 @@ impl LocalSpawner {
 }
 
 impl Spawner for LocalSpawner {
+    const HAS_THREADS: bool = true;
+
     fn spawn(&self, _name: &'static str, task: impl Future<Output = ()> + 'static) {
         let panicked = self.panicked.clone();
         tokio::task::spawn_local(async move {
@@ -119,6 +122,13 @@ impl Spawner for LocalSpawner {
                 panicked.notify_one();
             }
         });
+    }
+
+    fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = T> {
+        computing::compute(work)
     }
 
     async fn take_turns(&self) {

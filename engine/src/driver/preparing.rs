@@ -1,0 +1,110 @@
+//! Requests that wait for their [preparation](crate::machine::Machine::preparation), which runs on another thread.
+//!
+//! Those of one connection reach the machine in their order: one that overlaps with an earlier one waits behind it, also if it needs no
+//! preparation itself. Other connections wait only if they need a thread, too, and none is free.
+
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+use super::mailbox::Mailbox;
+use super::node::Mail;
+use super::platform::Spawner;
+use crate::id::ConnectionId;
+use crate::machine::{Input, Preparation, Prepared};
+use crate::sorted::SortedMap;
+use crate::time::Duration;
+
+/// A shorter preparation is left to the step while nobody else waits. By the way to another thread and back, a lone producer with a
+/// millisecond of work in each request loses up to a third of its throughput.
+const LONG: Duration = Duration::from_millis(5);
+
+struct Waiting<M> {
+    request: Input,
+    /// Shared with the task that waits for the other thread, until that has filled it.
+    prepared: Rc<Cell<Option<Prepared<M>>>>,
+}
+
+impl<M> Waiting<M> {
+    fn is_ready(&self) -> bool {
+        Rc::strong_count(&self.prepared) == 1
+    }
+}
+
+pub(super) struct Preparing<M> {
+    /// Oldest first; none is empty.
+    waiting: SortedMap<ConnectionId, VecDeque<Waiting<M>>>,
+    /// Gets [`Mail::Prepared`] when the oldest request of a connection may be ready.
+    inbox: Mailbox<Mail>,
+    /// The machine is to stop. No preparation begins any more.
+    is_stopping: bool,
+    /// What tells it so, until no request waits here: a producer with acks=0 may have sent one and gone.
+    stop: Option<Input>,
+}
+
+impl<M: 'static> Preparing<M> {
+    pub(super) fn new(inbox: Mailbox<Mail>) -> Preparing<M> {
+        Preparing { waiting: SortedMap::new(), inbox, is_stopping: false, stop: None }
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.is_stopping
+    }
+
+    /// Keeps a stop while requests wait here, and mails it again after them. Gives it back if none does.
+    pub(super) fn hold_stop(&mut self, stop: Input) -> Option<Input> {
+        self.is_stopping = true;
+        self.stop = Some(stop);
+        self.stop.take_if(|_| self.waiting.is_empty())
+    }
+
+    /// Whether a request is to be kept here: its preparation is worth another thread, or it has to wait behind others.
+    pub(super) fn takes(&self, connection: ConnectionId, preparation: Option<&Preparation<M>>) -> bool {
+        match preparation {
+            Some(preparation) => {
+                preparation.takes >= LONG || !self.waiting.is_empty() || !self.inbox.is_empty()
+            }
+            None => self.waiting.contains_key(&connection),
+        }
+    }
+
+    /// Keeps a request, and begins its preparation.
+    pub(super) fn add(
+        &mut self,
+        spawner: &impl Spawner,
+        connection: ConnectionId,
+        request: Input,
+        preparation: Option<Preparation<M>>,
+    ) {
+        let prepared = Rc::new(Cell::new(None));
+        if let Some(preparation) = preparation {
+            let (threads, inbox, prepared) = (spawner.clone(), self.inbox.clone(), prepared.clone());
+            spawner.spawn("preparation", async move {
+                prepared.set(Some(threads.compute(preparation.work).await));
+                drop(prepared);
+                inbox.send(Mail::Prepared { connection });
+            });
+        }
+        self.waiting.get_or_default(&connection).push_back(Waiting { request, prepared });
+    }
+
+    /// The oldest request of a connection, if it is ready, with what was prepared for it.
+    pub(super) fn take(&mut self, connection: ConnectionId) -> Option<(Input, Option<Prepared<M>>)> {
+        let waiting = self.waiting.get_mut(&connection)?;
+        let Waiting { request, prepared } = waiting.pop_front_if(|oldest| oldest.is_ready())?;
+        match waiting.front() {
+            None => self.forget(connection),
+            Some(next) if next.is_ready() => self.inbox.send(Mail::Prepared { connection }),
+            Some(_) => {}
+        }
+        Some((request, prepared.take()))
+    }
+
+    /// Drops the requests of a connection that is over. None of them was answered, so its client cannot count on any.
+    pub(super) fn forget(&mut self, connection: ConnectionId) {
+        self.waiting.remove(&connection);
+        if let Some(input) = self.stop.take_if(|_| self.waiting.is_empty()) {
+            self.inbox.send(Mail::Input { input, bytes: 0 });
+        }
+    }
+}
