@@ -1,11 +1,13 @@
 // One measurement with librdkafka, on a topic of its own; prints JSON. It is in C so that the client takes little of the machine.
 //
-//     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [DELETED]
+//     client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [deleted|gzip PARTITIONS]
 //
 // RATE is in records a second. 0 is as fast as possible, and -1 waits for each answer before the next record. -2 is as
 // fast as possible with prepared requests, to one partition with acks=all. -3 is the same from a crowd of connections, each
-// of which writes one record and waits for the answer. A second topic of DELETED partitions is deleted while the records are sent.
+// of which writes one record and waits for the answer. While the records are sent, a second topic of so many partitions is
+// deleted, or gets text that its brokers compress with gzip.
 #include <librdkafka/rdkafka.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -20,6 +22,10 @@
 #define PREPARED_BYTES 800000
 // Records that librdkafka is given with one call in a flood.
 #define HANDFUL 1000
+// The text for a second topic: records a second, their bytes, and how many differ.
+#define TEXT_RATE 10000
+#define TEXT_BYTES 1000
+#define TEXT_RECORDS 1000
 #define PATIENCE_MS 120000
 
 static void need(int is_so, const char *otherwise) {
@@ -51,11 +57,11 @@ static rd_kafka_t *start(rd_kafka_type_t kind, const char **settings) {
     return client;
 }
 
-// Asks again until every broker is there.
-static void create(rd_kafka_t *client, const char *name, int partitions, int replicas, int fsync) {
+// Asks again until every broker is there. It has one setting of its own, or none.
+static void create(rd_kafka_t *client, const char *name, int partitions, int replicas, const char *setting, const char *value) {
     char why[256];
     rd_kafka_NewTopic_t *topic = rd_kafka_NewTopic_new(name, partitions, replicas, why, sizeof why);
-    if (fsync) rd_kafka_NewTopic_set_config(topic, "flush.messages", "1");
+    if (setting) rd_kafka_NewTopic_set_config(topic, setting, value);
     rd_kafka_queue_t *answers = rd_kafka_queue_new(client);
     for (double end = now() + PATIENCE_MS / 1e3; now() < end;) {
         size_t count;
@@ -116,6 +122,29 @@ static double write_flood(rd_kafka_t *client, rd_kafka_topic_t *topic, int parti
     return now() - began;
 }
 
+typedef struct {
+    rd_kafka_t *client;
+    rd_kafka_topic_t *topic;
+    int partitions;
+    _Atomic int ends;
+} Beside;
+
+// Writes text at a steady rate until it is told to end. Zeros would take a codec next to no time.
+static void *write_text(void *given) {
+    Beside *beside = given;
+    static char text[TEXT_RECORDS][TEXT_BYTES];
+    for (int record = 0; record < TEXT_RECORDS; record++)
+        for (int at = 0; at < TEXT_BYTES; at++) text[record][at] = " etaoinshrdlucmf"[rand() % 16];
+    double began = now();
+    for (long next = 0; !beside->ends; next++) {
+        while (now() < began + (double)next / TEXT_RATE) rd_kafka_poll(beside->client, 10);
+        while (rd_kafka_produce(beside->topic, next % beside->partitions, 0, text[next % TEXT_RECORDS], TEXT_BYTES, NULL, 0, NULL))
+            wait_for_room(beside->client, rd_kafka_last_error());
+    }
+    need(!rd_kafka_flush(beside->client, PATIENCE_MS), "not every record of the second topic has an answer");
+    return NULL;
+}
+
 static void count_record(rd_kafka_message_t *record, void *count) {
     need(!record->err, rd_kafka_err2str(record->err));
     ++*(long *)count;
@@ -174,32 +203,38 @@ static double read_prepared(int line, const char *name, int bytes, long records)
 static int ascending(const void *a, const void *b) { return (*(double *)a > *(double *)b) - (*(double *)a < *(double *)b); }
 
 int main(int count, char **given) {
-    need(count == 10 || count == 11, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [DELETED]");
+    need(count == 10 || count == 12, "client BOOTSTRAP TOPIC PARTITIONS REPLICAS FSYNC ACKS BYTES RECORDS RATE [deleted|gzip PARTITIONS]");
     int partitions = atoi(given[3]), bytes = atoi(given[7]), rate = atoi(given[9]);
     long records = atol(given[8]);
     rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "acks", given[6], "log_level", "0",
         "linger.ms", rate ? "0" : "5", "socket.nagle.disable", "true", "max.in.flight", "5", NULL});
-    create(client, given[2], partitions, atoi(given[4]), atoi(given[5]));
+    create(client, given[2], partitions, atoi(given[4]), atoi(given[5]) ? "flush.messages" : NULL, "1");
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, given[2], NULL);
     char *value = calloc(bytes, 1);
     double *times = calloc(records, sizeof *times);
 
     // The second topic has a client of its own: a connection's requests are answered in order.
-    rd_kafka_t *other = NULL;
+    Beside beside = {0};
     char second[256];
-    if (count == 11) {
-        other = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "log_level", "0", NULL});
+    int compresses = count == 12 && !strcmp(given[10], "gzip");
+    if (count == 12) {
+        beside.client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "log_level", "0", "linger.ms", "100", NULL});
+        beside.partitions = atoi(given[11]);
         snprintf(second, sizeof second, "%s-second", given[2]);
-        create(other, second, atoi(given[10]), atoi(given[4]), 0);
-        write_to_each(other, rd_kafka_topic_new(other, second, NULL), atoi(given[10]), value, bytes);
+        create(beside.client, second, beside.partitions, atoi(given[4]), compresses ? "compression.type" : NULL, "gzip");
+        beside.topic = rd_kafka_topic_new(beside.client, second, NULL);
+        write_to_each(beside.client, beside.topic, beside.partitions, value, bytes);
         // Its files are on the device, as those of any topic that is not new.
         sync();
     }
+    rd_kafka_t *other = beside.client;
     rd_kafka_queue_t *deleted = other ? rd_kafka_queue_new(other) : NULL;
 
     // Connections are made and followers begin to fetch before anything counts.
     write_to_each(client, topic, partitions, value, bytes);
-    if (other) delete(other, second, deleted);
+    pthread_t writer;
+    if (compresses) need(!pthread_create(&writer, NULL, write_text, &beside), "there is no thread for the second topic");
+    else if (other) delete(other, second, deleted);
 
     double writing, reading;
     if (rate <= PREPARED) {
@@ -213,6 +248,11 @@ int main(int count, char **given) {
         reading = read_back(given[1], given[2], partitions, records + partitions);
     }
 
+    if (compresses) {
+        beside.ends = 1;
+        pthread_join(writer, NULL);
+        delete(other, second, deleted);
+    }
     if (other) {
         size_t results;
         rd_kafka_event_t *answer = rd_kafka_queue_poll(deleted, -1);

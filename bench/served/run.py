@@ -36,7 +36,12 @@ class Case(NamedTuple):
     rate: int = FLOOD
     past_a_segment: bool = False
     java: bool = False
+    # Partitions of a second topic.
     deleted: int = 0
+    compressed: int = 0
+
+    def beside(self):
+        return ["deleted", self.deleted] if self.deleted else ["gzip", self.compressed] if self.compressed else []
 
     def records(self):
         if self.past_a_segment:
@@ -69,6 +74,7 @@ class Case(NamedTuple):
             "transactions of 100 producers": self.rate == TRANSACTIONS,
             "past a full segment": self.past_a_segment,
             f"while {self.deleted} partitions are deleted": self.deleted > 0,
+            "while another topic is compressed": self.compressed > 0,
             "Java": self.java,
         }
         return ", ".join([f"{self.size} B"] + [words for words, is_so in others.items() if is_so])
@@ -80,6 +86,8 @@ ALONE = [Case(size, replicas=1, rate=rate) for rate in [FLOOD, PREPARED] for siz
 # The first usual case with one setting changed.
 VARIED = [Case(1000, partitions=12), Case(1000, acks="1"), Case(1000, acks="0"), Case(1000, fsync=True)]
 LONG = [Case(1000, rate=60_000, past_a_segment=True)]
+# Each node leads one partition of the second topic.
+COMPRESSED = [Case(100, rate=2000, compressed=3)]
 MANY = [Case(100, rate=CROWD)]
 DISTURBED = [Case(100, rate=2000, deleted=1000)]
 WIDE = [Case(100, partitions=1000), Case(100, partitions=1000, rate=2000, java=True)]
@@ -139,7 +147,7 @@ def librdkafka():
     """Gives a client: a function from the arguments of a measurement to its JSON, and the ids of the processes that stay between them."""
     with tempfile.TemporaryDirectory() as folder:
         client = Path(folder, "client")
-        subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka"], check=True)
+        subprocess.run(["cc", "-O2", "-o", client, HERE / "client.c", "-lrdkafka", "-pthread"], check=True)
         yield lambda given: subprocess.check_output([client, *map(str, given)], timeout=600), []
 
 
@@ -185,7 +193,7 @@ def one_round(ask, bootstrap, ids, cases):
     found, began = {}, processor_seconds(ids)
     for case in cases:
         topic = [f"bench-{next(TOPICS)}", case.partitions, case.replicas, int(case.fsync)]
-        given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + ([case.deleted] if case.deleted else [])
+        given = [bootstrap, *topic, case.acks, case.size, case.records(), case.rate] + case.beside()
         print(case, file=sys.stderr)
         before = processor_seconds(ids)
         figures = json.loads(ask(given))
@@ -268,6 +276,7 @@ def main():
     parser.add_argument("tribunal", help="the binary")
     parser.add_argument("--all", action="store_true", help="every combination of size, partitions, replicas, acks and fsync")
     parser.add_argument("--noida", metavar="BINARY", help="compare one node with this noida-db, instead of three with Apache Kafka")
+    parser.add_argument("--only", metavar="TEXT", default="", help="only the loads whose name has this text")
     count = {"type": int, "choices": range(1, 100), "metavar": "N"}
     parser.add_argument("--rounds", default=3, help="rounds on each cluster, after those that warm it up (default: 3)", **count)
     parser.add_argument("--clusters", help='clusters of each broker (default: 3 for the rows down to "all of these", 1 for others)', **count)
@@ -285,12 +294,15 @@ def main():
     cases = (EVERY if given.all else USUAL) + LATENCIES
     in_java = [case._replace(java=True) for case in cases if case.rate != PREPARED]
     # The bytes of LONG would be most of the totals, and a disk is busy with DISTURBED and WIDE for some time afterwards.
-    in_c = [cases] + ([] if given.all else [VARIED]) + [MANY, LONG]
+    in_c = [cases] + ([] if given.all else [VARIED]) + [MANY, COMPRESSED, LONG]
     series = [(librdkafka, some) for some in in_c] + [(java_client, in_java), (java_client, TRANSACTIONAL), (librdkafka, DISTURBED)]
     series += [(java_client if case.java else librdkafka, [case]) for case in WIDE]
     name, peer, nodes, warming = "Apache Kafka", kafka, 3, WARMING
     if given.noida:
         name, peer, nodes, warming, series = "noida-db", noida, 1, [], [(librdkafka, ALONE)]
+    series = [(client, chosen) for client, some in series if (chosen := [case for case in some if given.only in str(case)])]
+    if not series:
+        parser.error(f"no load has {given.only!r} in its name; docs/figures.md has the names")
     with memory.at_hand():
         least = floors([case for _, some in series for case in some], given.rounds)
 
