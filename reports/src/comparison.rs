@@ -201,7 +201,12 @@ const MEASURES: &[Measure] = &[
         guarantee: None,
         value: outage,
         differ: |best, worst| much_longer(worst, best),
-        says: |variant| format!("kept writes waiting for {} at most", format::duration(outage(variant))),
+        says: |variant| {
+            format!(
+                "kept writes waiting for {} at most without any answer",
+                format::duration(outage(variant))
+            )
+        },
         decided_by: |_| None,
         has_price: true,
         names_failed: false,

@@ -38,20 +38,25 @@ const END_TO_END: Cost = Cost {
 fn time(nanos: u64) -> String {
     if nanos <= 1 { "no time".to_owned() } else { format::duration(nanos) }
 }
-const REQUESTS: Cost = Cost { value: |costs| costs.requests, says: requests };
 
-/// `597 requests a second`; where they are rare, those of a run.
-fn requests(variant: &Variant) -> String {
+const REQUESTS: Cost = Cost {
+    value: |costs| costs.requests,
+    says: |one| format!("{} a second", format::plural(requests_a_second(one), "request")),
+};
+/// For all variants, if one has too few to count them by the second.
+const RARE_REQUESTS: Cost = Cost {
+    says: |one| format!("{} a run", format::plural(one.figures.costs.requests.middle, "request")),
+    ..REQUESTS
+};
+
+fn requests_a_second(variant: &Variant) -> u64 {
     let figures = &variant.figures;
     let requests = figures.costs.requests.middle;
     // All seeds together wrote so many records in so many seconds.
     let records = u128::from(figures.acked) / u128::from(figures.costs.requests.seeds.max(1));
     let rate =
         (u128::from(requests) * u128::from(figures.acked_per_second)).checked_div(records).unwrap_or(0);
-    match u64::try_from(rate).unwrap_or(u64::MAX) {
-        0..10 => format!("{} a run", format::plural(requests, "request")),
-        rate => format!("{} a second", format::plural(rate, "request")),
-    }
+    u64::try_from(rate).unwrap_or(u64::MAX)
 }
 
 /// What the variants cost, in a sentence; `None` if there are not several to choose from that wrote, each with enough seeds.
@@ -61,8 +66,10 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
     if [P50, P99, REQUESTS].iter().any(|cost| seeds(cost) < Some(SEEDS_MIN)) {
         return None;
     }
+    let requests =
+        if variants.iter().any(|one| requests_a_second(one) < 10) { RARE_REQUESTS } else { REQUESTS };
     // Nothing is sent while a partition is down: fewer requests may be a longer outage, and no saving.
-    let requests = (!variants.iter().any(|one| was_down(one))).then_some(REQUESTS);
+    let requests = (!variants.iter().any(|one| was_down(one))).then_some(requests);
     // With faults it says how long somebody waited in them, which is told apart unless the scenario asks for it.
     let is_asked = artifact.expectations.iter().any(|one| one.text.contains("(end-to-end)"));
     let counts = (is_asked || !artifact.has_faults()) && seeds(&END_TO_END) >= Some(SEEDS_MIN);
@@ -135,7 +142,7 @@ fn differ(variants: &[&Variant], cost: &Cost) -> bool {
     })
 }
 
-/// What the fault cost that slowed writes most: `Writes that the fault slowed took ...`. `None` if none was noticed.
+/// What the fault cost that slowed writes most: `Writes during the fault took ...`. `None` if none was noticed.
 pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     let all = artifact
         .variants
@@ -150,7 +157,7 @@ pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     let (then, usual) = (fault.latency, variant.figures.latency.outside_faults);
     let with = with(variant);
     Some(format!(
-        "Writes that the fault `{}` slowed took {} at p50 and {} at p99{with}; outside faults {} and {}.",
+        "Writes during the fault `{}` took {} at p50 and {} at p99{with}; outside faults {} and {}.",
         fault.fault,
         format::duration(then.p50_ns),
         format::duration(then.p99_ns),

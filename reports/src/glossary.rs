@@ -345,7 +345,7 @@ pub const WORDS: &[Word] = &[
         also: &["stopped"],
         meaning: "The share of their time in which members of a consumer group could not work, because of a \
                   rebalance, or because they waited a second or more for their coordinator to take a commit. A member \
-                  that the group has no work for is not stopped.",
+                  that the group has no work for is not stopped. Tables show the share of all seeds together.",
         kafka: "",
     },
     Word {

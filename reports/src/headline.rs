@@ -149,7 +149,8 @@ fn why_slow(artifact: &RunArtifact, missed: &Expectation) -> String {
         Some(cause) if is_about_a_part || waits.is_empty() => cause.clone(),
         Some(cause) => format!("{cause} {waits}"),
         None if is_about_a_part && !waits.is_empty() => {
-            format!("Over the whole run and all clients: {waits}")
+            let variants = if artifact.variants.len() > 1 { ", of all variants" } else { "" };
+            format!("Over the whole run and all clients{variants}: {waits}")
         }
         None => waits,
     }

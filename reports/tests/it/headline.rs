@@ -175,10 +175,10 @@ fn what_a_slow_disk_costs_is_told() {
     figures.latency.outside_faults = times(2, 4);
     figures.costs.slowed = vec![Slowed { fault: "slow".to_owned(), latency: times(104, 190) }];
     let cause = headline(&artifact).cause.replace(format::THIN_SPACE, " ");
-    let told = "Writes that the fault `slow` slowed took 104 ms at p50 and 190 ms at p99 with acks=0; outside faults 2.00 ms and 4.00 ms.";
+    let told = "Writes during the fault `slow` took 104 ms at p50 and 190 ms at p99 with acks=0; outside faults 2.00 ms and 4.00 ms.";
     assert!(cause.contains(told), "{cause}");
     artifact.variants[0].figures.costs.slowed[0].latency = times(2, 4);
-    assert!(!headline(&artifact).cause.contains("slowed took"));
+    assert!(!headline(&artifact).cause.contains("Writes during the fault"));
 }
 
 #[test]

@@ -103,7 +103,7 @@ fn list(brokers: &[NodeId]) -> String {
 }
 
 fn seconds(from: Instant, to: Instant) -> String {
-    format::duration(u64::try_from(to.since(from).as_nanos()).unwrap_or(u64::MAX))
+    format::time(to.since(from))
 }
 
 fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {

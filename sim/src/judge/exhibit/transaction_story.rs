@@ -25,7 +25,7 @@ pub(super) fn story(run: &RunOutcome) -> Option<Told> {
         0 => String::new(),
         more => format!(" ({} more later)", format::count(more)),
     };
-    let age = format::duration(u64::try_from(at.since(first.began).as_nanos()).unwrap_or(u64::MAX));
+    let age = format::time(at.since(first.began));
     let text = format!(
         "The coordinator aborts a transaction that {} left open, {age} after it began{more}.",
         first.id

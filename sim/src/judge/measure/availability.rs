@@ -33,6 +33,9 @@ use crate::scenario::Plan;
 /// Outages shorter than this are not kept: they are latency.
 const KEPT_MIN: Duration = Duration::from_millis(100);
 
+/// So much of `linger.ms` counts as a wait for the partition: Kafka's default. For the rest a record is not on its way yet.
+const LINGER_COUNTED: Duration = Duration::from_millis(5);
+
 /// So long without a send after a failure is a rest.
 const REST_MIN: Duration = Duration::from_secs(1);
 
@@ -277,8 +280,7 @@ pub(super) fn measure(
     for (producer, sends) in load_producers.filter(|(producer, _)| producer.table.is_some()) {
         let client = clients.entry(producer.name.as_str()).or_default();
         let table = plan.writers().find(|table| producer.table.as_deref() == Some(table.name));
-        let linger = table.as_ref().map(|table| table.config.linger);
-        let linger = linger.filter(|linger| *linger >= KEPT_MIN).unwrap_or_default();
+        let linger = table.map_or(Duration::ZERO, |table| table.config.linger.saturating_sub(LINGER_COUNTED));
         let mut answers: Vec<Instant> = sends
             .iter()
             .filter(|send| send.acknowledged().is_some())
@@ -298,7 +300,6 @@ pub(super) fn measure(
             let earlier = answers.partition_point(|at| *at <= send.invoked).checked_sub(1);
             let turn = earlier.and_then(|last| answers.get(last)).copied().unwrap_or(Instant::START);
             for span in &mut wanted {
-                // What lingers for others for long is not on its way yet.
                 span.start = span.start.max(turn).after(linger).min(span.end);
             }
             // A batch may be full before its time.

@@ -13,12 +13,9 @@ use tribunal_engine::time::Instant;
 
 use super::in_sync::{Step, steps};
 use super::strikes::{barrier, writers};
-use super::{Availability, FaultRecovery, Span, UNDER_WAY};
+use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
-
-/// How soon after a fault the first send must be wanted for it to show what the fault did.
-const AT_ONCE: Duration = Duration::from_secs(1);
 
 /// What speaks against a fault, the weightiest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -138,7 +135,7 @@ pub(super) fn with_late_outages(
                 stopped_later(fault, &recovery, &all, (outages, &steps), longer_than)
                 && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
             {
-                recovery.counts_from = later.start;
+                recovery.counts_from = later.start.max(recovery.began);
                 recovery.first_ack = first_ack_from(run, later.end, partition);
                 recovery.stopped = true;
             }
@@ -159,7 +156,7 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
             .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
 }
 
-/// The longest outage that began while a fault lasted and that no other is more suspected of, and its partition.
+/// The longest outage that began with a fault or while it lasted, and that no other is more suspected of, and its partition.
 fn stopped_later<'a>(
     fault: &FaultRecord,
     recovery: &FaultRecovery,
@@ -178,7 +175,10 @@ fn stopped_later<'a>(
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
     let found = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
     let during = found.filter(|(_, outage)| {
-        recovery.began < outage.start && fault.ended.is_none_or(|ended| outage.start < ended)
+        // A client may want nothing new while it waits for a send that was under way, as one that is cut off from its input, too.
+        let was_under_way = !recovery.stopped && recovery.began <= outage.start.after(UNDER_WAY);
+        (recovery.began < outage.start || was_under_way)
+            && fault.ended.is_none_or(|ended| outage.start < ended)
     });
     let own = during.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
     own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })

@@ -60,15 +60,21 @@ fn of_writes(
     figure: Duration,
 ) -> Option<String> {
     let about = plan.writers().filter(|writer| is_about(window, writer.name));
-    let lingers = about.filter(|writer| (figure / 2..=figure).contains(&writer.config.linger));
+    let latency = &facts.measured.latency;
+    let lingers = about.filter(|writer| {
+        // A record in the middle of its batch waits half of it. Where batches are full long before, most wait far less.
+        let (linger, its) = (writer.config.linger, latency.of.get(writer.name).unwrap_or(&latency.all));
+        (figure / 2..=figure.saturating_mul(2)).contains(&linger)
+            && its.at_least(linger / 4) >= its.samples() / 2
+    });
     if let Some(writer) = lingers.max_by_key(|writer| writer.config.linger) {
         let linger = writer.config.linger.as_millis();
+        let up_to = if writer.config.linger > figure { "up to " } else { "" };
         return Some(format!(
-            "With linger.ms={linger} a record of {} waits that long for others to join it.",
+            "With linger.ms={linger} a record of {} waits {up_to}that long for others to join it.",
             writer.name
         ));
     }
-    let latency = &facts.measured.latency;
     // The figures of faults are those of all producers.
     let is_all =
         window.is_none_or(|window| matches!(window, Window::ByEnd | Window::Of(_)) && latency.of.is_empty());

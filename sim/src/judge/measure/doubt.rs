@@ -3,20 +3,25 @@
 //! A figure that is missing because nothing of the kind happened is no doubt: the other seeds decide. But a seed in which every write
 //! failed must not leave the decision to those in which none did.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use tribunal_engine::id::TopicPartition;
+use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_reports::format;
 
 use super::end_to_end::in_unread;
 use super::facts::is_about;
-use super::{RunFacts, Span, active};
+use super::strikes::{barrier, brokers, writers};
+use super::{RunFacts, Span, active, leaders_at};
+use crate::evidence::fault::Sides;
 use crate::evidence::history::{ProducerInfo, Send};
+use crate::run::FaultRecord;
 use crate::scenario::Plan;
+use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::ConsumerPlan;
+use crate::scenario::plan::{Action, ConsumerPlan};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
 ///
@@ -49,7 +54,7 @@ fn for_all(
 }
 
 struct Doubt {
-    /// The most that the figure may be.
+    /// The most that the figure may be, if there is one.
     at_most: Value,
     why: String,
 }
@@ -86,6 +91,7 @@ impl Doubts<'_> {
             (_, Quantity::Max(MaxOf::Quantity(inner))) => self.doubt(inner, None),
             (_, Quantity::Lag(table)) => self.of_lag(table),
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
+            (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost) => self.of_loss(ANY_NUMBER),
             (_, Quantity::LostWindow) => self.of_loss(WITHOUT_END),
             _ => None,
@@ -120,7 +126,7 @@ impl Doubts<'_> {
     }
 
     fn of_reads(&self, table: &ConsumerPlan, quantity: &Quantity) -> Option<Doubt> {
-        let (RunFacts { run, measured }, name) = (self.facts, &table.name);
+        let (measured, name) = (self.facts.measured, &table.name);
         if let Some(missed) = measured.missed.get(name) {
             let lacked =
                 format!("{name} lacked {} when the run ended", format::plural(missed.records, "record"));
@@ -136,34 +142,97 @@ impl Doubts<'_> {
             };
             return Some(Doubt { at_most: Value::Duration(missed.at_worst.figure(quantity)?), why });
         }
-        let is_its =
-            |name: &str| self.plan.writers().any(|one| one.name == name && table.topics.contains(one.topic));
-        let was_sent = || run.history.load_sends().any(|(by, _)| by.table.as_deref().is_some_and(is_its));
-        (!measured.end_to_end.contains_key(name) && was_sent()).then(|| Doubt {
+        (!measured.end_to_end.contains_key(name) && self.sent_for(table).next().is_some()).then(|| Doubt {
             at_most: WITHOUT_END,
             why: format!("records were sent for {name}, and it got none that counts"),
         })
     }
 
+    /// The sends to the topics of a consumer.
+    fn sent_for(&self, table: &ConsumerPlan) -> impl Iterator<Item = &Send> {
+        let is_its =
+            |name: &str| self.plan.writers().any(|one| one.name == name && table.topics.contains(one.topic));
+        let sends = self.facts.run.history.load_sends();
+        sends.filter(move |(by, _)| by.table.as_deref().is_some_and(is_its)).map(|(_, send)| send)
+    }
+
     /// With `auto.offset.reset=latest` a group has no position to count from before it has read.
-    fn of_lag(&self, table: &str) -> Option<Doubt> {
+    fn of_lag(&self, name: &str) -> Option<Doubt> {
         let measured = self.facts.measured;
-        let missed = measured.missed.get(table)?;
-        (measured.groups.get(table)?.processed == 0).then(|| Doubt {
-            at_most: ANY_NUMBER,
-            why: format!("{table} processed none of {}", format::plural(missed.records, "record")),
-        })
+        let has_worked = measured.groups.get(name)?.processed > 0;
+        let why = if let Some(missed) = measured.missed.get(name).filter(|_| !has_worked) {
+            format!("{name} processed none of {}", format::plural(missed.records, "record"))
+        } else {
+            let table = self.plan.consumers.iter().find(|table| table.name == name)?;
+            let any_written = self.sent_for(table).map(|send| send.acknowledged().is_some()).max()?;
+            (!any_written)
+                .then(|| format!("no write for {name} was acknowledged, so it had nothing to do"))?
+        };
+        Some(Doubt { at_most: ANY_NUMBER, why })
     }
 
     fn of_outage(&self, partition: &TopicPartition) -> Option<Doubt> {
-        let measured = self.facts.measured;
-        let mut writers = self.plan.writers().filter(|one| *one.topic == partition.topic).peekable();
-        let nobody_waits = writers.peek().is_some() && writers.all(|one| one.config.acks == Acks::None);
-        (nobody_waits && !measured.recoveries.is_empty() && measured.lost != Some(0)).then(|| Doubt {
+        let RunFacts { run, measured } = self.facts;
+        let is_lossy = !measured.recoveries.is_empty() && measured.lost != Some(0);
+        let may_have_stopped = || is_lossy || run.faults.iter().any(|fault| self.holds_up(fault, partition));
+        self.of_refusals([partition])
+            .or_else(|| self.of_unanswered(&partition.topic).filter(|_| may_have_stopped()))
+    }
+
+    fn of_recovery(&self, name: &str) -> Option<Doubt> {
+        let RunFacts { run, measured } = self.facts;
+        let firings = run.faults.iter().filter(|fault| fault.name == name);
+        let firings = || firings.clone().filter_map(|fault| Some((fault, measured.recovery(fault)?)));
+        self.of_refusals(firings().flat_map(|(_, recovery)| &recovery.partitions)).or_else(|| {
+            // Records that are lost show how long writes stopped.
+            firings().filter(|(_, recovery)| !recovery.stopped).find_map(|(fault, recovery)| {
+                recovery
+                    .partitions
+                    .iter()
+                    .find_map(|one| self.of_unanswered(&one.topic).filter(|_| self.holds_up(fault, one)))
+            })
+        })
+    }
+
+    /// A refusal comes at once, and nobody waits after it.
+    fn of_refusals<'p>(&self, partitions: impl IntoIterator<Item = &'p TopicPartition>) -> Option<Doubt> {
+        let RunFacts { run, measured } = self.facts;
+        let written: BTreeSet<&TopicName> =
+            run.history.load_sends().filter_map(|(_, send)| Some(&send.acknowledged()?.0.topic)).collect();
+        let was_wanted =
+            |partition| measured.partitions.get(partition).is_some_and(|found| found.longest.is_some());
+        let refused = partitions
+            .into_iter()
+            .find(|partition| !written.contains(&partition.topic) && was_wanted(*partition))?;
+        Some(Doubt { at_most: WITHOUT_END, why: format!("no write to {} was acknowledged", refused.topic) })
+    }
+
+    /// If all who write to a topic have acks=0.
+    fn of_unanswered(&self, topic: &TopicName) -> Option<Doubt> {
+        let mut writers = self.plan.writers().filter(|one| one.topic == topic).peekable();
+        (writers.peek().is_some() && writers.all(|one| one.config.acks == Acks::None)).then(|| Doubt {
             at_most: WITHOUT_END,
             why: "with acks=0 no producer waits for an answer, so an outage shows only in what is lost"
                 .to_owned(),
         })
+    }
+
+    /// Whether a fault may keep records from a partition's leader for a while and lose none: they wait in the sockets.
+    fn holds_up(&self, fault: &FaultRecord, partition: &TopicPartition) -> bool {
+        let (plan, run) = (self.plan, self.facts.run);
+        let leader = fault.began.and_then(|began| *leaders_at(&run.view, began).get(partition)?);
+        let (Some(leader), Some((_, strike))) = (leader, fault.planned(plan)) else { return false };
+        let stands_still = match &strike.action {
+            Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Stall),
+            action => matches!(action, Action::Pause),
+        };
+        let is_cut_off = |sides: &Sides| {
+            writers(plan, run, &partition.topic)
+                .iter()
+                .any(|writer| sides.separate(writer, &format!("broker {leader}")))
+        };
+        stands_still && brokers(fault).contains(&leader)
+            || barrier(plan, run, fault, Duration::MAX).is_some_and(is_cut_off)
     }
 
     fn of_loss(&self, at_most: Value) -> Option<Doubt> {

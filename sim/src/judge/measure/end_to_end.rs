@@ -25,13 +25,13 @@ use crate::scenario::plan::ConsumerPlan;
 pub struct Missed {
     /// How many records.
     pub records: u64,
-    /// Those of them behind which it had others of their partition: it will never get these.
+    /// How many of them it will never get, because it already had a later record of their partition.
     pub skipped: u64,
     /// Its latencies if they come as late as they may: never, unless they were on their way.
     pub at_worst: Latencies,
 }
 
-/// The latencies of every table that had something to read, and what those missed that did not have all of it.
+/// By table: its latencies if it had something to read, and what it missed if it did not get everything.
 pub(super) fn measure(
     plan: &Plan,
     run: &RunOutcome,
@@ -39,7 +39,7 @@ pub(super) fn measure(
     end: Instant,
 ) -> (BTreeMap<String, Latencies>, BTreeMap<String, Missed>) {
     let (mut all, mut missed) = (BTreeMap::new(), BTreeMap::new());
-    for (table, firsts) in firsts(plan, run, end) {
+    for (table, firsts) in firsts(plan, run, end, |_| true) {
         let (mut latencies, mut lacked) = (Latencies::default(), Vec::new());
         for (send, first) in firsts.after(started) {
             if first < end {
@@ -99,32 +99,36 @@ pub(super) fn each_of(
     end: Instant,
     mut note: impl FnMut(&Send, Instant),
 ) {
-    if let Some((_, firsts)) = firsts(plan, run, end).find(|(one, _)| one.name == table.name) {
+    if let Some((_, firsts)) = firsts(plan, run, end, |one| one.name == table.name).next() {
         firsts.after(&started(plan, run)).for_each(|(send, first)| note(send, first));
     }
 }
 
-/// When each table had each record; at `end` if it never had.
+/// When each of the wanted tables had each record; at `end` if it never had.
 fn firsts<'a>(
     plan: &'a Plan,
     run: &'a RunOutcome,
     end: Instant,
+    is_wanted: impl Fn(&ConsumerPlan) -> bool + Copy,
 ) -> impl Iterator<Item = (&'a ConsumerPlan, Firsts<'a>)> {
     let history = &run.history;
-    let alone = plan.consumers.iter().filter(|table| table.group.is_none()).map(|table| {
-        let reads = history.readers.iter().filter(|one| one.name == table.name).flat_map(|one| &one.reads);
-        (table, Firsts::of(history, reads.filter_map(|read| Some((read.record?, read.at)))))
-    });
-    let in_groups = groups(plan, history, &run.view).map(|group| {
-        let given = group.lives.iter().flat_map(|life| &life.deliveries);
-        let living = group
-            .lives
-            .iter()
-            .filter(|life| life.ended.is_none())
-            .flat_map(|life| life.deliveries.iter().rev().take_while(|one| one.processed.is_none()));
-        let firsts = Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed)));
-        (group.table, Firsts { in_hand: living.count(), ..firsts })
-    });
+    let alone =
+        plan.consumers.iter().filter(move |table| table.group.is_none() && is_wanted(table)).map(|table| {
+            let reads =
+                history.readers.iter().filter(|one| one.name == table.name).flat_map(|one| &one.reads);
+            (table, Firsts::of(history, reads.filter_map(|read| Some((read.record?, read.at)))))
+        });
+    let in_groups =
+        groups(plan, history, &run.view).filter(move |group| is_wanted(group.table)).map(|group| {
+            let given = group.lives.iter().flat_map(|life| &life.deliveries);
+            let living = group
+                .lives
+                .iter()
+                .filter(|life| life.ended.is_none())
+                .flat_map(|life| life.deliveries.iter().rev().take_while(|one| one.processed.is_none()));
+            let firsts = Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed)));
+            (group.table, Firsts { in_hand: living.count(), ..firsts })
+        });
     alone.chain(in_groups).map(move |(table, mut firsts)| {
         let first = firsts.all().map(|(send, had)| (send.intended, had)).min();
         let is_start = |(_, had): &(Instant, Instant)| {

@@ -67,6 +67,9 @@ use crate::scenario::{Guarantee, Plan};
 /// How long before a fault a send that it hits may have been wanted.
 const UNDER_WAY: Duration = Duration::from_millis(100);
 
+/// How soon after a fault the first send must be wanted for it to show what the fault did.
+const AT_ONCE: Duration = Duration::from_secs(1);
+
 /// What a record may take besides the waits that settings ask for, and still be on its way.
 const ON_ITS_WAY: Duration = Duration::from_secs(1);
 

@@ -5,24 +5,27 @@
 //! one partition for a while, so another can be back long before anybody finds out. For the same reason a send that is
 //! first wanted when its partition has a new leader, or that a fault only slows, counts only with its own wait, unless it waited for a
 //! change of the ISR, too.
-//! The longest of these times is the RTO. If none had to wait, it is what the
-//! first of these sends took. An outage that begins later may count instead ([`super::blame`]).
+//! The longest of these times is the RTO. If none had to wait, it is the longest that one of these sends took while the fault could
+//! touch it. An outage that begins later may count instead ([`super::blame`]).
 //!
-//! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. Any
-//! other fault hits every partition. If no send waited where it led, one may have waited for it as a follower: that counts then.
+//! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. If no
+//! send waited where it led, one may have waited for it as a follower: that counts then. A fault on producers or on their links hits
+//! the partitions of their topics. Any other fault hits every partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tribunal_engine::event::Event;
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::in_sync::steps;
 use super::pauses::Pauses;
 use super::sends::{Back, Sends};
-use super::strikes::{brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process};
-use super::{Availability, Span};
+use super::strikes::{
+    brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process, topics_reached,
+};
+use super::{AT_ONCE, Availability, Span};
 use crate::checker::Violation;
 use crate::evidence::history::RecordId;
 use crate::evidence::view::{ClusterView, What};
@@ -94,7 +97,16 @@ pub fn leaders_at(view: &ClusterView, at: Instant) -> BTreeMap<&TopicPartition, 
     leaders
 }
 
-fn hit(run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Vec<TopicPartition> {
+/// `topics` are those to which it is limited, if it is.
+fn hit(
+    run: &RunOutcome,
+    fault: &FaultRecord,
+    topics: Option<&[&TopicName]>,
+    began: Instant,
+) -> Vec<TopicPartition> {
+    if let Some(topics) = topics {
+        return run.view.partitions.keys().filter(|name| topics.contains(&&name.topic)).cloned().collect();
+    }
     let brokers = brokers(fault);
     let all = || run.view.partitions.keys().cloned().collect::<Vec<_>>();
     if brokers.is_empty() || fault.targets.len() > brokers.len() {
@@ -136,7 +148,7 @@ pub(super) fn measure<'a>(
     let lost = lost(plan, run);
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
-    let sends = Sends::since_each(run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
+    let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
     fired
         .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &sends[&began]), outages)))
         .unzip()
@@ -196,7 +208,8 @@ fn of_fault(
     (usual, sends): (Duration, &Sends<'_>),
     outages: &BTreeMap<TopicPartition, Availability>,
 ) -> FaultRecovery {
-    let partitions = hit(run, fault, began);
+    let topics = topics_reached(plan, run, fault);
+    let partitions = hit(run, fault, topics.as_deref(), began);
     let gone = gone(plan, run, fault, began);
     // What happens when it is gone and another one has begun is not its work.
     let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
@@ -205,15 +218,18 @@ fn of_fault(
     // A partition that records without a key avoid to the end was wanted all the same.
     let (_, load_end) = run.load();
     let mut last = partitions.iter().filter_map(|name| outages.get(name)?.outages.last());
+    let is_reached = |table: &str| {
+        topics
+            .as_ref()
+            .is_none_or(|topics| plan.writers().any(|one| one.name == table && topics.contains(&one.topic)))
+    };
     let wanted = last.any(|outage| outage.start <= until && outage.end >= load_end)
-        || sends.in_vain.is_some_and(|at| at <= until);
+        || sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table));
     for (partition, back) in &mut first {
         // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
         let own = outages.get(*partition).into_iter().flat_map(|found| &found.outages);
         let own_until = own.filter(|it| it.start <= until).map(|it| it.end).fold(until, Instant::max);
-        back.take_if(|back| {
-            back.wanted > own_until && back.acked.is_none_or(|acked| acked.since(back.wanted) > usual)
-        });
+        back.take_if(|back| back.wanted > own_until && (back.acked.is_none() || back.has_waited(usual)));
     }
     // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
     let back = || first.iter().filter_map(|(name, back)| Some((*name, (*back)?.acked?, (*back)?.wanted)));
@@ -234,22 +250,25 @@ fn of_fault(
     let new_leader = changed.values().max().copied();
     let action = fault.planned(plan).map(|(_, strike)| &strike.action);
     let only_slows = action.is_some_and(Action::only_slows);
-    let held_up =
-        back().filter(|(_, acked, wanted)| acked.since(*wanted) > usual).map(|(name, acked, wanted)| {
-            // Earlier sends may have been given up.
-            let earlier = Span { start: began, end: wanted };
-            let mut own = outages.get(name).into_iter().flat_map(|found| &found.outages);
-            let was_out =
-                own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
-            let is_late = (only_slows && !was_out
-                || changed.get(name).is_some_and(|elected| *elected < wanted))
-                && !has_changed(run, name, Span { start: wanted, end: acked });
-            (acked, if is_late { wanted } else { began })
-        });
+    let has_waited = |name| sends.back.get(name).is_some_and(|back| back.has_waited(usual));
+    let held_up = back().filter(|(name, ..)| has_waited(*name)).map(|(name, acked, wanted)| {
+        // Earlier sends may have been given up.
+        let earlier = Span { start: began, end: wanted };
+        let mut own = outages.get(name).into_iter().flat_map(|found| &found.outages);
+        let was_out = own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
+        let is_late = (only_slows && !was_out || changed.get(name).is_some_and(|elected| *elected < wanted))
+            && !has_changed(run, name, Span { start: wanted, end: acked });
+        (acked, if is_late { wanted } else { began })
+    });
     let last_held_up = held_up
         .max_by_key(|(acked, from)| acked.since(*from))
         .or_else(|| Some((held_up_by_a_follower(run, &brokers, (began, until), (usual, sends))?, began)));
-    let first_ack = last_held_up.or_else(|| back().map(|(_, acked, wanted)| (acked, wanted)).min());
+    let first_ack = last_held_up.or_else(|| {
+        let touches_until = if only_slows { gone } else { began.after(AT_ONCE) };
+        let firsts = || back().map(|(_, acked, wanted)| (acked, wanted));
+        let touched = firsts().filter(|(_, wanted)| *wanted <= touches_until);
+        touched.max_by_key(|(acked, wanted)| acked.since(*wanted)).or_else(|| firsts().min())
+    });
     // A fault of clients takes no replica out of sync, and what others take out later is theirs.
     let of_clients = of_clients(fault);
     let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));

@@ -9,55 +9,62 @@ use tribunal_engine::time::Instant;
 use super::pauses::Pauses;
 use crate::evidence::history::RecordId;
 use crate::run::RunOutcome;
+use crate::scenario::Plan;
 
 /// What became of the sends that were wanted from some time on.
 #[derive(Clone, Default)]
 pub(super) struct Sends<'a> {
     /// When each partition first took one.
     pub(super) back: BTreeMap<&'a TopicPartition, Back>,
-    /// When the first was wanted that waited in vain, or was lost.
-    pub(super) in_vain: Option<Instant>,
+    /// When the first was wanted that waited in vain, or was lost, by the name of its producer's table.
+    pub(super) in_vain: BTreeMap<&'a str, Instant>,
 }
 
 impl<'a> Sends<'a> {
     /// From each of these times on. A long run has hundreds of faults, so all are worked out in one walk through its sends.
     pub(super) fn since_each(
+        plan: &Plan,
         run: &'a RunOutcome,
         times: impl Iterator<Item = Instant>,
         (usual, lost, pauses): (Duration, &BTreeSet<RecordId>, &Pauses),
     ) -> BTreeMap<Instant, Sends<'a>> {
         let mut all: BTreeMap<_, _> = times.map(|at| (at, Sends::default())).collect();
+        let lingers: BTreeMap<&str, Duration> =
+            plan.writers().map(|writer| (writer.name, writer.config.linger)).collect();
         for (producer, send) in run.history.load_sends() {
             let Some((_, sends)) = all.range_mut(..=send.intended).next_back() else { continue };
+            let table = producer.table.as_deref().unwrap_or_default();
             // A client that is switched off at once cannot tell whether it would have had an answer.
             let waited = send.abandoned().is_none_or(|end| end.since(send.intended) > usual);
             let is_written = send.acknowledged().is_some() && !lost.contains(&send.record);
-            sends.add_in_vain((waited && !is_written).then_some(send.intended));
+            if waited && !is_written {
+                sends.add_in_vain(table, send.intended);
+            }
             if let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) {
                 let wanted = pauses.since(&producer.name, send);
-                sends.add_back(partition, Back { acked: is_written.then_some(at), wanted });
+                let linger = lingers.get(table).copied().unwrap_or_default();
+                sends.add_back(partition, Back { acked: is_written.then_some(at), wanted, linger });
             }
         }
         // So far each has only those before the next time.
         let mut later = Sends::default();
         for sends in all.values_mut().rev() {
-            sends.add_in_vain(later.in_vain);
+            later.in_vain.into_iter().for_each(|(table, wanted)| sends.add_in_vain(table, wanted));
             later.back.into_iter().for_each(|(partition, back)| sends.add_back(partition, back));
             later = sends.clone();
         }
         all
     }
 
-    fn add_in_vain(&mut self, wanted: Option<Instant>) {
-        self.in_vain = self.in_vain.into_iter().chain(wanted).min();
+    fn add_in_vain(&mut self, table: &'a str, wanted: Instant) {
+        let known = self.in_vain.entry(table).or_insert(wanted);
+        *known = wanted.min(*known);
     }
 
     fn add_back(&mut self, partition: &'a TopicPartition, back: Back) {
         let known = self.back.entry(partition).or_insert(back);
-        *known = Back {
-            acked: known.acked.into_iter().chain(back.acked).min(),
-            wanted: known.wanted.min(back.wanted),
-        };
+        let first = if back.wanted < known.wanted { back } else { *known };
+        *known = Back { acked: known.acked.into_iter().chain(back.acked).min(), ..first };
     }
 }
 
@@ -67,4 +74,13 @@ pub(super) struct Back {
     pub(super) acked: Option<Instant>,
     /// Since when somebody had wanted to write.
     pub(super) wanted: Instant,
+    /// The `linger.ms` of that client.
+    linger: Duration,
+}
+
+impl Back {
+    /// Whether the acknowledgement came later than it does when nothing is in its way.
+    pub(super) fn has_waited(&self, usual: Duration) -> bool {
+        self.acked.is_some_and(|acked| acked.since(self.wanted) > usual + self.linger)
+    }
 }

@@ -58,6 +58,27 @@ pub(super) fn writers(plan: &Plan, run: &RunOutcome, topic: &TopicName) -> Vec<S
     writers.map(|it| format!("client {}", it.name)).collect()
 }
 
+/// The topics whose writes a fault can reach, if it hits only producers, or lies between them and others. Not so for a group
+/// that writes: its next write may come a rebalance later, and would make the fault last until then.
+pub(super) fn topics_reached<'a>(
+    plan: &'a Plan,
+    run: &RunOutcome,
+    fault: &FaultRecord,
+) -> Option<Vec<&'a TopicName>> {
+    let topic_of = |host: &String| {
+        let name = host.strip_prefix("client ")?;
+        let table = run.history.producers.iter().find(|producer| producer.name == name)?.table.as_ref()?;
+        plan.producers.iter().find(|producer| producer.name == *table).map(|producer| &producer.topic)
+    };
+    let of_all = |hosts: &[String]| {
+        hosts.iter().map(topic_of).collect::<Option<Vec<_>>>().filter(|topics| !topics.is_empty())
+    };
+    match sides(run, fault) {
+        Some(Sides { a, b, .. }) => of_all(a).or_else(|| of_all(b)),
+        None => of_all(&fault.targets),
+    }
+}
+
 fn is_client(target: &str) -> bool {
     target.starts_with("client ")
 }

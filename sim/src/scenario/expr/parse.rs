@@ -46,6 +46,8 @@ pub(crate) fn parse_at(tokens: &mut Tokens<'_>) -> Result<Expr, TextProblem> {
             Err(match token {
                 Token::Symbol("&") => problem.help("write `and`"),
                 Token::Symbol("|") => problem.help("write `or`"),
+                Token::Word("of" | "during" | "outside") => problem
+                    .help("a comparison takes only one of `of NAME`, `during FAULT` and `outside faults`"),
                 _ => problem,
             })
         }

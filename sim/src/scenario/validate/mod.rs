@@ -132,9 +132,11 @@ fn plan(
     hosts::check(sink, &top, &load);
     group::one_table_each(sink, &top, &load.consumers);
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
-    let read = load.topics.len() + load.producers.len() + load.consumers.len();
+    let read = load.topics.len() + load.producers.len() + load.consumers.len() + faults.len();
+    let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
     if sink.has_errors()
-        && read < load.topic_names.len() + load.producer_names.len() + load.consumer_names.len()
+        && read
+            < load.topic_names.len() + load.producer_names.len() + load.consumer_names.len() + fault_tables
     {
         return None;
     }

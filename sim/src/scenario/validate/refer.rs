@@ -254,6 +254,21 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
     }
 }
 
+/// A kind of table, and the names of those that a variant has.
+type Tables = (&'static str, fn(&Plan) -> Vec<&str>);
+const FAULTS: Tables = ("fault", |plan| plan.faults.iter().map(|one| one.name.as_str()).collect());
+const PRODUCERS: Tables = ("producer", |plan| plan.producers.iter().map(|one| one.name.as_str()).collect());
+const CONSUMERS: Tables = ("consumer", |plan| plan.consumers.iter().map(|one| one.name.as_str()).collect());
+
+/// Notes a name that `other` has, and a variant that the expectation is about has not.
+fn only_in_some(sink: &mut Sink<'_>, node: &Node, (what, name): (&str, &str), other: &Plan) {
+    let message = format!("not every variant has the {what} `{name}`");
+    let problem =
+        TextProblem::new(codes::UNKNOWN_NAME, place(node, name), message).label("only in some variants");
+    let help = format!("limit the expectation with `on` to those that have it, such as {}", other.label);
+    sink.text(node, problem.help(help));
+}
+
 /// Notes partitions and faults that expectations mention and that no variant they are about has.
 pub(super) fn expectations(
     sink: &mut Sink<'_>,
@@ -264,9 +279,14 @@ pub(super) fn expectations(
         let Some(expr) = expectation.claim.condition() else { continue };
         for (plan, _) in variants.iter().filter(|(plan, _)| expectation.applies_to(&plan.axis_values)) {
             let names = Names::of_plan(plan);
-            let faults: Vec<&str> = plan.faults.iter().map(|fault| fault.name.as_str()).collect();
-            let producers: Vec<&str> = plan.producers.iter().map(|one| one.name.as_str()).collect();
-            let consumers: Vec<&str> = plan.consumers.iter().map(|one| one.name.as_str()).collect();
+            let check = |sink: &mut Sink<'_>, (what, of): Tables, name: &str| {
+                let elsewhere =
+                    variants.iter().map(|(other, _)| other).find(|other| of(other).contains(&name));
+                match elsewhere.filter(|_| !of(plan).contains(&name)) {
+                    Some(other) => only_in_some(sink, node, (what, name), other),
+                    None => _ = names.check_name(sink, node, what, name, &of(plan)),
+                }
+            };
             for (quantity, window) in expr.quantities() {
                 names.check_quantity(sink, node, quantity);
                 let inner = match quantity {
@@ -274,19 +294,17 @@ pub(super) fn expectations(
                     other => other,
                 };
                 if let Quantity::Rto(fault) = inner {
-                    names.check_name(sink, node, "fault", fault, &faults);
+                    check(sink, FAULTS, fault);
                     rto_of_readers(sink, node, plan, fault);
                 }
                 match window {
-                    Some(Window::During(fault)) => names.check_name(sink, node, "fault", fault, &faults),
+                    Some(Window::During(fault)) => check(sink, FAULTS, fault),
                     Some(Window::Of(consumer)) if quantity.metric() == Some(Metric::EndToEnd) => {
-                        names.check_name(sink, node, "consumer", consumer, &consumers)
+                        check(sink, CONSUMERS, consumer);
                     }
-                    Some(Window::Of(producer)) => {
-                        names.check_name(sink, node, "producer", producer, &producers)
-                    }
-                    Some(Window::OutsideFaults | Window::ByEnd) | None => true,
-                };
+                    Some(Window::Of(producer)) => check(sink, PRODUCERS, producer),
+                    Some(Window::OutsideFaults | Window::ByEnd) | None => {}
+                }
             }
         }
     }

@@ -132,6 +132,106 @@ fn an_outage_that_nobody_can_notice_is_not_short() {
 }
 
 #[test]
+fn a_partition_that_refuses_every_write_meets_no_bound_on_its_outage_or_on_a_lag() {
+    let small = [("\"min.insync.replicas\" = 2", "\"max.message.bytes\" = 100")];
+    let artifact = bounded(&["unavailable(orders/0) < 1s", "max(lag(billing)) < 10"], "", &small, &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive, Inconclusive]);
+    assert_says(&artifact.expectations[0].sentence, "no write to orders was acknowledged");
+    assert_says(&artifact.expectations[1].sentence, "no write for billing was acknowledged");
+}
+
+#[test]
+fn records_that_linger_are_no_outage_however_long_they_do() {
+    for linger in [5, 50, 99, 100, 500] {
+        let lingers = format!("\"50/s\"\nconfig = {{ \"linger.ms\" = {linger} }}");
+        let bounds = ["unavailable(orders/0) > 5ms", "unavailable(orders/0) < 20ms"];
+        assert_eq!(statuses(&bounded(&bounds, "", &[("\"50/s\"", &lingers)], &[1])), [Met, Met], "{linger}");
+    }
+}
+
+#[test]
+fn the_recovery_time_of_a_slow_link_is_not_that_of_a_producer_which_does_not_use_it() {
+    for (link, linger) in [("all-brokers", 0), ("all-brokers", 400), ("leader(orders/0)", 0)] {
+        // The second fault hits every partition.
+        let near = if link == "all-brokers" { "producer shop" } else { "any-follower(orders/0)" };
+        let keys = format!(
+            r#"fault.k = {{ at = "5s", for = "8s", action = "slow-link", target = "link({near}, {link})", latency = "30ms" }}
+topic.clicks = {{ partitions = 1, replication = 1 }}
+producer.web = {{ topic = "clicks", rate = "500/s", config = {{ "linger.ms" = {linger} }} }}"#
+        );
+        let artifact = bounded(&["rto(k) > 30ms", "rto(k) < 200ms"], &keys, &[], &[1, 2]);
+        assert_eq!(
+            statuses(&artifact),
+            [Met, Met],
+            "{link}, {linger}: {}",
+            artifact.expectations[0].sentence
+        );
+    }
+}
+
+#[test]
+fn what_fails_in_another_topic_is_not_the_work_of_a_producer_that_was_stopped() {
+    let keys = r#"fault.k = { at = "5s", action = "power-loss", target = "producer shop" }
+fault.gone = { at = "10s", for = "1s", action = "partition", side-a = "producer web", side-b = "rest" }
+topic.clicks = { partitions = 1, replication = 1 }
+producer.web = { topic = "clicks", rate = "50/s", config = { "request.timeout.ms" = 200, "delivery.timeout.ms" = 400 } }"#;
+    let artifact = bounded(&["rto(k) < 10s", "happens failed > 0"], keys, &[], &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive, Met]);
+}
+
+#[test]
+fn requests_are_counted_in_one_unit_for_all_variants() {
+    let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = \"${linger}\" }");
+    let sentence = headline(&bounded(&[], "matrix.linger = [5, 500]", &[lingers], &[1, 2, 3])).sentence;
+    assert_eq!(sentence.matches("requests a run").count(), 2, "{sentence}");
+}
+
+#[test]
+fn a_fault_on_a_topic_that_refuses_every_write_has_no_recovery_time_to_vouch_for() {
+    let small = [("\"min.insync.replicas\" = 2", "\"max.message.bytes\" = 100")];
+    let fault = r#"fault.k = { at = "5s", for = "50ms", action = "pause", target = "producer shop" }"#;
+    let artifact = bounded(&["rto(k) < 5s"], fault, &small, &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive]);
+    assert_says(&artifact.expectations[0].sentence, "no write to orders was acknowledged");
+}
+
+#[test]
+fn records_that_wait_in_a_socket_with_acks_0_do_not_make_an_outage_short() {
+    let unanswered = [("\"50/s\"", "\"50/s\"\nconfig = { acks = \"0\" }")];
+    for (strike, status) in [
+        (r#"action = "partition", side-a = "producer shop", side-b = "all-brokers""#, Inconclusive),
+        (r#"action = "pause", target = "leader(orders/0)""#, Inconclusive),
+        (r#"action = "pause", target = "any-follower(orders/0)""#, Met),
+    ] {
+        let fault = format!(r#"fault.k = {{ at = "5s", for = "3s", {strike} }}"#);
+        let artifact =
+            bounded(&["rto(k) < 1s", "unavailable(orders/0) < 1s", "lost == 0"], &fault, &unanswered, &[1]);
+        assert_eq!(statuses(&artifact), [status, status, Met], "{strike}");
+    }
+}
+
+#[test]
+fn a_record_that_only_lingers_does_not_make_the_time_before_it_a_recovery_time() {
+    let keys = r#"fault.k = { at = "5s", for = "20ms", action = "pause", target = "producer shop" }
+topic.clicks = { partitions = 1, replication = 1 }
+producer.web = { topic = "clicks", rate = "500/s" }"#;
+    let changes = [
+        ("partitions = 1\n", "partitions = 3\n"),
+        ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = 200 }"),
+    ];
+    assert_eq!(statuses(&bounded(&["rto(k) < 300ms"], keys, &changes, &[1, 2])), [Met]);
+}
+
+#[test]
+fn a_group_that_is_cut_off_while_it_writes_has_that_outage_as_its_recovery_time() {
+    let keys = r#"fault.k = { at = "10s", for = "5s", action = "partition", side-a = "consumer billing", side-b = "all-brokers" }
+topic.bills = { partitions = 1, replication = 3 }"#;
+    let writes = [("members = 1", "members = 1\nto = \"bills\"\ncommit = \"transaction\"")];
+    let bounds = ["unavailable(bills/0) < 1s or rto(k) > 4s", "happens unavailable(bills/0) > 4s"];
+    assert_eq!(statuses(&bounded(&bounds, keys, &writes, &[1, 2, 3])), [Met, Met]);
+}
+
+#[test]
 fn a_harmless_fault_does_not_excuse_what_a_quota_holds_up() {
     let fault = r#"fault.k = { at = "2s", for = "1s", action = "slow-link", target = "link(consumer billing, broker 1)", latency = "1ms" }"#;
     let limited = [("\"50/s\"", "\"50/s\"\nquota = \"1kB/s\"")];
@@ -192,6 +292,10 @@ fn a_missed_bound_says_where_the_time_went() {
     assert_says(&cause(late, "", &[("members = 1", "members = 1\nwork = \"19ms\"")]), "of work on each");
     let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = 500 }");
     assert_says(&cause(late, "", &[lingers]), "on average to be written");
+    assert_says(
+        &cause("p50(produce) < 20ms", "", &[lingers]),
+        "With linger.ms=500 a record of shop waits up to that long",
+    );
     let far = r#"fault.far = { at = "5s", for = "5s", action = "slow-link", target = "link(consumer billing, all-brokers)", latency = "800ms" }"#;
     assert_says(&cause(late, far, &[]), "Most of them met the fault `far`.");
     let pause = r#"fault.k = { at = "5s", for = "5s", action = "pause", target = "producer shop" }"#;
