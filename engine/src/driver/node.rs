@@ -241,7 +241,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 let may_begin = !self.preparing.is_stopping();
                 let preparation =
                     may_begin.then(|| self.machine.preparation(now, context, request)).flatten();
-                if self.preparing.takes(context.connection, preparation.as_ref()) {
+                if self.preparing.keeps(context.connection, preparation.as_ref()) {
                     return self.preparing.add(
                         self.platform.spawner(),
                         context.connection,

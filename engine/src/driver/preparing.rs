@@ -15,12 +15,14 @@ use crate::machine::{Input, Preparation, Prepared};
 use crate::sorted::SortedMap;
 use crate::time::Duration;
 
-/// A shorter preparation is left to the step while nobody else waits. By the way to another thread and back, a lone producer with a
-/// millisecond of work in each request loses up to a third of its throughput.
+/// A shorter preparation is left to the step while nobody else waits. Handing a millisecond of work to another thread costs a lone
+/// producer up to a third of its throughput.
 const LONG: Duration = Duration::from_millis(5);
 
 struct Waiting<M> {
     request: Input,
+    /// It came before the machine was asked to stop.
+    holds_stop: bool,
     /// Shared with the task that waits for the other thread, until that has filled it.
     prepared: Rc<Cell<Option<Prepared<M>>>>,
 }
@@ -38,7 +40,7 @@ pub(super) struct Preparing<M> {
     inbox: Mailbox<Mail>,
     /// The machine is to stop. No preparation begins any more.
     is_stopping: bool,
-    /// What tells it so, until no request waits here: a producer with acks=0 may have sent one and gone.
+    /// The input that tells it so. It waits for the requests that came before it: a producer with acks=0 may have sent one and gone.
     stop: Option<Input>,
 }
 
@@ -51,15 +53,27 @@ impl<M: 'static> Preparing<M> {
         self.is_stopping
     }
 
-    /// Keeps a stop while requests wait here, and mails it again after them. Gives it back if none does.
+    /// Keeps a stop while earlier requests wait here, and mails it again after them. Gives it back if none does.
     pub(super) fn hold_stop(&mut self, stop: Input) -> Option<Input> {
         self.is_stopping = true;
         self.stop = Some(stop);
-        self.stop.take_if(|_| self.waiting.is_empty())
+        self.due_stop()
+    }
+
+    /// Later requests do not hold it up: those of a busy producer never end.
+    fn due_stop(&mut self) -> Option<Input> {
+        self.stop
+            .take_if(|_| !self.waiting.values().filter_map(VecDeque::front).any(|oldest| oldest.holds_stop))
+    }
+
+    fn mail_due_stop(&mut self) {
+        if let Some(input) = self.due_stop() {
+            self.inbox.send(Mail::Input { input, bytes: 0 });
+        }
     }
 
     /// Whether a request is to be kept here: its preparation is worth another thread, or it has to wait behind others.
-    pub(super) fn takes(&self, connection: ConnectionId, preparation: Option<&Preparation<M>>) -> bool {
+    pub(super) fn keeps(&self, connection: ConnectionId, preparation: Option<&Preparation<M>>) -> bool {
         match preparation {
             Some(preparation) => {
                 preparation.takes >= LONG || !self.waiting.is_empty() || !self.inbox.is_empty()
@@ -85,26 +99,51 @@ impl<M: 'static> Preparing<M> {
                 inbox.send(Mail::Prepared { connection });
             });
         }
-        self.waiting.get_or_default(&connection).push_back(Waiting { request, prepared });
+        let waiting = Waiting { request, holds_stop: !self.is_stopping, prepared };
+        self.waiting.get_or_default(&connection).push_back(waiting);
     }
 
     /// The oldest request of a connection, if it is ready, with what was prepared for it.
     pub(super) fn take(&mut self, connection: ConnectionId) -> Option<(Input, Option<Prepared<M>>)> {
         let waiting = self.waiting.get_mut(&connection)?;
-        let Waiting { request, prepared } = waiting.pop_front_if(|oldest| oldest.is_ready())?;
+        let Waiting { request, prepared, .. } = waiting.pop_front_if(|oldest| oldest.is_ready())?;
         match waiting.front() {
-            None => self.forget(connection),
+            None => drop(self.waiting.remove(&connection)),
             Some(next) if next.is_ready() => self.inbox.send(Mail::Prepared { connection }),
             Some(_) => {}
         }
+        self.mail_due_stop();
         Some((request, prepared.take()))
     }
 
     /// Drops the requests of a connection that is over. None of them was answered, so its client cannot count on any.
     pub(super) fn forget(&mut self, connection: ConnectionId) {
         self.waiting.remove(&connection);
-        if let Some(input) = self.stop.take_if(|_| self.waiting.is_empty()) {
-            self.inbox.send(Mail::Input { input, bytes: 0 });
+        self.mail_due_stop();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::driver::test_platform::TestPlatform;
+
+    #[test]
+    fn a_stop_waits_for_the_requests_before_it_and_not_for_those_behind() {
+        let (inbox, platform, connection) = (Mailbox::new(), TestPlatform::default(), ConnectionId(1));
+        let mut preparing = Preparing::<()>::new(inbox.clone());
+        let stops = || {
+            let mails = std::iter::from_fn(|| inbox.take());
+            mails.filter(|mail| matches!(mail, Mail::Input { input: Input::Shutdown { .. }, .. })).count()
+        };
+        let stop = Input::Shutdown { patience: Duration::ZERO };
+        (0..2).for_each(|_| preparing.add(&platform, connection, Input::Tick, None));
+        assert_eq!(preparing.hold_stop(stop.clone()), None);
+        for due in [0, 1, 0] {
+            preparing.add(&platform, connection, Input::Tick, None);
+            assert!(preparing.take(connection).is_some());
+            assert_eq!(stops(), due);
         }
+        assert_eq!(preparing.hold_stop(stop.clone()), Some(stop), "it is not kept a second time");
     }
 }

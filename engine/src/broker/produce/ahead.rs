@@ -19,7 +19,7 @@ use crate::time::{Duration, Timestamp};
 
 /// Less work, in nanoseconds, is always done in the step: another thread would gain nothing.
 const WORK_MIN: usize = 200_000;
-/// What takes longest, in nanoseconds for a byte.
+/// Nanoseconds to pack a byte with gzip. No other work of a codec takes as long.
 const PACKING_GZIP: usize = 40;
 
 /// The batches of one request that are checked already.

@@ -175,7 +175,7 @@ fn stopped_later<'a>(
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
     let found = hit.flat_map(|(name, found)| found.outages.iter().map(move |outage| (name, *outage)));
     let during = found.filter(|(_, outage)| {
-        // A client may want nothing new while it waits for a send that was under way, as one that is cut off from its input, too.
+        // The fault may hold up a send that was under way, and none follows it: a group that is cut off gets no input either.
         let was_under_way = !recovery.stopped && recovery.began <= outage.start.after(UNDER_WAY);
         (recovery.began < outage.start || was_under_way)
             && fault.ended.is_none_or(|ended| outage.start < ended)

@@ -65,7 +65,7 @@ fn of_writes(
         // A record in the middle of its batch waits half of it. Where batches are full long before, most wait far less.
         let (linger, its) = (writer.config.linger, latency.of.get(writer.name).unwrap_or(&latency.all));
         (figure / 2..=figure.saturating_mul(2)).contains(&linger)
-            && its.at_least(linger / 4) >= its.samples() / 2
+            && (linger <= figure || its.at_least(linger / 4) >= its.samples() / 2)
     });
     if let Some(writer) = lingers.max_by_key(|writer| writer.config.linger) {
         let linger = writer.config.linger.as_millis();

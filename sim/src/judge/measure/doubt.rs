@@ -54,7 +54,7 @@ fn for_all(
 }
 
 struct Doubt {
-    /// The most that the figure may be, if there is one.
+    /// The most that the figure may be. Without a figure only `why` counts.
     at_most: Value,
     why: String,
 }

@@ -313,7 +313,7 @@ fn held_up_by_a_follower(
     (usual, sends): (Duration, &Sends<'_>),
 ) -> Option<Instant> {
     let waited = sends.back.iter().filter_map(|(name, back)| {
-        Some((*name, Span { start: back.wanted, end: back.acked? })).filter(|(_, wait)| wait.length() > usual)
+        Some((*name, Span { start: back.wanted, end: back.acked? })).filter(|_| back.has_waited(usual))
     });
     let waited: BTreeMap<&TopicPartition, Span> = waited.collect();
     if waited.is_empty() {

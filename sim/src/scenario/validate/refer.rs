@@ -260,7 +260,7 @@ const FAULTS: Tables = ("fault", |plan| plan.faults.iter().map(|one| one.name.as
 const PRODUCERS: Tables = ("producer", |plan| plan.producers.iter().map(|one| one.name.as_str()).collect());
 const CONSUMERS: Tables = ("consumer", |plan| plan.consumers.iter().map(|one| one.name.as_str()).collect());
 
-/// Notes a name that `other` has, and a variant that the expectation is about has not.
+/// Notes a name that is missing in a variant of the expectation, although `other` has it.
 fn only_in_some(sink: &mut Sink<'_>, node: &Node, (what, name): (&str, &str), other: &Plan) {
     let message = format!("not every variant has the {what} `{name}`");
     let problem =
@@ -280,11 +280,13 @@ pub(super) fn expectations(
         for (plan, _) in variants.iter().filter(|(plan, _)| expectation.applies_to(&plan.axis_values)) {
             let names = Names::of_plan(plan);
             let check = |sink: &mut Sink<'_>, (what, of): Tables, name: &str| {
-                let elsewhere =
-                    variants.iter().map(|(other, _)| other).find(|other| of(other).contains(&name));
-                match elsewhere.filter(|_| !of(plan).contains(&name)) {
-                    Some(other) => only_in_some(sink, node, (what, name), other),
-                    None => _ = names.check_name(sink, node, what, name, &of(plan)),
+                let own = of(plan);
+                if own.contains(&name) {
+                    return;
+                }
+                match variants.iter().find(|(other, _)| of(other).contains(&name)) {
+                    Some((other, _)) => only_in_some(sink, node, (what, name), other),
+                    None => _ = names.check_name(sink, node, what, name, &own),
                 }
             };
             for (quantity, window) in expr.quantities() {
