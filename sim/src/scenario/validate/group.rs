@@ -126,6 +126,13 @@ mod tests {
     }
 
     #[test]
+    fn a_topic_that_is_named_twice_is_read_once() {
+        let plan = plan("[consumer.audit]\ntopics = [\"other\", \"orders\", \"other\"]\n[topic.other]");
+        let audit = plan.consumers.iter().find(|table| table.name == "audit").expect("the table");
+        assert_eq!(audit.topics.iter().map(|topic| topic.as_str()).collect::<Vec<_>>(), ["other", "orders"]);
+    }
+
+    #[test]
     fn a_group_is_called_like_its_table_and_commits_what_it_has_processed() {
         let group = plan("members = 6").consumers[0].group.clone();
         let work = Distribution::Range(DurationRange::exactly(Duration::ZERO));

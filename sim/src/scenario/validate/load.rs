@@ -1,5 +1,7 @@
 //! `[producer.X]` and `[consumer.X]`, over the topics.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Scope};
 use tribunal_engine::id::TopicName;
 
@@ -228,9 +230,12 @@ fn consumer(
         let message = format!("`{}` names no topic", section.path_of("topics"));
         sink.push(node.span, TextProblem::new(codes::BAD_RANGE, 0..0, message).label("an empty list"));
     }
+    // As in Kafka, a topic that is named twice is read once.
+    let mut seen = BTreeSet::new();
     let found: Vec<Option<TopicName>> = named
         .unwrap_or_default()
         .into_iter()
+        .filter(|(name, _)| seen.insert(*name))
         .map(|(name, node)| known_topic(sink, node, name, topics))
         .collect();
     let mut given = Given::read(sink, section, Scope::Consumer);
