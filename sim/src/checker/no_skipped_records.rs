@@ -12,7 +12,7 @@
 //! What was aborted when a reader passed it was not skipped, even if the marker is lost later.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::epoch::LeaderEpoch;
@@ -171,10 +171,10 @@ type Steps<'a> = Box<dyn Iterator<Item = Step> + 'a>;
 struct Walk<'a> {
     name: &'a str,
     partitions: &'a [TopicPartition],
-    /// Positions that were set anew, with the partition.
-    resets: Vec<(Instant, u32)>,
+    /// In which partitions its position was set anew, and when.
+    resets: BTreeSet<(u32, Instant)>,
     /// The group of a member, and the ids that the member had.
-    group: Option<(&'a str, Vec<&'a str>)>,
+    group: Option<(&'a str, BTreeSet<&'a str>)>,
 }
 
 impl Walk<'_> {
@@ -187,20 +187,18 @@ impl Walk<'_> {
         step: &Step,
     ) -> bool {
         let Some((group, ids)) = &self.group else { return false };
-        let view = run.view.groups.get(*group);
-        let mut commits = view.into_iter().flat_map(|view| &view.commits);
+        let mut commits = run.group(group).into_iter().flat_map(|group| group.commits_accepted(partition));
         commits.any(|commit| {
-            commit.partition == *partition
-                && commit.at <= step.at
+            commit.at <= step.at
                 && before.offset < commit.offset
                 && commit.offset <= step.offset
-                && !ids.contains(&commit.member.as_str())
+                && !ids.contains(commit.member.as_str())
         })
     }
 
     fn was_reset(&self, before: &Step, step: &Step) -> bool {
-        let between = |at: Instant| before.at <= at && at <= step.at;
-        self.resets.iter().any(|(at, partition)| *partition == step.partition && between(*at))
+        let next = self.resets.range((step.partition, before.at)..).next();
+        next.is_some_and(|next| *next <= (step.partition, step.at))
     }
 }
 
@@ -215,7 +213,7 @@ fn of_reader(reader: &Reader) -> (Walk<'_>, Steps<'_>) {
     let walk = Walk {
         name: &reader.name,
         partitions: &reader.partitions,
-        resets: reader.resets.iter().map(|reset| (reset.at, reset.partition)).collect(),
+        resets: reader.resets.iter().map(|reset| (reset.partition, reset.at)).collect(),
         group: None,
     };
     (walk, Box::new(reader.reads.iter().map(step)))
@@ -232,7 +230,7 @@ fn of_member(life: &MemberLife) -> (Walk<'_>, Steps<'_>) {
     let walk = Walk {
         name: &life.name,
         partitions: &life.partitions,
-        resets: life.resets.iter().map(|reset| (reset.at, reset.partition)).collect(),
+        resets: life.resets.iter().map(|reset| (reset.partition, reset.at)).collect(),
         group: Some((&life.group, life.ownerships.iter().map(|one| one.member.as_str()).collect())),
     };
     (walk, Box::new(life.deliveries.iter().map(step)))
@@ -249,8 +247,9 @@ type Held = (Offset, Option<RecordId>);
 
 /// Those of each partition, ascending; committed ones only if a reader gets no others.
 fn held(history: &History, read_committed: bool) -> BTreeMap<&TopicPartition, Vec<Held>> {
+    let found_in = history.found_in(read_committed);
     let records = |partition: &TopicPartition| {
-        let mut records = history.found(partition, read_committed);
+        let mut records = found_in(partition);
         records.sort_unstable();
         records
     };

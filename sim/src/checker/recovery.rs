@@ -58,12 +58,18 @@ impl Pending {
     /// What keeps a cluster from being at rest: every partition led, every replica in sync and level, no group rebalancing.
     pub(crate) fn in_cluster(view: &ClusterView) -> impl Iterator<Item = Pending> {
         let partitions = view.partitions.iter().flat_map(|(name, state)| Pending::in_partition(name, state));
-        let internal = view.internal_without_leader().cloned().map(Pending::NoLeader);
-        let groups = view.groups.values().filter(|group| group.is_rebalancing());
-        partitions.chain(internal).chain(groups.map(|group| Pending::Rebalance(group.table.clone())))
+        partitions.chain(Pending::of_coordinators(view))
     }
 
-    fn in_partition(name: &TopicPartition, state: &PartitionView) -> Vec<Pending> {
+    /// Only the coordinators' logs without a leader, and the groups that are rebalancing.
+    pub(crate) fn of_coordinators(view: &ClusterView) -> impl Iterator<Item = Pending> {
+        let internal = view.internal_without_leader().cloned().map(Pending::NoLeader);
+        let groups = view.groups.values().filter(|group| group.is_rebalancing());
+        internal.chain(groups.map(|group| Pending::Rebalance(group.table.clone())))
+    }
+
+    /// What keeps one partition from being at rest.
+    pub(crate) fn in_partition(name: &TopicPartition, state: &PartitionView) -> Vec<Pending> {
         let Some((leader, log)) = state.legitimate_leader() else {
             return vec![Pending::NoLeader(name.clone())];
         };

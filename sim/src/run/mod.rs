@@ -7,6 +7,7 @@
 //! A run is a function of the program, the plan and the seed. It never judges: checkers find, `promise` judges.
 
 pub mod cluster;
+mod convergence;
 pub mod fault;
 mod outcome;
 mod phases;

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
+use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome};
 use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
@@ -97,8 +98,12 @@ impl<'a> Run<'a> {
         self.cluster.run_while(fetched, |_| true);
         self.load.start_consumers(&mut self.cluster, self.plan);
         let (plan, deadline) = (self.plan, self.cluster.now().after(patience));
+        let mut convergence = Convergence::default();
         // A group that never gets its assignment is a finding, not a reason to end the run.
-        self.cluster.run_while(deadline, |cluster| !is_steady(cluster, plan));
+        self.cluster.run_while(deadline, |cluster| {
+            let view = cluster.recorder().view();
+            lacks_members(&view, plan) || convergence.is_pending(&view)
+        });
         Ok(())
     }
 
@@ -128,7 +133,9 @@ impl<'a> Run<'a> {
         if !unfinished.is_empty() {
             return Recovery::Pending(unfinished.into_iter().map(Pending::Operation).collect());
         }
-        let converged = self.cluster.run_while(deadline, |cluster| !has_converged(cluster));
+        let mut convergence = Convergence::default();
+        let mut is_pending = |cluster: &Cluster| convergence.is_pending(&cluster.recorder().view());
+        let converged = self.cluster.run_while(deadline, &mut is_pending);
         if !converged {
             return Recovery::Pending(pending(&self.cluster));
         }
@@ -139,9 +146,8 @@ impl<'a> Run<'a> {
             return Recovery::Pending(reasons);
         }
         let counts = self.load.clone();
-        let drained = self
-            .cluster
-            .run_while(deadline, |cluster| counts.counts().pending() > 0 || !has_converged(cluster));
+        let drained =
+            self.cluster.run_while(deadline, |cluster| counts.counts().pending() > 0 || is_pending(cluster));
         if !drained {
             let mut reasons = pending(&self.cluster);
             let open = self.load.counts().pending();
@@ -170,6 +176,7 @@ impl<'a> Run<'a> {
         let replica_logs = self.replica_logs();
         let (trace_hash, event_count) = self.cluster.trace();
         let (view, mut checkers) = self.cluster.recorder().finish();
+        debug_assert!(view.groups.values().all(|group| group.lag_now() == group.lag(&view.partitions)));
         let mut history = self.load.finish();
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
@@ -225,20 +232,18 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Whether nothing is pending and every group of the plan has all its members.
-fn is_steady(cluster: &Cluster, plan: &Plan) -> bool {
-    let view = cluster.recorder().view();
+/// Whether a group of the plan does not have all its members.
+fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
     let groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
     let mut known = groups.map(|group| (group.members as usize, view.groups.get(&group.id)));
-    let complete = known.all(|(members, group)| group.is_some_and(|group| group.members.len() >= members));
-    complete && has_converged(cluster)
+    known.any(|(members, group)| group.is_none_or(|group| group.members.len() < members))
 }
 
 /// Whether a group has not committed everything yet. One that has committed nothing may just have come back, and not have
 /// found out where it goes on.
 fn groups_lag(cluster: &Cluster) -> bool {
     let view = cluster.recorder().view();
-    let lags = |group: &GroupView| group.commits.is_empty() || group.lag(&view.partitions) > 0;
+    let lags = |group: &GroupView| group.commits.is_empty() || group.lag_now() > 0;
     view.groups.values().filter(|group| !group.members.is_empty()).any(lags)
 }
 
@@ -251,10 +256,6 @@ fn members_return(cluster: &Cluster, load: &Load) -> bool {
 
 fn pending(cluster: &Cluster) -> Vec<Pending> {
     Pending::in_cluster(&cluster.recorder().view()).collect()
-}
-
-fn has_converged(cluster: &Cluster) -> bool {
-    Pending::in_cluster(&cluster.recorder().view()).next().is_none()
 }
 
 #[cfg(test)]

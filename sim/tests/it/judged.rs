@@ -1532,3 +1532,19 @@ fn variants_that_differ_only_for_readers_are_compared_end_to_end_and_the_page_re
     let first = page.split("Do this next").nth(1).and_then(|rest| rest.split("tribunal replay").nth(1));
     assert!(first.is_some_and(|command| command.starts_with(" report.html --variant least=100000")));
 }
+
+#[test]
+fn a_trigger_on_lag_counts_what_the_group_has_not_committed_of_its_own_topics() {
+    let keys = r#"topic.other = { partitions = 2, replication = 3 }
+producer.noise = { topic = "other", rate = "100/s" }
+fault.stuck = { at = "8s", action = "pause", target = "consumer billing" }
+fault.then = { when = "lag(billing) >= 200", for = "1s", action = "pause", target = "producer noise" }
+[topic.orders]"#;
+    let changes =
+        [("5m", "15s"), ("20/m", "50/s"), ("partitions = 1", "partitions = 6"), ("[topic.orders]", keys)];
+    let artifact = judged("quiet.toml", &changes, &[1]);
+    let faults = &artifact.variants[0].exhibit.as_ref().expect("the only seed is shown").faults;
+    let [stuck, then] = &faults[..] else { panic!("not both faults: {faults:?}") };
+    let millis = (then.start_ns - stuck.start_ns) / 1_000_000;
+    assert!((3_500..4_500).contains(&millis), "200 records take four seconds, not {millis} ms");
+}

@@ -16,10 +16,9 @@ use tribunal_engine::time::Instant;
 use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use super::{Group, groups};
-use crate::evidence::history::{CommitOutcome, History, MemberLife, Ownership, PositionReset};
-use crate::evidence::view::ClusterView;
-use crate::scenario::{Guarantee, Plan};
+use super::Group;
+use crate::evidence::history::{CommitOutcome, Delivery, History, MemberLife, Ownership};
+use crate::scenario::Guarantee;
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -50,7 +49,7 @@ impl Checker for AcknowledgedCommitSurvives {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, lost) = lost_commits(run.plan, run.history, run.view);
+        let (checked, lost) = lost_commits(run);
         let mut found = Found::default();
         for one in &lost {
             found.add(|| violation(one));
@@ -69,18 +68,19 @@ impl Checker for AcknowledgedCommitSurvives {
 }
 
 /// How often somebody could see whether acknowledged commits stand, and when they did not.
-fn lost_commits(plan: &Plan, history: &History, view: &ClusterView) -> (u64, Vec<LostCommit>) {
+fn lost_commits(run: &FinishedRun<'_>) -> (u64, Vec<LostCommit>) {
+    let history = run.history;
     let mut checked = 0;
     let mut lost = Vec::new();
-    for group in groups(plan, history, view) {
-        let acknowledged = Acknowledged::of(&group);
-        for look in looks(&group, history) {
+    for group in run.groups() {
+        let acknowledged = Acknowledged::of(group);
+        for look in looks(group, history) {
             let asked = look.at.or(history.commits_asked);
             let Some((committed, at)) = acknowledged.before(look.partition, asked) else { continue };
             checked += 1;
             if look.found.is_some_and(|found| found >= committed)
-                || stepped_back(&group, &look, committed)
-                || may_have_stepped_back(&group, &look, (committed, at))
+                || stepped_back(group, &look, committed)
+                || may_have_stepped_back(group, &look, (committed, at))
             {
                 continue;
             }
@@ -113,14 +113,22 @@ struct Look<'a> {
 fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
     let mut looks = Vec::new();
     for life in &group.lives {
-        for (index, ownership) in life.ownerships.iter().enumerate() {
+        // Backwards, so that the first of each ownership stays.
+        let mut firsts = vec![None; life.ownerships.len()];
+        for delivery in life.deliveries.iter().rev() {
+            if let Some(first) = firsts.get_mut(delivery.ownership as usize) {
+                *first = Some(delivery);
+            }
+        }
+        let mut latest = BTreeMap::new();
+        for (ownership, first) in life.ownerships.iter().zip(firsts) {
             let Some(partition) = life.partition(ownership.partition) else { continue };
             // Who keeps a partition under a new id reads on, and asks for no commit.
-            let before = life.ownerships.iter().take(index).rfind(|it| it.partition == ownership.partition);
+            let before = latest.insert(ownership.partition, ownership);
             if before.is_some_and(|it| it.until == Some(ownership.from) && it.member != ownership.member) {
                 continue;
             }
-            let Some((shown, found)) = start_of(life, index, ownership) else { continue };
+            let Some((shown, found)) = start_of(group, (life, ownership), first) else { continue };
             let (at, shown) = (Some(ownership.from), Some(shown));
             looks.push(Look { partition, at, shown, found, by: &life.name });
         }
@@ -142,15 +150,19 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
 /// What an owner began with: no commit at all if `auto.offset.reset` had to say where, else the commit that its first
 /// record shows. `None` if it shows neither. A position that the log no longer has was found all the same: the owner
 /// was moved from there to where the log goes on. With it comes the time at which it showed.
-fn start_of(life: &MemberLife, index: usize, ownership: &Ownership) -> Option<(Instant, Option<Offset>)> {
+fn start_of(
+    group: &Group<'_>,
+    (life, ownership): (&MemberLife, &Ownership),
+    first: Option<&Delivery>,
+) -> Option<(Instant, Option<Offset>)> {
     let until = ownership.until.or(life.ended);
     let within = |at: Instant| ownership.from <= at && until.is_none_or(|until| at <= until);
-    let here = |reset: &&PositionReset| reset.partition == ownership.partition && within(reset.at);
-    if let Some(reset) = life.resets.iter().filter(here).find(|reset| reset.from.is_none()) {
+    let resets = group.resets_of(life.partition(ownership.partition)?);
+    let mut moves =
+        resets.filter(|(by, reset)| std::ptr::eq(*by, life) && within(reset.at)).map(|(_, reset)| reset);
+    if let Some(reset) = moves.clone().find(|reset| reset.from.is_none()) {
         return Some((reset.at, None));
     }
-    let first = life.deliveries.iter().find(|delivery| delivery.ownership as usize == index);
-    let mut moves = life.resets.iter().filter(here);
     let moved = moves.find(|reset| first.is_none_or(|first| reset.at <= first.at));
     moved.map(|reset| (reset.at, reset.from)).or_else(|| first.map(|first| (first.at, Some(first.offset))))
 }
@@ -190,8 +202,7 @@ impl<'a> Acknowledged<'a> {
 
 /// Whether the coordinator took a lower commit after `committed`: the step back is not a loss.
 fn stepped_back(group: &Group<'_>, look: &Look<'_>, committed: Offset) -> bool {
-    let commits = group.view.into_iter().flat_map(|view| &view.commits);
-    let mut here = commits.filter(|commit| commit.partition == *look.partition);
+    let mut here = group.commits_accepted(look.partition);
     let later = here.by_ref().any(|commit| commit.offset >= committed);
     later && here.any(|commit| Some(commit.offset) <= look.found && commit.offset < committed)
 }
@@ -203,15 +214,12 @@ fn may_have_stepped_back(
     look: &Look<'_>,
     (committed, acknowledged): (Offset, Instant),
 ) -> bool {
-    group.lives.iter().any(|life| {
-        life.commits.iter().any(|commit| {
-            matches!(commit.outcome, CommitOutcome::Unknown(_) | CommitOutcome::Pending)
-                && life.partition(commit.partition) == Some(look.partition)
-                && acknowledged <= commit.sent
-                && look.at.is_none_or(|at| commit.sent <= at)
-                && commit.offset < committed
-                && Some(commit.offset) <= look.found
-        })
+    group.commits_sent(look.partition).any(|(_, commit)| {
+        matches!(commit.outcome, CommitOutcome::Unknown(_) | CommitOutcome::Pending)
+            && acknowledged <= commit.sent
+            && look.at.is_none_or(|at| commit.sent <= at)
+            && commit.offset < committed
+            && Some(commit.offset) <= look.found
     })
 }
 

@@ -18,8 +18,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
-use super::rebalance_ends::absences;
-use super::{Group, SLACK, Stored, groups};
+use super::{Group, SLACK, Stored};
 use crate::evidence::view::{Assigned, GroupView};
 use crate::scenario::Guarantee;
 
@@ -35,19 +34,19 @@ impl Checker for AssignmentComplete {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
+        for group in run.groups() {
             let Some(view) = group.view else { continue };
             checked += view.assignments.len() as u64;
             for (index, assigned) in view.assignments.iter().enumerate() {
-                illegal(&group, assigned, &mut found);
+                illegal(group, assigned, &mut found);
                 let patience = group.patience(run.plan);
                 let until = stands_until(view, index);
                 let last = until.is_none() && !view.members.is_empty();
                 if last || until.is_some_and(|until| until.since(assigned.at) > patience) {
-                    incomplete(run, &group, assigned, until, &mut found);
+                    incomplete(run, group, assigned, until, &mut found);
                 }
             }
-            shared_instances(&group, view, &mut found);
+            shared_instances(group, view, &mut found);
         }
         found.finding(self.guarantee(), checked, "assignments")
     }
@@ -104,20 +103,24 @@ fn second_round_due(
 ) -> Option<Instant> {
     let member = group.table.config.membership.as_ref().filter(|_| group.is_cooperative())?;
     let latest = assigned.at.after(group.patience(run.plan));
-    let dues = group.lives.iter().filter_map(|life| {
-        let owner = life.ownerships.iter().find(|owner| {
-            life.partition(owner.partition) == Some(partition)
-                && owner.from <= assigned.at
-                && owner.until.is_none_or(|until| assigned.at <= until)
-                && assigned.assignments.iter().any(|(named, _)| *named == owner.member)
-        })?;
+    let owners = group.ownerships_of(partition).filter(|(_, owner)| {
+        owner.from <= assigned.at
+            && owner.until.is_none_or(|until| assigned.at <= until)
+            && assigned.assignments.iter().any(|(named, _)| *named == owner.member)
+    });
+    let mut owners: Vec<_> = owners.collect();
+    // The first of each life.
+    owners.dedup_by(|next, first| std::ptr::eq(next.0, first.0));
+    let dues = owners.into_iter().map(|(life, owner)| {
         let given_up = owner.until.unwrap_or(latest);
         // The poll that gives the partition up may return records before the member has joined again.
-        let batch = life.deliveries.iter().filter(|one| (given_up..given_up.after(SLACK)).contains(&one.at));
+        let batch = life.deliveries[life.deliveries.partition_point(|one| one.at < given_up)..]
+            .iter()
+            .take_while(|one| one.at < given_up.after(SLACK));
         let free = batch.map(|one| one.processed.unwrap_or(latest)).max().unwrap_or(given_up);
         let due = free.after(SLACK).min(latest);
         let died = life.ended.filter(|ended| *ended <= due);
-        Some(died.map_or(due, |died| died.max(assigned.at).after(member.session_timeout + SLACK)))
+        died.map_or(due, |died| died.max(assigned.at).after(member.session_timeout + SLACK))
     });
     dues.max()
 }
@@ -129,7 +132,7 @@ fn due_without_coordinator(
     (assigned, due): (Instant, Instant),
     end: Instant,
 ) -> Option<Instant> {
-    let absences = absences(group.view?, run.view, group.join_timeout());
+    let absences = group.absences();
     absences.iter().find(|absence| (assigned..=due).contains(&absence.from))?;
     let back = absences.iter().filter(|absence| absence.from <= end).map(|absence| absence.until);
     let moves = run.view.coordinator_moves.iter().copied().filter(|at| *at <= end);
@@ -143,13 +146,13 @@ fn second_round_has_no_coordinator(
     stored: &Stored,
     partition: &TopicPartition,
 ) -> Option<Excuse> {
-    let group = groups(run.plan, run.history, run.view).find(|group| group.id == stored.group)?;
+    let group = run.group(&stored.group)?;
     let (index, assigned) = group.view?.assignments.iter().enumerate().next_back()?;
     if assigned.at != stored.since || stands_until(group.view?, index).is_some() {
         return None;
     }
-    let due = second_round_due(run, &group, assigned, partition)?;
-    let later = due_without_coordinator(run, &group, (assigned.at, due), run.end)?;
+    let due = second_round_due(run, group, assigned, partition)?;
+    let later = due_without_coordinator(run, group, (assigned.at, due), run.end)?;
     rule::group::coordinator_stays_away(run, group.id, later)
 }
 

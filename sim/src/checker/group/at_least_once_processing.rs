@@ -23,10 +23,9 @@ use tribunal_engine::time::Instant;
 use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::Group;
 use super::succession::Succession;
-use super::{Group, groups};
-use crate::evidence::history::{Progress, RecordId, Send};
-use crate::evidence::view::{ClusterView, Phase};
+use crate::evidence::history::{MemberLife, Progress, RecordId, Send};
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
 
@@ -105,19 +104,20 @@ impl Checker for AtLeastOnceProcessing {
 
 /// How many records groups have passed, and those that nobody processed, by group, partition and offset.
 fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
-    let FinishedRun { plan, history, view, .. } = *run;
+    let history = run.history;
     let uncommitted = history.uncommitted();
     let mut checked = 0;
     let mut missed = Vec::new();
-    for group in groups(plan, history, view) {
+    for group in run.groups() {
+        let found_in = history.found_in(group.table.config.read_committed);
         for partition in &group.partitions {
-            let log = history.found(partition, group.table.config.read_committed);
-            let passed = Passed::of(&group, partition, view);
+            let log = found_in(partition);
+            let passed = Passed::of(group, partition);
             let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
                 *offset < passed.end && passed.asks_for(run, (partition, *offset), *record)
             };
             let mut deleted = match history.compacted.contains(partition) {
-                true => last_of_keys_jumped_over(run, &group, partition),
+                true => last_of_keys_jumped_over(run, group, partition),
                 false => deleted(run, partition),
             };
             if group.table.config.read_committed {
@@ -128,7 +128,7 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
                 checked += 1;
                 let key = (*offset, *record);
                 if !passed.processed.contains(&key) && !passed.in_work.contains(&key) {
-                    let [lasting, any] = reached.get_or_insert_with(|| progress(run, &group, partition));
+                    let [lasting, any] = reached.get_or_insert_with(|| progress(run, group, partition));
                     missed.push(Unprocessed {
                         group: group.id.to_owned(),
                         partition: partition.clone(),
@@ -164,8 +164,7 @@ fn last_of_keys_jumped_over(
     group: &Group<'_>,
     partition: &TopicPartition,
 ) -> Vec<(Offset, Option<RecordId>)> {
-    let resets = group.lives.iter().flat_map(|life| life.resets_in(partition));
-    let jumps = resets.map(|reset| reset.from.unwrap_or(Offset::ZERO)..reset.to);
+    let jumps = group.resets_of(partition).map(|(_, reset)| reset.from.unwrap_or(Offset::ZERO)..reset.to);
     let jumps: Vec<_> = jumps.filter(|jump| !jump.is_empty()).collect();
     if jumps.is_empty() {
         return Vec::new();
@@ -191,19 +190,13 @@ fn deleted_of(
     let Some(state) = state.filter(|state| state.log_start > Offset::ZERO) else { return Vec::new() };
     let there = history.final_reads.get(partition).and_then(|log| log.first());
     let start = there.map_or(state.log_start, |first| first.0.min(state.log_start));
-    let before = history.load_sends().filter_map(|(_, send)| match send.acknowledged()? {
-        (at, Some(offset))
-            if at == partition
-                && offset < start
-                && is_wanted(send, offset)
-                && run.deletion_of(partition, offset, send).is_some()
-                && !run.is_in_doubt(partition, offset, send) =>
-        {
-            Some((offset, Some(send.record)))
-        }
-        _ => None,
+    let mut before = run.acknowledged_within(partition, Offset::ZERO..start);
+    before.retain(|&(offset, send)| {
+        is_wanted(send, offset)
+            && run.deletion_of(partition, offset, send).is_some()
+            && !run.is_in_doubt(partition, offset, send)
     });
-    let mut records: Vec<(Offset, Option<RecordId>)> = before.collect();
+    let mut records: Vec<_> = before.into_iter().map(|(offset, send)| (offset, Some(send.record))).collect();
     records.sort_unstable();
     records
 }
@@ -223,19 +216,13 @@ pub(in crate::checker) struct Passed {
 }
 
 impl Passed {
-    pub(in crate::checker) fn of(
-        group: &Group<'_>,
-        partition: &TopicPartition,
-        view: &ClusterView,
-    ) -> Passed {
+    pub(in crate::checker) fn of(group: &Group<'_>, partition: &TopicPartition) -> Passed {
         let deliveries = || group.deliveries_of(partition).map(|(_, delivery)| delivery);
-        let jumps = || {
-            group.lives.iter().flat_map(|life| life.resets_in(partition)).map(|reset| (reset.at, reset.to))
-        };
+        let jumps = || group.resets_of(partition).map(|(_, reset)| (reset.at, reset.to));
         let (first, placed) = match group.table.config.auto_offset_reset {
             OffsetReset::Earliest => (Some(Offset::ZERO), None),
             OffsetReset::Latest | OffsetReset::None => {
-                let began = kept_waiting(group, view).or_else(|| never_placed(group, partition, view));
+                let began = kept_waiting(group).or_else(|| never_placed(group, partition));
                 let positions = || jumps().chain(deliveries().map(|one| (one.at, one.offset))).chain(began);
                 (positions().map(|(_, offset)| offset).min(), positions().map(|(at, _)| at).min())
             }
@@ -287,14 +274,10 @@ fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<Step> {
     let owners = &Succession::of(group, partition);
     let given = group.deliveries_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
     let done = given.filter_map(|(_, one)| Some((one.processed?, one.offset.next())));
-    let resets = group
-        .lives
-        .iter()
-        .flat_map(|life| life.resets_in(partition).filter(move |one| !owners.has_lost(life, one.at)));
-    let commits = group.view.into_iter().flat_map(|view| &view.commits);
-    let commits = commits.filter(|one| one.partition == *partition);
+    let resets = group.resets_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
+    let commits = group.commits_accepted(partition);
     let own =
-        done.chain(resets.map(|one| (one.at, one.to))).map(|(at, to)| Step { at, to, is_commit: false });
+        done.chain(resets.map(|(_, one)| (one.at, one.to))).map(|(at, to)| Step { at, to, is_commit: false });
     own.chain(commits.map(|one| Step { at: one.at, to: one.offset, is_commit: true })).collect()
 }
 
@@ -320,28 +303,22 @@ fn progress(run: &FinishedRun<'_>, group: &Group<'_>, partition: &TopicPartition
 
 /// When the load began, and the start of the log, if members were running by then and no coordinator had let any of them in: all that was
 /// written was there for the group.
-fn kept_waiting(group: &Group<'_>, view: &ClusterView) -> Option<(Instant, Offset)> {
-    let load = view.began(Phase::Load)?;
+fn kept_waiting(group: &Group<'_>) -> Option<(Instant, Offset)> {
+    let load = group.load_began?;
     let has_joined = group.view.and_then(|view| view.arrivals.first()).is_some_and(|first| first.at <= load);
     (!has_joined && group.lives.iter().any(|life| life.began < load)).then_some((load, Offset::ZERO))
 }
 
 /// When a member got the partition that died before it knew where to begin, and where the log ended then: what was written until
 /// another came was there for the group, too.
-fn never_placed(
-    group: &Group<'_>,
-    partition: &TopicPartition,
-    view: &ClusterView,
-) -> Option<(Instant, Offset)> {
-    let ends = &view.partitions.get(partition)?.readable;
-    let got = group.lives.iter().filter_map(|life| {
-        let is_it = |index: u32| life.partition(index) == Some(partition);
-        let owned = life.ownerships.iter().find(|owned| is_it(owned.partition))?;
-        let is_placed = life.resets_in(partition).next().is_some()
-            || group.deliveries_of(partition).any(|(given_to, _)| std::ptr::eq(given_to, *life));
-        (!is_placed && life.ended.is_some()).then_some(owned.from)
-    });
-    let at = got.min()?;
+fn never_placed(group: &Group<'_>, partition: &TopicPartition) -> Option<(Instant, Offset)> {
+    let ends = &group.cluster.partitions.get(partition)?.readable;
+    let is_placed = |life: &MemberLife| {
+        let given = group.deliveries_of(partition).map(|(to, _)| to);
+        group.resets_of(partition).map(|(by, _)| by).chain(given).any(|other| std::ptr::eq(other, life))
+    };
+    let got = group.ownerships_of(partition).filter(|(life, _)| life.ended.is_some() && !is_placed(life));
+    let at = got.map(|(_, owned)| owned.from).min()?;
     let known = ends.partition_point(|(since, _)| *since <= at);
     Some((at, known.checked_sub(1).and_then(|last| ends.get(last)).map_or(Offset::ZERO, |(_, end)| *end)))
 }

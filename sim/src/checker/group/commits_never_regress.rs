@@ -15,7 +15,7 @@ use tribunal_engine::id::TopicPartition;
 use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use super::{Stored, groups};
+use super::Stored;
 use crate::evidence::view::{AcceptedCommit, GroupView};
 use crate::scenario::Guarantee;
 
@@ -31,7 +31,7 @@ impl Checker for CommitsNeverRegress {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
+        for group in run.groups() {
             let Some(view) = group.view else { continue };
             let mut last: BTreeMap<&TopicPartition, &AcceptedCommit> = BTreeMap::new();
             for commit in &view.commits {

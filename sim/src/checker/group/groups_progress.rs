@@ -26,10 +26,10 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
+use super::Group;
 use super::gaps::{Gap, gaps, steps};
 use super::hindrance::{calm, reason};
 use super::lag::Lag;
-use super::{Group, groups};
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
 
@@ -62,12 +62,12 @@ impl Checker for GroupsProgress {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
-            checked += steps(&group).len() as u64;
-            let lag = Lag::waiting(&group, false);
+        for group in run.groups() {
+            checked += steps(group).len() as u64;
+            let lag = Lag::waiting(group, false);
             let left = lag.at(run.end);
-            let for_good = never_taken(&group, run, left).or_else(|| given_up(&group, run, left));
-            for standstill in standstills(&group, run, &lag).into_iter().chain(for_good) {
+            let for_good = never_taken(group, run, left).or_else(|| given_up(group, run, left));
+            for standstill in standstills(group, run, &lag).into_iter().chain(for_good) {
                 checked += 1;
                 found.add(|| violation(standstill));
             }
@@ -206,6 +206,7 @@ mod tests {
     use tribunal_engine::time::Duration;
     use tribunal_engine::variant::TransactionProtocol;
 
+    use super::super::groups;
     use super::super::hindrance::joined_in_vain;
     use super::super::sample::GroupSample;
     use super::*;

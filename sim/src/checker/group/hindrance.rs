@@ -5,7 +5,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Group;
-use super::rebalance_ends::{Absence, absences};
+use super::rebalance_ends::Absence;
 use super::standstill::Reason;
 use crate::checker::FinishedRun;
 use crate::evidence::fault::FaultRecord;
@@ -126,7 +126,7 @@ pub(super) fn joined_in_vain(
         ((from..until).contains(&absence.from) || from < absence.until && joining_since(absence.from))
             && until <= absence.until.after(recovery)
     };
-    absences(view, run.view, group.join_timeout()).iter().any(explains)
+    group.absences().iter().any(explains)
 }
 
 /// The transactions that held up a reader of committed records for at least so long between the two, with their timeouts.

@@ -9,6 +9,7 @@
 //! waits for that group. The probes that test recovery are the other way round: a group must get to them, but they are no lag of the
 //! scenario's load.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
@@ -132,24 +133,26 @@ impl Track {
 impl Lag {
     /// The lag of a group: it stands where it has committed, or where `auto.offset.reset` has set its position since.
     pub(crate) fn of(group: &Group<'_>) -> Lag {
-        Lag::of_group(group, false, (&hidden::probes(group), Change::Probe))
+        Lag::of_group(group, &group.partitions, false, (&hidden::probes(group), Change::Probe))
     }
 
     /// The same by what it has processed, committed or not.
     pub(crate) fn of_work(group: &Group<'_>) -> Lag {
-        Lag::of_group(group, true, (&hidden::probes(group), Change::Probe))
+        Lag::of_group(group, &group.partitions, true, (&hidden::probes(group), Change::Probe))
     }
 
     /// What it has to get to, by its commits or by its work: probes too, and nothing while all that lies ahead is aborted.
     pub(crate) fn waiting(group: &Group<'_>, by_work: bool) -> Lag {
-        Lag::of_group(group, by_work, (group.aborted.get_or_init(|| hidden::aborted(group)), Change::Hidden))
+        Lag::of_group(group, &group.partitions, by_work, (group.aborted(), Change::Hidden))
     }
 
-    fn of_group(group: &Group<'_>, by_work: bool, also: LeftOut<'_>) -> Lag {
-        let view = group.cluster;
+    fn of_group(group: &Group<'_>, partitions: &[TopicPartition], by_work: bool, also: LeftOut<'_>) -> Lag {
         let left_out: [LeftOut<'_>; 2] = [(group.markers(), Change::Hidden), also];
-        let starts = group.partitions.iter().map(|one| (one, start(group, one)));
-        Lag::behind(view, &left_out, starts, positions(group, by_work))
+        let starts = partitions.iter().map(|one| (one, start(group, one)));
+        let positions = partitions.iter().flat_map(|one| {
+            positions(group, one, by_work).into_iter().map(move |(at, offset)| (at, one, offset))
+        });
+        Lag::behind(group.cluster, &left_out, starts, positions)
     }
 
     /// The lag of a consumer without a group: it stands behind the last record it was given.
@@ -214,7 +217,7 @@ impl Lag {
 
     /// What waits for a group in one of its partitions.
     pub(crate) fn in_partition(group: &Group<'_>, partition: &TopicPartition) -> Lag {
-        Lag::waiting(&Group { partitions: vec![partition.clone()], ..group.clone() }, false)
+        Lag::of_group(group, std::slice::from_ref(partition), false, (group.aborted(), Change::Hidden))
     }
 
     /// Records that waited at a time.
@@ -243,23 +246,25 @@ impl Lag {
     }
 }
 
-/// Where a group went, and when; not in the order of time.
-fn positions<'a>(
-    group: &Group<'a>,
-    by_work: bool,
-) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> {
-    let by_work = by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never);
-    let commits = group.view.filter(|_| !by_work).into_iter().flat_map(|view| &view.commits);
-    let commits = commits.map(|commit| (commit.at, &commit.partition, commit.offset));
-    commits.chain(resets(group)).chain(by_work.then(|| worked_off(group)).into_iter().flatten())
+/// Where a group went in a partition, and when; not in the order of time. Besides its commits or its work, these are the positions
+/// that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.
+fn positions(group: &Group<'_>, partition: &TopicPartition, by_work: bool) -> Vec<(Instant, Offset)> {
+    let owners = LazyCell::new(|| Succession::of(group, partition));
+    let resets = group.resets_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
+    let resets = resets.map(|(_, one)| (one.at, one.to));
+    if by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never) {
+        resets.chain(worked_off(group, partition)).collect()
+    } else {
+        group.commits_accepted(partition).map(|commit| (commit.at, commit.offset)).chain(resets).collect()
+    }
 }
 
 /// The first record that a group had to get to in a partition at a time, as its lag counts it.
 pub(in crate::checker) fn next_record(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Offset {
-    let own = positions(group, false).filter(|(since, of, _)| *since <= at && *of == partition);
+    let own = positions(group, partition, false).into_iter().filter(|(since, _)| *since <= at);
     let position =
         own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset);
-    let hidden = [group.markers(), group.aborted.get_or_init(|| hidden::aborted(group))];
+    let hidden = [group.markers(), group.aborted()];
     let hidden = hidden.into_iter().filter_map(|all| all.get(partition)).flatten();
     // The final read shows the last record at each offset. What was hidden there before may be another.
     let state = group.cluster.partitions.get(partition);
@@ -273,46 +278,22 @@ pub(in crate::checker) fn next_record(group: &Group<'_>, partition: &TopicPartit
     ahead.find(|offset| !hidden.contains(offset)).or(last).unwrap_or(position)
 }
 
-/// The positions that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.
-fn resets<'a>(group: &Group<'a>) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> {
-    let mut positions = Vec::new();
-    let mut owners = BTreeMap::new();
-    for &life in &group.lives {
-        for one in &life.resets {
-            let Some(partition) = life.partition(one.partition) else { continue };
-            let owners = owners.entry(partition).or_insert_with(|| Succession::of(group, partition));
-            if !owners.has_lost(life, one.at) {
-                positions.push((one.at, partition, one.to));
-            }
-        }
-    }
-    positions.into_iter()
-}
-
 /// How far a group has ever processed, each time it got further. After a log went back, a record is further at any offset.
-fn worked_off<'a>(
-    group: &Group<'a>,
-) -> impl Iterator<Item = (Instant, &'a TopicPartition, Offset)> + use<'a> {
-    let setbacks = |name| {
-        let state = group.cluster.partitions.get(name);
-        (name, state.into_iter().flat_map(PartitionView::setbacks).map(|(at, _)| at).collect())
-    };
-    let setbacks: BTreeMap<&TopicPartition, Vec<Instant>> = group.partitions.iter().map(setbacks).collect();
-    let mut done = Vec::new();
-    for &life in &group.lives {
-        for one in &life.deliveries {
-            let Some((at, partition)) = one.processed.zip(life.partition(one.partition)) else { continue };
-            let earlier = setbacks.get(partition).map_or(0, |times| times.partition_point(|it| *it < one.at));
-            done.push((at, partition, (earlier, one.offset)));
-        }
-    }
+fn worked_off(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
+    let state = group.cluster.partitions.get(partition);
+    let setbacks: Vec<Instant> =
+        state.into_iter().flat_map(PartitionView::setbacks).map(|(at, _)| at).collect();
+    let done = group.deliveries_of(partition).filter_map(|(_, one)| {
+        Some((one.processed?, (setbacks.partition_point(|it| *it < one.at), one.offset)))
+    });
+    let mut done: Vec<_> = done.collect();
     done.sort_unstable();
-    let mut reached = BTreeMap::new();
-    done.into_iter().filter_map(move |(at, partition, place)| {
-        let furthest = reached.entry(partition).or_insert(place);
-        *furthest = place.max(*furthest);
-        (*furthest == place).then(|| (at, partition, place.1.next()))
-    })
+    let mut furthest = None;
+    done.retain(|(_, place)| {
+        furthest = furthest.max(Some(*place));
+        furthest == Some(*place)
+    });
+    done.into_iter().map(|(at, (_, offset))| (at, offset.next())).collect()
 }
 
 /// Where a group stands in a partition before it commits.

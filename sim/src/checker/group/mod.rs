@@ -6,6 +6,7 @@
 pub mod acknowledged_commit_survives;
 pub mod assignment_complete;
 pub mod at_least_once_processing;
+mod by_partition;
 pub mod commits_never_regress;
 pub(crate) mod gaps;
 pub mod groups_progress;
@@ -24,15 +25,16 @@ pub mod zombie_commit_fenced;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 
 use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
+use self::by_partition::Indexes;
 use self::hidden::Hidden;
-use crate::evidence::history::{Delivery, History, MemberLife};
-use crate::evidence::view::{ClusterView, GroupView};
+use self::rebalance_ends::Absence;
+use crate::evidence::history::{History, MemberLife};
+use crate::evidence::view::{ClusterView, GroupView, Phase};
 use crate::scenario::Plan;
 use crate::scenario::plan::ConsumerPlan;
 
@@ -50,11 +52,8 @@ const SLACK: Duration = Duration::from_secs(5);
 /// What JoinGroup may take longer than a rebalance does (Kafka's constant of that name).
 const JOIN_GROUP_TIMEOUT_LAPSE: Duration = Duration::from_secs(5);
 
-/// For each partition its deliveries: the number of the life, and that within the life.
-type Deliveries = BTreeMap<TopicPartition, Vec<(usize, usize)>>;
-
 /// A group with everything known of it.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct Group<'a> {
     /// Its id.
     pub(crate) id: &'a str,
@@ -66,11 +65,13 @@ pub(crate) struct Group<'a> {
     pub(crate) view: Option<&'a GroupView>,
     /// Every partition of its subscription.
     pub(crate) partitions: Vec<TopicPartition>,
-    /// Worked out when it is first needed, and shared with views of single partitions.
-    deliveries: Rc<OnceCell<Deliveries>>,
-    /// Worked out and shared in the same way.
-    markers: Rc<OnceCell<Hidden<'a>>>,
-    aborted: Rc<OnceCell<Hidden<'a>>>,
+    by_partition: Indexes<'a>,
+    /// Worked out when they are first needed.
+    markers: OnceCell<Hidden<'a>>,
+    aborted: OnceCell<Hidden<'a>>,
+    absences: OnceCell<Vec<Absence>>,
+    /// Kept, because finding it walks through all events of the boot.
+    load_began: Option<Instant>,
     cluster: &'a ClusterView,
     history: &'a History,
     plan: &'a Plan,
@@ -82,23 +83,15 @@ impl<'a> Group<'a> {
         self.markers.get_or_init(|| hidden::markers(self.cluster))
     }
 
-    /// What its members were given of one partition, life by life.
-    pub(crate) fn deliveries_of(
-        &self,
-        partition: &TopicPartition,
-    ) -> impl Iterator<Item = (&'a MemberLife, &'a Delivery)> {
-        let all = self.deliveries.get_or_init(|| {
-            let mut all: BTreeMap<&TopicPartition, Vec<_>> = BTreeMap::new();
-            for (of, life) in self.lives.iter().enumerate() {
-                for (number, one) in life.deliveries.iter().enumerate() {
-                    let Some(partition) = life.partition(one.partition) else { continue };
-                    all.entry(partition).or_default().push((of, number));
-                }
-            }
-            all.into_iter().map(|(partition, own)| (partition.clone(), own)).collect()
-        });
-        let own = all.get(partition).into_iter().flatten();
-        own.map(|&(of, number)| (self.lives[of], &self.lives[of].deliveries[number]))
+    /// The aborted records that it is not given.
+    fn aborted(&self) -> &Hidden<'a> {
+        self.aborted.get_or_init(|| hidden::aborted(self))
+    }
+
+    /// When it had no coordinator.
+    fn absences(&self) -> &[Absence] {
+        let of = |view| rebalance_ends::absences(view, self.cluster, self.join_timeout());
+        self.absences.get_or_init(|| self.view.map(of).unwrap_or_default())
     }
 }
 
@@ -153,9 +146,11 @@ pub(crate) fn groups<'a>(
             lives: history.members.iter().filter(|life| life.group == group.id).collect(),
             view: view.groups.get(&group.id),
             partitions: partitions.collect(),
-            deliveries: Rc::default(),
-            markers: Rc::default(),
-            aborted: Rc::default(),
+            by_partition: Indexes::default(),
+            markers: OnceCell::new(),
+            aborted: OnceCell::new(),
+            absences: OnceCell::new(),
+            load_began: view.began(Phase::Load),
             cluster: view,
             history,
             plan,

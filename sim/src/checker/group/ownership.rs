@@ -5,13 +5,11 @@
 //! does as a zombie, which no coordinator can prevent; commits of a zombie are another checker's business. A member that
 //! was counted out before it hears of its assignment, because it stood still or the answer was slow, never owns it.
 
-use std::collections::BTreeMap;
-
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::Group;
-use crate::evidence::history::MemberLife;
+use crate::evidence::history::{MemberLife, Ownership};
 
 /// One stretch of ownership.
 #[derive(Clone, Copy, Debug)]
@@ -28,32 +26,25 @@ pub(crate) struct Interval<'a> {
     pub(crate) until: Instant,
 }
 
-/// Every stretch of ownership of each partition of a group, by start.
+/// Every stretch of ownership of a partition, by start.
 pub(crate) fn intervals<'a>(
     group: &Group<'a>,
+    partition: &TopicPartition,
     end: Instant,
-) -> BTreeMap<&'a TopicPartition, Vec<Interval<'a>>> {
-    let mut all: BTreeMap<&TopicPartition, Vec<Interval<'_>>> = BTreeMap::new();
-    for life in &group.lives {
-        for ownership in &life.ownerships {
-            let Some(partition) = life.partition(ownership.partition) else { continue };
-            if group.view.is_some_and(|view| view.had_left(&ownership.member, ownership.from)) {
-                continue;
-            }
-            let expelled = group.view.and_then(|view| view.left(&ownership.member, ownership.from));
-            let forgotten =
-                group.view.and_then(|view| view.left_and_forgotten(&ownership.member, ownership.from));
-            if forgotten.is_some_and(|left| left < ownership.from) {
-                continue;
-            }
-            let ends = [ownership.until, life.ended, expelled.map(|departure| departure.at), forgotten];
-            let until = ends.into_iter().flatten().min().unwrap_or(end);
-            let (member, epoch, from) = (ownership.member.as_str(), ownership.epoch, ownership.from);
-            all.entry(partition).or_default().push(Interval { life, member, epoch, from, until });
+) -> Vec<Interval<'a>> {
+    let interval = |(life, ownership): (&'a MemberLife, &'a Ownership)| {
+        let (member, epoch, from) = (ownership.member.as_str(), ownership.epoch, ownership.from);
+        let expelled = group.view.and_then(|view| view.left(member, from));
+        let forgotten = group.view.and_then(|view| view.left_and_forgotten(member, from));
+        if group.view.is_some_and(|view| view.had_left(member, from))
+            || forgotten.is_some_and(|left| left < from)
+        {
+            return None;
         }
-    }
-    for intervals in all.values_mut() {
-        intervals.sort_by_key(|interval| (interval.from, interval.until));
-    }
+        let ends = [ownership.until, life.ended, expelled.map(|departure| departure.at), forgotten];
+        Some(Interval { life, member, epoch, from, until: ends.into_iter().flatten().min().unwrap_or(end) })
+    };
+    let mut all: Vec<_> = group.ownerships_of(partition).filter_map(interval).collect();
+    all.sort_by_key(|interval| (interval.from, interval.until));
     all
 }

@@ -17,7 +17,6 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
-use super::groups;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::scenario::Guarantee;
 
@@ -33,9 +32,9 @@ impl Checker for RebalanceEnds {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
+        for group in run.groups() {
             let Some(view) = group.view else { continue };
-            let mut absences = absences(view, run.view, group.join_timeout());
+            let mut absences = group.absences().to_vec();
             absences.extend(
                 view.empty.iter().map(|&(from, until)| Absence { from, until: until.unwrap_or(run.end) }),
             );
@@ -81,7 +80,7 @@ fn changes(view: &GroupView, cluster: &ClusterView, absences: &[Absence]) -> Vec
 }
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Absence {
     pub(crate) from: Instant,
     pub(crate) until: Instant,
@@ -183,6 +182,7 @@ fn violation(
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
 
+    use super::super::groups;
     use super::super::sample::GroupSample;
     use super::*;
 

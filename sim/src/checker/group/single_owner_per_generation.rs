@@ -8,11 +8,13 @@
 //! member that is late does the same while it is still counted: a rule allows it. So do rules for a coordinator that has
 //! lost the first assignment, and for one that an unclean election has deposed without its knowing.
 
+use std::collections::BTreeSet;
+
 use super::super::found::Found;
 use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::ownership::{Interval, intervals};
-use super::{Group, Stored, groups};
+use super::{Group, Stored};
 use crate::scenario::Guarantee;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
@@ -29,13 +31,14 @@ impl Checker for SingleOwnerPerGeneration {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
-            for (partition, intervals) in intervals(&group, run.end) {
+        for group in run.groups() {
+            for partition in group.partitions.iter().collect::<BTreeSet<_>>() {
+                let intervals = intervals(group, partition, run.end);
                 checked += intervals.len() as u64;
                 let mut longest: Option<Interval<'_>> = None;
                 for interval in intervals {
                     if let Some(owner) = longest.filter(|owner| interval.from < owner.until) {
-                        found.add(|| violation(&group, partition, &owner, &interval));
+                        found.add(|| violation(group, partition, &owner, &interval));
                     }
                     if longest.is_none_or(|owner| owner.until < interval.until) {
                         longest = Some(interval);
@@ -90,10 +93,10 @@ fn violation(
 
 /// When a coordinator gave the partition of a violation to its second owner.
 fn assigned_again(run: &FinishedRun<'_>, stored: &Stored, violation: &Violation) -> Option<Instant> {
-    let group = groups(run.plan, run.history, run.view).find(|group| group.id == stored.group)?;
+    let group = run.group(&stored.group)?;
     let (partition, from) = violation.partition.as_ref().zip(violation.at)?;
-    let (_, owners) = intervals(&group, run.end).into_iter().find(|(name, _)| *name == partition)?;
-    assigned(&group, partition, owners.iter().rfind(|owner| owner.from == from)?)
+    let owners = intervals(group, partition, run.end);
+    assigned(group, partition, owners.iter().rfind(|owner| owner.from == from)?)
 }
 
 /// When the coordinator decided that this member gets the partition; the member hears of it later.

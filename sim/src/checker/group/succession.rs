@@ -12,11 +12,7 @@ pub(super) struct Succession<'a>(Vec<(Instant, &'a MemberLife)>);
 
 impl<'a> Succession<'a> {
     pub(super) fn of(group: &Group<'a>, partition: &TopicPartition) -> Succession<'a> {
-        let got = group.lives.iter().flat_map(|&life| {
-            let here = life.ownerships.iter().filter(|one| life.partition(one.partition) == Some(partition));
-            here.map(move |one| (one.from, life))
-        });
-        let mut got: Vec<_> = got.collect();
+        let mut got: Vec<_> = group.ownerships_of(partition).map(|(life, one)| (one.from, life)).collect();
         got.sort_by_key(|(from, _)| *from);
         Succession(got)
     }

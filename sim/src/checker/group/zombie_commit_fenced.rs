@@ -13,7 +13,6 @@ use tribunal_engine::config::GroupProtocol;
 
 use super::super::found::Found;
 use super::super::{Checker, Finding, FinishedRun, Violation};
-use super::groups;
 use crate::evidence::view::{AcceptedCommit, GroupView};
 use crate::scenario::Guarantee;
 
@@ -29,7 +28,7 @@ impl Checker for ZombieCommitFenced {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut checked = 0;
         let mut found = Found::default();
-        for group in groups(run.plan, run.history, run.view) {
+        for group in run.groups() {
             let Some(view) = group.view else { continue };
             let absent = absences(view);
             let membership = group.table.config.membership.as_ref();

@@ -10,8 +10,8 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Excuse;
+use crate::checker::group::Group;
 use crate::checker::group::ownership::{Interval, intervals};
-use crate::checker::group::{Group, groups};
 use crate::checker::{FinishedRun, Violation};
 use crate::evidence::history::Delivery;
 use crate::evidence::view::What;
@@ -20,12 +20,12 @@ use crate::scenario::plan::Commit;
 impl FinishedRun<'_> {
     /// Excuses that a partition has several owners: all but the newest are static members that were late.
     pub(in crate::checker) fn owner_was_absent(&self, group: &str, violation: &Violation) -> Option<Excuse> {
-        let group = groups(self.plan, self.history, self.view).find(|one| one.id == group)?;
+        let group = self.group(group)?;
         let config = group.table.config.membership.as_ref()?;
         let instance = config.group_instance_id.as_ref()?;
 
         let at = violation.at?;
-        let mut owners = intervals(&group, self.end).remove(violation.partition.as_ref()?)?;
+        let mut owners = intervals(group, violation.partition.as_ref()?, self.end);
         owners.retain(|owner| owner.from == at || (owner.from..owner.until).contains(&at));
         // By epoch: who stood still may hear of its old assignment after the other has heard of the new one.
         owners.sort_by_key(|owner| owner.epoch);
@@ -33,12 +33,12 @@ impl FinishedRun<'_> {
 
         let interval = config.max_poll_interval;
         let was_late = |old: &Interval<'_>| match config.group_protocol {
-            GroupProtocol::Consumer => longest_batch(&group, old, (old.from, new.from)) >= interval,
-            GroupProtocol::Classic => timed_out(&group, new, interval).is_some_and(|rebalance| {
+            GroupProtocol::Consumer => longest_batch(group, old, (old.from, new.from)) >= interval,
+            GroupProtocol::Classic => timed_out(group, new, interval).is_some_and(|rebalance| {
                 // It hears of a rebalance with its next heartbeat, whose answer takes a while, too.
                 let unaware = config.heartbeat_interval.saturating_mul(2);
-                longest_batch(&group, old, rebalance) + unaware >= interval
-                    || self.was_hindered(&group, old, rebalance)
+                longest_batch(group, old, rebalance) + unaware >= interval
+                    || self.was_hindered(group, old, rebalance)
             }),
         };
         // Who reads what it was never assigned has no epoch.

@@ -13,7 +13,7 @@ use tribunal_engine::time::Instant;
 use super::super::FinishedRun;
 use super::unclean::unclean;
 use super::{Excuse, ROT, TOO_SOON, blame_disk, broken_disk};
-use crate::evidence::view::{Gamble, What, partition_of};
+use crate::evidence::view::{Gamble, What};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
@@ -50,20 +50,18 @@ impl<'a> FinishedRun<'a> {
     /// By when something was in a log in which it counted at `counted`. A broker that was in sync then, though it had stopped and
     /// was not back yet, had copied it before it stopped.
     pub(super) fn copied_by(&self, log: &TopicPartition, counted: Instant) -> Instant {
-        let moves = || self.view.internal_moves.iter();
+        let moves = || self.moves_of(log).iter();
         let in_sync = moves().rev().filter(|one| one.at <= counted).find_map(|one| match &one.what {
-            What::Event(
-                Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
-            ) if partition == log => Some(isr),
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
             _ => None,
         });
         let gone_since = |broker: &NodeId| {
-            let mut own = self.view.happenings.iter().rev().filter(|one| one.node == Some(*broker));
+            let mut own = self.general_happenings().iter().rev().filter(|one| one.node == Some(*broker));
             let stop =
                 own.find(|one| one.at < counted && matches!(one.what, What::Crashed | What::PowerLost))?;
-            let back = moves().filter(|one| one.node == Some(*broker) && one.at > stop.at).find(
-                |one| matches!(&one.what, What::Event(Event::Recovered { partition, .. }) if partition == log),
-            )?;
+            let back = moves()
+                .filter(|one| one.node == Some(*broker) && one.at > stop.at)
+                .find(|one| matches!(&one.what, What::Event(Event::Recovered { .. })))?;
             (back.at > counted).then_some(stop.at)
         };
         in_sync.into_iter().flatten().filter_map(gone_since).min().unwrap_or(counted)
@@ -97,12 +95,12 @@ impl<'a> FinishedRun<'a> {
         until: Instant,
     ) -> Option<Excuse> {
         let (mut loaded, mut committed) = (Offset::ZERO, Offset::ZERO);
-        for one in self.view.internal_moves.iter().take_while(|one| one.at <= until) {
+        for one in self.moves_of(log).iter().take_while(|one| one.at <= until) {
             match &one.what {
-                What::Event(Event::HighWatermark { partition, high_watermark }) if partition == log => {
+                What::Event(Event::HighWatermark { high_watermark, .. }) => {
                     committed = committed.max(*high_watermark);
                 }
-                What::Event(Event::BecameLeader { partition, start, .. }) if partition == log => {
+                What::Event(Event::BecameLeader { start, .. }) => {
                     if (committed..loaded).contains(start) {
                         return Some(Excuse::new(
                             "two changes of the transaction coordinator in a row",
@@ -127,7 +125,7 @@ impl<'a> FinishedRun<'a> {
         from: Instant,
         until: Instant,
     ) -> Option<Excuse> {
-        let then = self.view.happenings.iter().rev().filter(|one| from <= one.at && one.at <= until);
+        let then = self.general_happenings().iter().rev().filter(|one| from <= one.at && one.at <= until);
         let mut loads = then.filter(
             |one| matches!(&one.what, What::Event(Event::GroupsLoaded { partition, .. }) if partition == log),
         );
@@ -145,11 +143,9 @@ impl<'a> FinishedRun<'a> {
         broker: NodeId,
         at: Instant,
     ) -> Option<Excuse> {
-        let before = self.view.internal_moves.iter().rev().filter(|one| one.at <= at);
+        let before = self.moves_of(log).iter().rev().filter(|one| one.at <= at);
         let elections = before.filter_map(|one| match &one.what {
-            What::Event(Event::LeaderElected { partition, leader, reason, .. }) if partition == log => {
-                Some((*leader, *reason))
-            }
+            What::Event(Event::LeaderElected { leader, reason, .. }) => Some((*leader, *reason)),
             _ => None,
         });
         let mut since_its_own = elections.take_while(|(leader, _)| *leader != Some(broker));
@@ -163,11 +159,9 @@ impl<'a> FinishedRun<'a> {
         from: Instant,
         until: Instant,
     ) -> Option<Excuse> {
-        let mut then = self.view.internal_moves.iter().filter(|one| from <= one.at && one.at <= until);
+        let mut then = self.moves_of(log).iter().filter(|one| from <= one.at && one.at <= until);
         then.find_map(|one| match &one.what {
-            What::Event(Event::Appended { partition, .. }) if partition == log => {
-                self.deposed_uncleanly(log, one.node?, one.at)
-            }
+            What::Event(Event::Appended { .. }) => self.deposed_uncleanly(log, one.node?, one.at),
             _ => None,
         })
     }
@@ -272,7 +266,8 @@ impl<'a> FinishedRun<'a> {
 
     /// A coordinator could not read its copy, in which bits had rotted. One copy is enough: it looks at no other.
     fn read_rot(&self, log: &Log<'_>) -> Option<Excuse> {
-        let mut then = self.view.happenings.iter().filter(|one| log.from <= one.at && one.at <= log.until);
+        let mut then =
+            self.general_happenings().iter().filter(|one| log.from <= one.at && one.at <= log.until);
         let stumbled = then.any(|one| {
             matches!(&one.what, What::Event(Event::GroupRecordSkipped { partition, .. }) if *partition == log.name)
                 && one.node.is_some_and(|node| self.rotted(&log.name, node, one.at))
@@ -306,12 +301,10 @@ impl<'a> FinishedRun<'a> {
 
     /// The brokers on whose disks bits had rotted, and that came back by `until` with less of this log.
     fn cut_by_rot(&self, log: &Log<'_>, until: Instant) -> BTreeSet<NodeId> {
-        let then = self.view.internal_moves.iter().filter(|one| log.from <= one.at && one.at <= until);
+        let then = self.moves_of(&log.name).iter().filter(|one| log.from <= one.at && one.at <= until);
         let cut = then.filter_map(|one| match &one.what {
             // A process may die between its cut and the word of it: then the next one only misses the records.
-            What::Event(Event::RecoveryCut { partition, .. } | Event::LogShrank { partition, .. })
-                if *partition == log.name =>
-            {
+            What::Event(Event::RecoveryCut { partition, .. } | Event::LogShrank { partition, .. }) => {
                 one.node.filter(|node| log.holders.contains(node) && self.rotted(partition, *node, one.at))
             }
             _ => None,
@@ -330,9 +323,8 @@ impl<'a> FinishedRun<'a> {
                 || self.cut_by_rot(log, at).contains(&broker)
         };
         let mut in_sync = &[][..];
-        let mut moves = self.view.internal_moves.iter().take_while(|happening| happening.at <= log.until);
+        let mut moves = self.moves_of(&log.name).iter().take_while(|happening| happening.at <= log.until);
         let came_back = moves.any(|happening| match &happening.what {
-            What::Event(event) if partition_of(event) != Some(&log.name) => false,
             What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => {
                 in_sync = isr;
                 false
@@ -347,10 +339,8 @@ impl<'a> FinishedRun<'a> {
 
     /// The brokers that ever were in sync for an internal partition.
     pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
-        let in_sync = self.view.internal_moves.iter().filter_map(|happening| match &happening.what {
-            What::Event(
-                Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
-            ) if partition == log => Some(isr),
+        let in_sync = self.moves_of(log).iter().filter_map(|happening| match &happening.what {
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
             _ => None,
         });
         in_sync.flatten().copied().collect()
@@ -367,7 +357,7 @@ impl<'a> FinishedRun<'a> {
             }
             // A fault may take its targets one after the other.
             let mut own =
-                self.view.happenings.iter().filter(|one| one.node == Some(broker) && one.at >= began);
+                self.general_happenings().iter().filter(|one| one.node == Some(broker) && one.at >= began);
             let next = own.find(|one| {
                 matches!(one.what, What::Crashed | What::PowerLost | What::Stopped | What::Started)
             });
@@ -376,14 +366,14 @@ impl<'a> FinishedRun<'a> {
     }
 }
 
-/// The brokers to which something happened between the two.
+/// The brokers to which something happened between the two. `by` sees only happenings that are not about a partition.
 pub(super) fn brokers_struck(
     run: &FinishedRun<'_>,
     from: Instant,
     until: Instant,
     by: impl Fn(&What) -> bool,
 ) -> BTreeSet<NodeId> {
-    let happenings = run.view.happenings.iter();
+    let happenings = run.general_happenings().iter();
     let within = happenings.filter(|happening| from <= happening.at && happening.at <= until);
     within.filter(|happening| by(&happening.what)).filter_map(|happening| happening.node).collect()
 }

@@ -15,12 +15,12 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, compaction, record, transaction};
+use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::group::lag::{Lag, next_record};
-use crate::checker::group::{Stored, groups};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
-use crate::evidence::view::{AcceptedCommit, What};
+use crate::evidence::view::What;
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
 
 /// Whether a group may have passed a record without processing it.
@@ -116,8 +116,7 @@ fn went_on_at_the_end(
 
 /// The first time that a position was set behind the record, from before it or from nowhere. Not if another one stood there then.
 fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a PositionReset> {
-    let lives = run.history.members.iter().filter(|life| life.group == one.group);
-    let jumps = lives.flat_map(|life| life.resets_in(&one.partition));
+    let jumps = run.group(&one.group)?.resets_of(&one.partition).map(|(_, reset)| reset);
     let over =
         |jump: &&PositionReset| jump.to > one.offset && jump.from.is_none_or(|from| from <= one.offset);
     let was_there =
@@ -127,11 +126,9 @@ fn jump_over<'a>(run: &FinishedRun<'a>, one: &Unprocessed) -> Option<&'a Positio
 
 /// Whether a member may have begun at the end of the log, because nothing was committed, or is any more.
 fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionReset) -> Option<Excuse> {
-    let commits = run.view.groups.get(&one.group).map_or(&[][..], |view| view.commits.as_slice());
-    let before = commits.get(..commits.partition_point(|commit| commit.at < jump.at))?;
+    let mut commits = run.group(&one.group)?.commits_accepted(&one.partition);
     // Only a commit of less would have let the group begin earlier.
-    let earlier = |commit: &&AcceptedCommit| commit.partition == one.partition && commit.offset < jump.to;
-    let last = before.iter().rev().find(earlier);
+    let last = commits.rfind(|commit| commit.at < jump.at && commit.offset < jump.to);
     let Some(last) = last else {
         return Some(Excuse::new(
             table_of(run, &one.group)?.offset_reset(),
@@ -159,8 +156,7 @@ pub(super) fn began_again_after_expiry(
     (partition, offset): (&TopicPartition, Offset),
     time: &RangeInclusive<Instant>,
 ) -> Option<Excuse> {
-    let lives = run.history.members.iter().filter(|life| life.group == group);
-    let resets = lives.flat_map(|life| life.resets_in(partition));
+    let resets = run.group(group)?.resets_of(partition).map(|(_, reset)| reset);
     let mut anew =
         resets.filter(|reset| reset.from.is_none() && reset.to <= offset && time.contains(&reset.at));
     let gone = anew.find_map(|reset| expired_while_empty(run, group, partition, *time.start()..=reset.at))?;
@@ -183,13 +179,9 @@ pub(in crate::checker) fn lost_commit(run: &FinishedRun<'_>, lost: &LostCommit) 
 /// sync, that one goes on until it hears of it, and knows nothing of what its successors took.
 fn asked_the_deposed(run: &FinishedRun<'_>, lost: &LostCommit) -> Option<Excuse> {
     let (at, view) = (lost.at?, run.view.groups.get(&lost.group)?);
-    let lives = run.history.members.iter().filter(|life| life.group == lost.group && life.name == lost.by);
-    let owned = lives
-        .flat_map(|life| {
-            life.ownerships.iter().filter(move |one| life.partition(one.partition) == Some(&lost.partition))
-        })
-        .filter(|one| one.from <= at)
-        .max_by_key(|one| one.from)?;
+    let owned = run.group(&lost.group)?.ownerships_of(&lost.partition);
+    let (_, owned) =
+        owned.filter(|(life, one)| life.name == lost.by && one.from <= at).max_by_key(|(_, one)| one.from)?;
     let assigned = view.assignments.iter().rfind(|one| {
         one.at <= owned.from && one.assignments.iter().any(|(member, _)| *member == owned.member)
     })?;
@@ -309,15 +301,15 @@ pub(in crate::checker) fn waits_at_a_hanging_transaction(
     until: Instant,
 ) -> Option<Excuse> {
     let read = run.history.committed_read.as_ref().filter(|_| table.config.read_committed)?;
-    let group = groups(run.plan, run.history, run.view).find(|one| one.table.name == table.name)?;
+    let group = run.group_of(table)?;
     // The step that ends a standstill is no part of it.
     let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
     let held_up = |name: &TopicPartition| {
         let (begins, _) = *read.open.get(name)?;
-        let next = next_record(&group, name, at);
+        let next = next_record(group, name, at);
         (begins <= next).then(|| transaction::hangs(run, name, begins))?
     };
-    let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name).at(at) > 0);
+    let waiting = group.partitions.iter().filter(|name| Lag::in_partition(group, name).at(at) > 0);
     let excuses: Vec<Excuse> = waiting.map(held_up).collect::<Option<_>>()?;
     excuses.into_iter().next().map(not_past_an_open_transaction)
 }
@@ -337,16 +329,12 @@ pub(in crate::checker) fn came_late(
     lower: &Violation,
 ) -> Option<Excuse> {
     let config = &table_of(run, &higher.group)?.config;
-    let lives = run.history.members.iter().filter(|life| life.group == higher.group);
-    let mut commits = lives.flat_map(|life| {
-        let here = |commit: &&Commit| life.partition(commit.partition) == lower.partition.as_ref();
-        life.commits.iter().filter(here)
-    });
+    let mut commits = run.group(&higher.group)?.commits_sent(lower.partition.as_ref()?);
     let sent_again = |commit: &Commit| {
         let answered = commit.answered.filter(|_| commit.outcome == CommitOutcome::Acknowledged);
         answered.is_none_or(|answered| answered.since(commit.sent) >= config.retry_backoff)
     };
-    let late = commits.any(|commit| {
+    let late = commits.any(|(_, commit)| {
         Some(commit.offset) == lower.offset && commit.sent < higher.since && sent_again(commit)
     });
     late.then(|| {
@@ -367,25 +355,20 @@ pub(in crate::checker) fn began_again(
     let table = table_of(run, &higher.group)
         .filter(|table| table.config.auto_offset_reset == OffsetReset::Earliest)?;
     let (partition, offset, at) = (lower.partition.as_ref()?, lower.offset?, lower.at?);
-    let (commits, state) = (&run.view.groups.get(&higher.group)?.commits, run.partition(partition)?);
+    let (group, state) = (run.group(&higher.group)?, run.partition(partition)?);
     let elected_between = |since: Instant, until: Instant| {
-        let mut within = run.view.happenings.iter().filter(|it| since <= it.at && it.at <= until);
-        within.any(|it| {
-            matches!(&it.what, What::Event(Event::LeaderElected { partition: led, leader: Some(_), .. }) if led == partition)
-        })
+        let mut within = run.happenings_of(partition).iter().filter(|it| since <= it.at && it.at <= until);
+        within.any(|it| matches!(&it.what, What::Event(Event::LeaderElected { leader: Some(_), .. })))
     };
     let explains = |reset: &PositionReset| {
         let Some(from) = reset.from.filter(|from| reset.to <= offset && offset < *from) else { return false };
         // One reset is one step back.
-        let mut since = commits.iter().filter(|one| one.partition == *partition && reset.at < one.at);
+        let mut since = group.commits_accepted(partition).filter(|one| reset.at < one.at);
         let is_next = !since.any(|one| one.at <= higher.since && one.offset != from);
         let deleted = state.deletions_past(from).first();
         is_next && reset.at <= at && deleted.is_some_and(|one| elected_between(one.at, reset.at))
     };
-    let mut lives = run.history.members.iter().filter(|life| life.group == higher.group);
-    let was_reset = lives.any(|life| {
-        life.resets.iter().any(|reset| life.partition(reset.partition) == Some(partition) && explains(reset))
-    });
+    let was_reset = group.resets_of(partition).any(|(_, reset)| explains(reset));
     was_reset.then(|| {
         Excuse::new(
             table.offset_reset(),
@@ -396,25 +379,19 @@ pub(in crate::checker) fn began_again(
 
 /// When the coordinator took the commit: from then on a fault can take it away. The member may hear of it much later.
 fn taken(run: &FinishedRun<'_>, lost: &LostCommit) -> Instant {
-    let view = run.view.groups.get(&lost.group);
-    let mut commits = view.into_iter().flat_map(|view| view.commits.iter().rev());
-    let this = commits.find(|commit| {
-        commit.partition == lost.partition
-            && commit.offset == lost.committed
-            && commit.at <= lost.acknowledged
-    });
+    let Some(group) = run.group(&lost.group) else { return lost.acknowledged };
+    let mut commits = group.commits_accepted(&lost.partition);
+    let this = commits.rfind(|commit| commit.offset == lost.committed && commit.at <= lost.acknowledged);
     // Offsets in a transaction that were lost before its end were never told of.
     let sent = || {
-        let lives = run.history.members.iter().filter(|life| life.group == lost.group);
-        let mut commits = lives.flat_map(|life| &life.commits);
+        let mut commits = group.commits_sent(&lost.partition).map(|(_, commit)| commit);
         commits.find(|one| (one.offset, one.answered) == (lost.committed, Some(lost.acknowledged)))
     };
     this.map(|commit| commit.at).or_else(|| Some(sent()?.sent)).unwrap_or(lost.acknowledged)
 }
 
 fn table_of<'a>(run: &FinishedRun<'a>, group: &str) -> Option<&'a ConsumerPlan> {
-    let mut tables = run.plan.consumers.iter();
-    tables.find(|table| table.group.as_ref().is_some_and(|own| own.id == group))
+    Some(run.group(group)?.table)
 }
 
 /// Whether the offset was dropped as KIP-211 allows it: the group had no member then, and a classic group had had none

@@ -1,5 +1,5 @@
-//! Finds what rules ask about one partition without a walk through the whole run. They ask once for each lost record, and a long
-//! run loses hundreds of thousands.
+//! Finds what checkers and rules ask about a partition, a process or a group without a walk through the whole run. They ask once for
+//! each lost record, and a long run loses hundreds of thousands.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,8 +11,10 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
+use crate::checker::group::{Group, groups};
 use crate::evidence::history::Send;
 use crate::evidence::view::{Append, Happening, What, partition_of};
+use crate::scenario::plan::ConsumerPlan;
 
 /// The happenings of a run, by partition.
 #[derive(Clone, Debug, Default)]
@@ -20,24 +22,31 @@ pub(super) struct ByPartition<'a> {
     own: BTreeMap<&'a TopicPartition, Vec<&'a Happening>>,
     /// The ends of processes, which every partition has among its own.
     stops: Vec<&'a Happening>,
+    markers: BTreeMap<&'a TopicPartition, Vec<&'a Happening>>,
+    /// All that is about no partition.
+    general: Vec<&'a Happening>,
 }
 
 impl<'a> ByPartition<'a> {
     fn of(happenings: &'a [Happening]) -> ByPartition<'a> {
-        let ByPartition { mut own, mut stops } = ByPartition::default();
+        let ByPartition { mut own, mut stops, mut markers, mut general } = ByPartition::default();
         for happening in happenings {
             match &happening.what {
-                What::Event(Event::TransactionEnded { .. } | Event::Deduplicated { .. }) => {}
+                What::Event(Event::TransactionEnded { partition, .. }) => {
+                    markers.entry(partition).or_default().push(happening);
+                }
+                What::Event(Event::Deduplicated { .. }) => {}
                 What::Event(event) if let Some(partition) = partition_of(event) => {
                     own.entry(partition).or_insert_with(|| stops.clone()).push(happening);
                 }
                 What::Crashed | What::Stopped | What::PowerLost => {
                     own.values_mut().chain([&mut stops]).for_each(|list| list.push(happening));
+                    general.push(happening);
                 }
-                _ => {}
+                _ => general.push(happening),
             }
         }
-        ByPartition { own, stops }
+        ByPartition { own, stops, markers, general }
     }
 }
 
@@ -89,10 +98,52 @@ impl ByOffset {
     }
 }
 
+/// All sends of a run, probes too.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Sends<'a> {
+    acknowledged: BTreeMap<&'a TopicPartition, Vec<&'a Send>>,
+    pub(super) unacknowledged: Vec<&'a Send>,
+}
+
+impl<'a> Sends<'a> {
+    pub(super) fn acknowledged_by(&self, partition: &TopicPartition) -> &[&'a Send] {
+        self.acknowledged.get(partition).map_or(&[], Vec::as_slice)
+    }
+}
+
 /// A send, and the offset that it was acknowledged with.
 pub(in crate::checker) type Placed<'a> = (Offset, &'a Send);
 
 impl<'a> FinishedRun<'a> {
+    /// The groups of the scenario.
+    pub(in crate::checker) fn groups(&self) -> &[Group<'a>] {
+        self.known.groups.get_or_init(|| groups(self.plan, self.history, self.view).collect())
+    }
+
+    /// The group of an id.
+    pub(in crate::checker) fn group(&self, id: &str) -> Option<&Group<'a>> {
+        self.groups().iter().find(|group| group.id == id)
+    }
+
+    /// The group of a consumer's table, if it has one.
+    pub(in crate::checker) fn group_of(&self, table: &ConsumerPlan) -> Option<&Group<'a>> {
+        self.group(&table.group.as_ref()?.id)
+    }
+
+    /// All sends, by the partition that acknowledged them.
+    pub(super) fn sends(&self) -> &Sends<'a> {
+        self.known.sends.get_or_init(|| {
+            let mut all = Sends::default();
+            for send in self.history.sends.iter().flatten() {
+                match send.acknowledged() {
+                    Some((partition, _)) => all.acknowledged.entry(partition).or_default().push(send),
+                    None => all.unacknowledged.push(send),
+                }
+            }
+            all
+        })
+    }
+
     /// The sends of the load that were acknowledged with one of these offsets, each client's in their order.
     pub(in crate::checker) fn acknowledged_within(
         &self,
@@ -119,7 +170,7 @@ impl<'a> FinishedRun<'a> {
     /// What happened to a partition, and every end of a process, in order. Without markers and recognised retries: there may be
     /// one for each record.
     pub(super) fn happenings_of(&self, partition: &TopicPartition) -> &[&'a Happening] {
-        let all = self.known.happenings.get_or_init(|| ByPartition::of(&self.view.happenings));
+        let all = self.by_partition();
         all.own.get(partition).unwrap_or(&all.stops)
     }
 
@@ -133,6 +184,30 @@ impl<'a> FinishedRun<'a> {
         let all = self.happenings_of(partition);
         let past = all[..all.partition_point(|it| it.at <= until)].iter().rev().copied();
         past.filter(move |it| it.node == Some(broker))
+    }
+
+    /// The markers of transactions that a partition got from a time on, in order.
+    pub(super) fn markers_since(&self, partition: &TopicPartition, since: Instant) -> &[&'a Happening] {
+        let all = self.by_partition().markers.get(partition).map_or(&[][..], Vec::as_slice);
+        &all[all.partition_point(|it| it.at < since)..]
+    }
+
+    /// Like [`Self::happenings_of`], but it may also be one of the brokers' own logs. Of those less is known.
+    pub(super) fn moves_of(&self, log: &TopicPartition) -> &[&'a Happening] {
+        if !log.topic.is_internal() {
+            return self.happenings_of(log);
+        }
+        let all = self.known.moves.get_or_init(|| ByPartition::of(&self.view.internal_moves));
+        all.own.get(log).map_or(&[], Vec::as_slice)
+    }
+
+    /// The happenings that are not about a partition, in order: those of processes, controllers and coordinators.
+    pub(super) fn general_happenings(&self) -> &[&'a Happening] {
+        &self.by_partition().general
+    }
+
+    fn by_partition(&self) -> &ByPartition<'a> {
+        self.known.happenings.get_or_init(|| ByPartition::of(&self.view.happenings))
     }
 
     /// Whom the controller had made the leader of a partition of the scenario by a time.

@@ -38,10 +38,10 @@ impl FinishedRun<'_> {
         offset: Offset,
         until: Instant,
     ) -> Option<bool> {
-        let then = self.view.happenings.iter().filter(|it| (one.began..=until).contains(&it.at));
+        let then = self.markers_since(wanted, one.began).iter().filter(|it| it.at <= until);
         let ends = then.filter_map(|it| match &it.what {
-            What::Event(Event::TransactionEnded { partition, producer, committed, at, .. })
-                if partition == wanted && *producer == one.owner.0 && *at > offset =>
+            What::Event(Event::TransactionEnded { producer, committed, at, .. })
+                if *producer == one.owner.0 && *at > offset =>
             {
                 Some((*at, *committed))
             }
@@ -58,11 +58,11 @@ impl FinishedRun<'_> {
         let record = (*self.history.committed_read.as_ref()?.records.get(wanted)?.get(&offset)?)?;
         let (_, one) = self.transaction_of(record)?;
         let sent = self.history.send(record).filter(|send| send.acknowledged().is_none())?.invoked;
-        let since = self.view.happenings.iter().filter(|it| sent <= it.at);
+        let since = self.markers_since(wanted, sent).iter();
         let before: Vec<_> = since
             .filter_map(|it| match &it.what {
-                What::Event(Event::TransactionEnded { partition, producer, epoch, committed, at })
-                    if partition == wanted && *producer == one.owner.0 && *at < offset =>
+                What::Event(Event::TransactionEnded { producer, epoch, committed, at, .. })
+                    if *producer == one.owner.0 && *at < offset =>
                 {
                     Some((*epoch, *committed))
                 }
@@ -150,11 +150,11 @@ impl FinishedRun<'_> {
         offset: Offset,
     ) -> Option<Excuse> {
         let (_, one) = self.transaction_of(record)?;
-        let open = one.began..=self.marked(one, wanted, offset).unwrap_or(self.end);
-        let mut then = self.view.happenings.iter().filter(|happening| open.contains(&happening.at));
+        let until = self.marked(one, wanted, offset).unwrap_or(self.end);
+        let mut then = self.markers_since(wanted, one.began).iter().take_while(|it| it.at <= until);
         let was_aborted = then.any(|happening| match &happening.what {
-            What::Event(Event::TransactionEnded { partition, producer, committed: false, at, .. }) => {
-                partition == wanted && *producer == one.owner.0 && *at > offset
+            What::Event(Event::TransactionEnded { producer, committed: false, at, .. }) => {
+                *producer == one.owner.0 && *at > offset
             }
             _ => false,
         });
@@ -205,14 +205,15 @@ impl FinishedRun<'_> {
         wanted: &TopicPartition,
         offset: Offset,
     ) -> impl Iterator<Item = &Append> {
-        let since = self.view.happenings.partition_point(|happening| happening.at < transaction.began);
-        self.view.happenings.iter().skip(since).filter_map(move |happening| match &happening.what {
-            What::Event(Event::TransactionEnded { partition, producer, at, .. })
-                if partition == wanted && *producer == transaction.owner.0 && *at > offset =>
-            {
-                self.partition(wanted)?.held(happening.node?, *at, happening.at)
+        self.markers_since(wanted, transaction.began).iter().filter_map(move |happening| {
+            match &happening.what {
+                What::Event(Event::TransactionEnded { producer, at, .. })
+                    if *producer == transaction.owner.0 && *at > offset =>
+                {
+                    self.partition(wanted)?.held(happening.node?, *at, happening.at)
+                }
+                _ => None,
             }
-            _ => None,
         })
     }
 

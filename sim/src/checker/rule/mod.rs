@@ -13,6 +13,7 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
+use crate::checker::group::Group;
 use crate::evidence::history::{Delivery, RecordId};
 use crate::scenario::disk_fault::DiskFaultKind;
 
@@ -112,6 +113,10 @@ pub struct Known<'a> {
     moved: OnceCell<BTreeMap<(&'a str, &'a TopicPartition), Vec<&'a Delivery>>>,
     /// The happenings of each partition.
     happenings: OnceCell<index::ByPartition<'a>>,
+    /// The same of the brokers' own logs.
+    moves: OnceCell<index::ByPartition<'a>>,
+    /// All sends, by the partition that acknowledged them.
+    sends: OnceCell<index::Sends<'a>>,
     /// The appends of the partitions that were asked about.
     appends: RefCell<BTreeMap<&'a TopicPartition, index::ByEpoch<index::ByOffset>>>,
     /// The sends of the load that were acknowledged with an offset, by partition and offset.
@@ -124,6 +129,8 @@ pub struct Known<'a> {
     replicas: RefCell<BTreeMap<(TopicPartition, Instant), Option<usize>>>,
     /// Whether too many copies were lost of a place. After each loss its offset is another record's.
     copies_lost: RefCell<BTreeMap<Place, Option<Excuse>>>,
+    /// The groups, each with what has been looked up of it.
+    groups: OnceCell<Vec<Group<'a>>>,
     /// What groups were given.
     given: OnceCell<Given<'a>>,
     /// Who has read what.

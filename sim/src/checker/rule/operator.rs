@@ -12,7 +12,7 @@ use tribunal_engine::variant::LastResort;
 use super::super::FinishedRun;
 use super::Excuse;
 use super::coordinator::brokers_struck;
-use crate::evidence::view::{What, partition_of};
+use crate::evidence::view::What;
 use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
@@ -65,12 +65,12 @@ impl FinishedRun<'_> {
         let done = moves.filter(|(ended, _)| *ended <= until);
         let Some((_, replicas)) = done.max_by_key(|(ended, _)| *ended) else { return false };
         let (mut eligible, mut is_led) = (&[][..], true);
-        for happening in self.view.happenings.iter().take_while(|it| it.at <= until) {
+        for happening in self.happenings_of(wanted).iter().take_while(|it| it.at <= until) {
             match &happening.what {
-                What::Event(Event::EligibleLeadersChanged { partition, elr }) if partition == wanted => {
+                What::Event(Event::EligibleLeadersChanged { elr, .. }) => {
                     eligible = elr;
                 }
-                What::Event(Event::LeaderElected { partition, leader, .. }) if partition == wanted => {
+                What::Event(Event::LeaderElected { leader, .. }) => {
                     is_led = leader.is_some() || happening.at > by;
                 }
                 _ => {}
@@ -85,11 +85,9 @@ impl FinishedRun<'_> {
         let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
         let mut ends: BTreeMap<NodeId, (Instant, Offset)> = BTreeMap::new();
         let (mut is_led, mut asks) = (true, false);
-        let all = if wanted.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
-        for happening in all.iter().take_while(|it| it.at <= until) {
+        for happening in self.moves_of(wanted).iter().take_while(|it| it.at <= until) {
             let What::Event(event) = &happening.what else { continue };
             match event {
-                _ if partition_of(event) != Some(wanted) => {}
                 Event::LeaderElected { leader: None, .. } if is_led && happening.at <= by => {
                     (is_led, asks, eligible_since_then) = (false, false, eligible.iter().collect());
                 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::id::TopicPartition;
 
 use super::super::FinishedRun;
-use crate::checker::group::groups;
 use crate::evidence::history::RecordId;
 
 /// What each group has processed and each other consumer was given, by partition.
@@ -20,7 +19,7 @@ impl FinishedRun<'_> {
 
     fn readership(&self) -> Readership {
         let mut found = Readership::new();
-        for group in groups(self.plan, self.history, self.view) {
+        for group in self.groups() {
             for partition in &group.partitions {
                 let processed =
                     group.deliveries_of(partition).filter_map(|(_, one)| one.processed.and(one.record));
@@ -28,10 +27,14 @@ impl FinishedRun<'_> {
             }
         }
         for reader in self.history.readers.iter().filter(|reader| reader.name != "final") {
-            for (index, partition) in (0..).zip(&reader.partitions) {
-                let given = reader.reads.iter().filter(|read| read.partition == index);
-                let given = given.filter_map(|read| read.record).collect();
-                found.entry(partition.clone()).or_default().push(given);
+            let mut given = vec![Vec::new(); reader.partitions.len()];
+            for read in &reader.reads {
+                if let Some(given) = given.get_mut(read.partition as usize) {
+                    given.extend(read.record);
+                }
+            }
+            for (partition, given) in reader.partitions.iter().zip(given) {
+                found.entry(partition.clone()).or_default().push(given.into_iter().collect());
             }
         }
         found

@@ -5,8 +5,8 @@ use tribunal_engine::time::Instant;
 use super::Excuse;
 use super::group::transactions_of;
 use crate::checker::FinishedRun;
+use crate::checker::group::Group;
 use crate::checker::group::groups_progress::Reason;
-use crate::checker::group::{Group, groups};
 use crate::evidence::history::{
     OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, Transaction, TransactionEnd,
 };
@@ -19,11 +19,11 @@ impl FinishedRun<'_> {
         table: &ConsumerPlan,
         until: Instant,
     ) -> Option<Excuse> {
-        let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
+        let group = self.group_of(table)?;
         let reason = group.lives.iter().find_map(|life| {
             let failed = life.restarting_since.filter(|at| self.is_shortly_before(*at, until))?;
             let before = group.lives.iter().rfind(|one| one.name == life.name && one.began < failed)?;
-            self.refused_writes(&group, (before.began, failed), Some(&life.name))
+            self.refused_writes(group, (before.began, failed), Some(&life.name))
         });
         reason?.excuse(self, table)
     }

@@ -8,12 +8,12 @@ use tribunal_engine::config::TimestampType;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Duration;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::super::FinishedRun;
 use super::Excuse;
 use super::record::repeats;
-use crate::evidence::history::{Send, SendOutcome};
+use crate::evidence::history::Send;
 use crate::evidence::view::{Append, Deletion, What};
 
 /// What a record may take in a log besides its value: the header of a batch of its own, its key and its own fields.
@@ -79,23 +79,19 @@ impl FinishedRun<'_> {
         let key = (wanted.clone(), deletion.at, deletion.log_start);
         let mut known = self.known.by_size.borrow_mut();
         *known.entry(key).or_insert_with(|| {
-            let stays = |send: &&Send| match &send.outcome {
-                SendOutcome::Acknowledged { partition, offset } => {
-                    partition == wanted && offset.is_none_or(|offset| offset >= deletion.log_start)
-                }
-                // Where it went is not known: it may have been here.
-                _ => true,
-            };
-            let before = || {
-                let all = self.history.sends.iter();
-                all.flat_map(|sends| sends.iter().take_while(|send| send.invoked <= deletion.at))
+            let is_before = |send: &&Send| send.invoked <= deletion.at;
+            let here = || self.sends().acknowledged_by(wanted).iter().copied().filter(is_before);
+            // Where these went is not known: it may have been here.
+            let anywhere = self.sends().unacknowledged.iter().copied().filter(is_before);
+            let stays = |send: &&Send| {
+                send.acknowledged().and_then(|(_, offset)| offset).is_none_or(|offset| offset >= deletion.log_start)
             };
             let bytes = |send: &Send| (send.size + RECORD_OVERHEAD_MAX) as u64;
-            let markers = self.view.happenings.iter().take_while(|it| it.at <= deletion.at).filter(|it| {
-                matches!(&it.what, What::Event(Event::TransactionEnded { partition, at, .. }) if partition == wanted && *at >= deletion.log_start)
+            let markers = self.markers_since(wanted, Instant::START).iter().take_while(|it| it.at <= deletion.at).filter(|it| {
+                matches!(&it.what, What::Event(Event::TransactionEnded { at, .. }) if *at >= deletion.log_start)
             });
             let markers = markers.count() as u64;
-            let sent: u64 = before().filter(stays).map(bytes).sum();
+            let sent: u64 = here().filter(stays).chain(anywhere).map(bytes).sum();
             let left = sent + markers * MARKER_BYTES;
             if left >= limit {
                 return true;
@@ -107,16 +103,17 @@ impl FinishedRun<'_> {
             // A send that still waited in its producer, or that nobody answered, may have had no offset.
             let end = newest.map_or(deletion.log_start, |(_, last)| last.next());
             let was_there = |send: &&Send| {
-                matches!(send.acknowledged(), Some((to, Some(at))) if to == wanted && (deletion.log_start..end).contains(&at))
+                matches!(send.acknowledged(), Some((_, Some(at))) if (deletion.log_start..end).contains(&at))
             };
-            let sends = before().filter(was_there).count() as u64;
+            let sends = here().filter(was_there).count() as u64;
             let copies = offsets.unwrap_or(0).saturating_sub(sends + markers);
             let may_be_copied = |send: &&Send| {
                 let writer = self.producer(send.record.producer).filter(|it| *it.topic == wanted.topic);
                 writer.is_some_and(|it| !it.config.enable_idempotence && repeats(it.config))
             };
-            let largest = before().filter(may_be_copied).map(bytes).max().unwrap_or(0);
-            left + copies * largest >= limit
+            let all = self.history.sends.iter().flatten().filter(is_before);
+            let largest = || all.filter(may_be_copied).map(bytes).max().unwrap_or(0);
+            copies > 0 && left + copies * largest() >= limit
         })
     }
 }
@@ -125,7 +122,6 @@ impl FinishedRun<'_> {
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::message::Acks;
-    use tribunal_engine::time::Instant;
 
     use super::*;
     use crate::checker::Checker as _;

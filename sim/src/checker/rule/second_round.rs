@@ -9,7 +9,7 @@ use tribunal_engine::time::Instant;
 use super::Excuse;
 use crate::checker::FinishedRun;
 use crate::checker::group::lag::Lag;
-use crate::checker::group::{Group, Stored, groups};
+use crate::checker::group::{Group, Stored};
 use crate::evidence::view::Assigned;
 use crate::scenario::plan::ConsumerPlan;
 
@@ -20,8 +20,8 @@ impl FinishedRun<'_> {
         stored: &Stored,
         partition: &TopicPartition,
     ) -> Option<Excuse> {
-        let group = groups(self.plan, self.history, self.view).find(|one| one.id == stored.group)?;
-        never_asked_for(&group, partition, stored.since)
+        let group = self.group(&stored.group)?;
+        never_asked_for(group, partition, stored.since)
     }
 
     /// Excuses that a group stands still until then: records wait only in such partitions.
@@ -30,11 +30,11 @@ impl FinishedRun<'_> {
         table: &ConsumerPlan,
         until: Instant,
     ) -> Option<Excuse> {
-        let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
+        let group = self.group_of(table)?;
         // The step that ends a standstill is no part of it.
         let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
-        let waiting = group.partitions.iter().filter(|name| Lag::in_partition(&group, name).at(at) > 0);
-        let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(&group, name, at)).collect();
+        let waiting = group.partitions.iter().filter(|name| Lag::in_partition(group, name).at(at) > 0);
+        let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(group, name, at)).collect();
         excuses?.pop()
     }
 }
@@ -52,13 +52,10 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
     let first = by_then().rev().take_while(holds_back).last()?;
 
     let names = |one: &Assigned, id: &str| one.assignments.iter().any(|(named, _)| named == id);
-    let was_replaced = group.lives.iter().any(|life| {
-        life.ownerships.iter().any(|owner| {
-            life.partition(owner.partition) == Some(partition)
-                && owner.until.is_none_or(|until| first.at <= until)
-                && names(first, &owner.member)
-                && !names(last, &owner.member)
-        })
+    let was_replaced = group.ownerships_of(partition).any(|(_, owner)| {
+        owner.until.is_none_or(|until| first.at <= until)
+            && names(first, &owner.member)
+            && !names(last, &owner.member)
     });
     (group.is_cooperative() && was_replaced).then(|| {
         Excuse::new(

@@ -14,7 +14,6 @@ use tribunal_engine::offset::Offset;
 
 use super::super::found::Found;
 use super::super::group::at_least_once_processing::{Passed, deleted};
-use super::super::group::groups;
 use super::super::rule::transaction;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::is_seen;
@@ -53,11 +52,10 @@ impl Checker for ExactlyOnceProcessing {
         let mut checked = 0;
         let mut found = Found::default();
         let is_read = run.history.has_committed_read();
-        let groups = groups(run.plan, run.history, run.view);
-        for group in groups.filter(|group| is_read && group.table.output.is_some()) {
+        for group in run.groups().iter().filter(|group| is_read && group.table.output.is_some()) {
             let table = group.table;
             for (partition, committed) in committed(run, table) {
-                let passed = Passed::of(&group, partition, run.view);
+                let passed = Passed::of(group, partition);
                 let deleted = deleted(run, partition);
                 let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);

@@ -141,9 +141,4 @@ impl MemberLife {
     pub fn partition(&self, index: u32) -> Option<&TopicPartition> {
         self.partitions.get(index as usize)
     }
-
-    /// Where its position in a partition was set anew, by time.
-    pub(crate) fn resets_in(&self, partition: &TopicPartition) -> impl Iterator<Item = &PositionReset> {
-        self.resets.iter().filter(move |reset| self.partition(reset.partition) == Some(partition))
-    }
 }

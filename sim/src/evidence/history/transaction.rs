@@ -94,21 +94,29 @@ impl History {
     /// one that was aborted: if it shows by then, its marker was lost, which is a matter of `transactions-atomic`.
     #[must_use]
     pub fn found(&self, partition: &TopicPartition, read_committed: bool) -> Vec<(Offset, Option<RecordId>)> {
-        let all = self.final_reads.get(partition).into_iter().flatten().copied();
-        if !read_committed {
-            return all.collect();
-        }
-        let uncommitted = self.uncommitted();
-        let counts = |(offset, record): &(Offset, Option<RecordId>)| {
-            let is_aborted = record.and_then(|record| uncommitted.get(&record));
-            match &self.committed_read {
-                Some(committed) => {
-                    is_aborted != Some(&true) && committed.shows(partition, *offset) == Some(true)
+        self.found_in(read_committed)(partition)
+    }
+
+    /// The same for many partitions: it walks through the transactions only once.
+    pub(crate) fn found_in(
+        &self,
+        read_committed: bool,
+    ) -> impl Fn(&TopicPartition) -> Vec<(Offset, Option<RecordId>)> {
+        let uncommitted = read_committed.then(|| self.uncommitted());
+        move |partition| {
+            let all = self.final_reads.get(partition).into_iter().flatten().copied();
+            let Some(uncommitted) = &uncommitted else { return all.collect() };
+            let counts = |(offset, record): &(Offset, Option<RecordId>)| {
+                let is_aborted = record.and_then(|record| uncommitted.get(&record));
+                match &self.committed_read {
+                    Some(committed) => {
+                        is_aborted != Some(&true) && committed.shows(partition, *offset) == Some(true)
+                    }
+                    None => is_aborted.is_none(),
                 }
-                None => is_aborted.is_none(),
-            }
-        };
-        all.filter(counts).collect()
+            };
+            all.filter(counts).collect()
+        }
     }
 }
 

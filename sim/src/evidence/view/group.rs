@@ -3,13 +3,13 @@
 //! Coordinators report what they decide. What is durable adds up over failovers. Once a new coordinator has loaded the log,
 //! the unsaved state of the old one is ignored, and so are its later events, until a coordinator finds them in the log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
-use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
@@ -60,6 +60,10 @@ pub struct GroupView {
     pub commits: Vec<AcceptedCommit>,
     /// Offsets that were dropped because they were too old.
     pub expirations: Vec<Expiration>,
+    /// The topics of its subscription.
+    topics: BTreeSet<TopicName>,
+    /// [`GroupView::lag`], kept up to date: a trigger asks for it after every append.
+    lag: u64,
     /// The committed offsets now.
     pub committed: BTreeMap<TopicPartition, Offset>,
 }
@@ -165,6 +169,10 @@ impl Gamble {
     }
 }
 
+fn lag_behind(position: Offset, end: Offset) -> u64 {
+    u64::try_from(end.since(position)).unwrap_or(0)
+}
+
 impl GroupView {
     /// The groups of a plan, by id; nothing is known of them yet.
     pub(super) fn all(plan: &Plan) -> BTreeMap<String, GroupView> {
@@ -180,6 +188,7 @@ impl GroupView {
                 home: Some(partition_of_group(group, plan.cluster.config.group.offsets_topic_num_partitions)),
                 table: table.name.clone(),
                 partitions: partitions.collect(),
+                topics: table.topics.iter().cloned().collect(),
                 from_start: table.config.auto_offset_reset == OffsetReset::Earliest,
                 ..GroupView::default()
             };
@@ -192,13 +201,48 @@ impl GroupView {
     /// committed anything of does not count.
     #[must_use]
     pub fn lag(&self, partitions: &BTreeMap<TopicPartition, PartitionView>) -> u64 {
-        let of = |name: &TopicPartition| {
-            let end = partitions.get(name)?.readable_end();
-            let start = self.from_start.then_some(Offset::ZERO);
-            let position = self.committed.get(name).copied().or(start)?;
-            u64::try_from(end.since(position)).ok()
+        self.lag_of(&self.partitions, partitions)
+    }
+
+    /// The same as a running sum, which reads no partition.
+    pub(crate) fn lag_now(&self) -> u64 {
+        self.lag
+    }
+
+    fn lag_of(&self, names: &[TopicPartition], all: &BTreeMap<TopicPartition, PartitionView>) -> u64 {
+        let of = |name| Some(lag_behind(self.position(name)?, all.get(name)?.readable_end()));
+        names.iter().filter_map(of).sum()
+    }
+
+    /// From where its lag counts in a partition, if it has one there.
+    fn position(&self, name: &TopicPartition) -> Option<Offset> {
+        self.topics.get(&name.topic)?;
+        self.committed.get(name).copied().or(self.from_start.then_some(Offset::ZERO))
+    }
+
+    /// The readable end of a partition has moved.
+    pub(super) fn end_moved(&mut self, name: &TopicPartition, from: Offset, to: Offset) {
+        if let Some(position) = self.position(name) {
+            self.lag = self.lag - lag_behind(position, from) + lag_behind(position, to);
+        }
+    }
+
+    /// Takes an event of the group, and updates its lag.
+    pub(super) fn take(
+        &mut self,
+        at: Instant,
+        node: Option<NodeId>,
+        event: &Event,
+        all: &BTreeMap<TopicPartition, PartitionView>,
+    ) {
+        let moved = match event {
+            Event::OffsetCommitted { partition, .. } => std::slice::from_ref(partition),
+            Event::OffsetsExpired { partitions, .. } => partitions,
+            _ => &[],
         };
-        self.partitions.iter().filter_map(of).sum()
+        self.lag -= self.lag_of(moved, all);
+        self.take_event(at, node, event);
+        self.lag += self.lag_of(moved, all);
     }
 
     /// Whether it has members, and they have no assignment that stands.
@@ -314,7 +358,7 @@ impl GroupView {
     }
 
     /// Takes what a coordinator says of this group.
-    pub(super) fn take(&mut self, at: Instant, node: Option<NodeId>, event: &Event) {
+    fn take_event(&mut self, at: Instant, node: Option<NodeId>, event: &Event) {
         let is_deposed = self.coordinator.is_some() && node != self.coordinator;
         if is_deposed && lives_in_memory(event) {
             if let Event::GroupMemberLeft { member, why, .. } = event {

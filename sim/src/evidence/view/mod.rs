@@ -737,7 +737,7 @@ impl ClusterView {
         if let Some(group) = group::group_of(event) {
             let group = self.groups.entry(group.to_owned()).or_default();
             if !(matches!(event, Event::GroupLoaded { .. }) && is_late(group)) {
-                group.take(at, node, event);
+                group.take(at, node, event, &self.partitions);
             }
             return;
         }
@@ -839,12 +839,17 @@ impl ClusterView {
         ) {
             partition.most_unreplicated = partition.most_unreplicated.max(partition.unreplicated());
         }
+        let before = partition.readable_end();
         match event {
             Event::HighWatermark { high_watermark, .. } => partition.note_readable(at, *high_watermark),
             Event::LeaderElected { .. } | Event::BecameLeader { .. } => {
                 partition.note_readable(at, Offset::ZERO);
             }
-            _ => {}
+            _ => return,
+        }
+        let after = partition.readable_end();
+        if after != before {
+            self.groups.values_mut().for_each(|group| group.end_moved(name, before, after));
         }
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn caught_up(plan: &Plan, run: &RunOutcome, recoveries: &[FaultRecove
     let one = |recovery: &FaultRecovery| {
         let until = recovery.first_ack?;
         let target = |name: &TopicPartition| {
-            let acks = acknowledged.get(name).filter(|_| recovery.partitions.contains(name))?;
+            let acks = acknowledged.get(name).filter(|_| recovery.has_hit(name))?;
             let since = acks.iter().skip(acks.partition_point(|(at, _)| *at < recovery.began));
             since.take_while(|(at, _)| *at <= until).map(|(_, offset)| *offset).max()
         };

@@ -71,9 +71,22 @@ impl Observed {
             }
             self.wanted.push(*span);
             if let Some(failed) = failed.filter(|_| *span == lasting(span.start)) {
-                let last = self.failed.entry(span.start).or_insert(failed);
-                *last = failed.max(*last);
+                self.note_failure(span.start, failed);
             }
+        }
+    }
+
+    fn note_failure(&mut self, wanted: Instant, failed: Instant) {
+        let last = self.failed.entry(wanted).or_insert(failed);
+        *last = failed.max(*last);
+    }
+
+    /// Adds the sends that failed before they had a partition. They may be many, and each partition of their topic gets them.
+    fn add_homeless(&mut self, homeless: &Observed) {
+        self.last_answer = self.last_answer.max(homeless.last_answer);
+        self.wanted.extend(&homeless.wanted);
+        for (wanted, failed) in std::mem::replace(&mut self.failed, homeless.failed.clone()) {
+            self.note_failure(wanted, failed);
         }
     }
 
@@ -261,7 +274,7 @@ pub(super) fn measure(
         partitions.extend(names.map(|name| (name, Observed::default())));
     }
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
-    let mut homeless: BTreeMap<&TopicName, Vec<_>> = BTreeMap::new();
+    let mut homeless: BTreeMap<&TopicName, Observed> = BTreeMap::new();
     let leaderless = without_leader(&run.view);
     // When records were wanted that may go to any partition.
     let mut free: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
@@ -287,7 +300,6 @@ pub(super) fn measure(
             .filter_map(|send| send.completed)
             .collect();
         answers.sort_unstable();
-        let mut homeless_of_it = Vec::new();
         let mut free_of_it = Vec::new();
         let first = sends.first().map_or(0, |send| send.record.producer);
         let started = started.get(&first).copied().unwrap_or(Instant::START);
@@ -325,36 +337,40 @@ pub(super) fn measure(
                     partition.note(&wanted, send, run, load);
                     partition.acked.extend(acked.map(|(_, at)| at));
                 }
-                None => homeless_of_it.push((wanted, send)),
+                None if let Some(table) = table => {
+                    homeless.entry(table.topic).or_default().note(&wanted, send, run, load);
+                }
+                None => {}
             }
         }
         if let Some(table) = table {
-            homeless.entry(table.topic).or_default().append(&mut homeless_of_it);
             free.entry(table.topic).or_default().append(&mut free_of_it);
         }
     }
     free.values_mut().for_each(|times| times.sort_unstable());
-    for (partition, observed) in &mut partitions {
+    let healed =
+        run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
+    let of = |found: Observed| Observed { healed, ..found }.until_answered(load);
+    let of_partition = |(partition, mut observed): (TopicPartition, Observed)| {
+        let gaps = leaderless.get(&partition).map_or(&[][..], Vec::as_slice);
         let free = free.get(&partition.topic).map_or(&[][..], Vec::as_slice);
-        for gap in leaderless.get(partition).into_iter().flatten() {
+        for gap in gaps {
             let first = free.get(free.partition_point(|at| *at < gap.start));
             observed
                 .wanted
                 .extend(first.filter(|at| **at < gap.end).map(|at| Span { start: *at, end: gap.end }));
         }
-        for (wanted, send) in homeless.get(&partition.topic).into_iter().flatten() {
-            observed.note(wanted, send, run, load);
+        if let Some(homeless) = homeless.get(&partition.topic) {
+            observed.add_homeless(homeless);
         }
         // What has failed for want of a leader would have failed until there was one, however long its client rests.
-        for gap in leaderless.get(partition).into_iter().flatten() {
+        for gap in gaps {
             let first = observed.failed.range(gap.start..).next().filter(|(start, _)| **start < gap.end);
             observed.wanted.extend(first.map(|(start, _)| Span { start: *start, end: gap.end }));
         }
-    }
-    let healed =
-        run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
-    let of = |found: Observed| Observed { healed, ..found }.until_answered(load);
-    let partitions = partitions.into_iter().map(|(name, found)| (name, of(found))).collect();
+        (partition, of(observed))
+    };
+    let partitions = partitions.into_iter().map(of_partition).collect();
     let clients = clients.into_iter().map(|(name, found)| (name.to_owned(), of(found))).collect();
     (partitions, clients)
 }

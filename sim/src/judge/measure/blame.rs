@@ -168,8 +168,7 @@ fn stopped_later<'a>(
         let left = left_in(steps.get(name).map_or(&[], Vec::as_slice), outage);
         let own = Suspicion::of(recovery, outage, &left);
         // An earlier fault takes no outage of a partition that it has not hit: that would be nobody's.
-        let may_own =
-            |other: &&FaultRecovery| other.began > recovery.began || other.partitions.contains(name);
+        let may_own = |other: &&FaultRecovery| other.began > recovery.began || other.has_hit(name);
         all.iter().filter(may_own).all(|other| Suspicion::of(other, outage, &left) <= own)
     };
     let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));

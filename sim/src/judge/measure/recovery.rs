@@ -54,7 +54,7 @@ pub struct FaultRecovery {
     pub only_stops_clients: bool,
     /// The brokers it hit, also on side b of a partition; none if it only slows all of them alike.
     pub singled_out: Vec<NodeId>,
-    /// The partitions it hit.
+    /// The partitions it hit, sorted.
     pub partitions: Vec<TopicPartition>,
     /// When the controller fenced a broker it hit.
     pub detected: Option<Instant>,
@@ -74,6 +74,10 @@ pub struct FaultRecovery {
 }
 
 impl FaultRecovery {
+    pub(crate) fn has_hit(&self, partition: &TopicPartition) -> bool {
+        self.partitions.binary_search(partition).is_ok()
+    }
+
     /// The recovery time. `None` if nothing was written to its partitions afterwards, and nothing was wanted in vain; without end if
     /// nobody could write again.
     #[must_use]
@@ -145,12 +149,14 @@ pub(super) fn measure<'a>(
     (end, usual): (Instant, Duration),
     (pauses, outages): (&Pauses, &BTreeMap<TopicPartition, Availability>),
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
-    let lost = lost(plan, run);
+    let (lost, changes) = (lost(plan, run), Changes::of(run));
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
     fired
-        .map(|(fault, began)| (fault, of_fault(plan, run, fault, began, (usual, &sends[&began]), outages)))
+        .map(|(fault, began)| {
+            (fault, of_fault(plan, run, fault, began, (usual, &sends[&began]), (outages, &changes)))
+        })
         .unzip()
 }
 
@@ -206,7 +212,7 @@ fn of_fault(
     fault: &FaultRecord,
     began: Instant,
     (usual, sends): (Duration, &Sends<'_>),
-    outages: &BTreeMap<TopicPartition, Availability>,
+    (outages, changes): (&BTreeMap<TopicPartition, Availability>, &Changes<'_>),
 ) -> FaultRecovery {
     let topics = topics_reached(plan, run, fault);
     let partitions = hit(run, fault, topics.as_deref(), began);
@@ -234,19 +240,11 @@ fn of_fault(
     // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
     let back = || first.iter().filter_map(|(name, back)| Some((*name, (*back)?.acked?, (*back)?.wanted)));
     let brokers = set_apart(run, fault);
-    let after = || during(run, began, until);
-    let detected = after().find_map(|happening| match &happening.what {
+    let detected = during(run, began, until).find_map(|happening| match &happening.what {
         What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
         _ => None,
     });
-    let mut changed: BTreeMap<&TopicPartition, Instant> = BTreeMap::new();
-    for happening in after() {
-        if let What::Event(Event::LeaderElected { partition, leader: Some(_), .. }) = &happening.what
-            && partitions.contains(partition)
-        {
-            changed.entry(partition).or_insert(happening.at);
-        }
-    }
+    let changed = first_elections(run, &partitions, Span { start: began, end: until });
     let new_leader = changed.values().max().copied();
     let action = fault.planned(plan).map(|(_, strike)| &strike.action);
     let only_slows = action.is_some_and(Action::only_slows);
@@ -257,7 +255,7 @@ fn of_fault(
         let mut own = outages.get(name).into_iter().flat_map(|found| &found.outages);
         let was_out = own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
         let is_late = (only_slows && !was_out || changed.get(name).is_some_and(|elected| *elected < wanted))
-            && !has_changed(run, name, Span { start: wanted, end: acked });
+            && !changes.any_within(name, Span { start: wanted, end: acked });
         (acked, if is_late { wanted } else { began })
     });
     let last_held_up = held_up
@@ -298,11 +296,42 @@ fn of_fault(
     }
 }
 
-/// Whether a partition got another leader or ISR within a time.
-fn has_changed(run: &RunOutcome, name: &TopicPartition, time: Span) -> bool {
-    during(run, time.start, time.end).any(|happening| {
-        matches!(&happening.what, What::Event(Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. }) if partition == name)
-    })
+/// When each of these sorted partitions first got a leader within a time.
+fn first_elections<'a>(
+    run: &'a RunOutcome,
+    partitions: &[TopicPartition],
+    time: Span,
+) -> BTreeMap<&'a TopicPartition, Instant> {
+    let mut elected = BTreeMap::new();
+    for happening in during(run, time.start, time.end) {
+        if let What::Event(Event::LeaderElected { partition, leader: Some(_), .. }) = &happening.what
+            && partitions.binary_search(partition).is_ok()
+        {
+            elected.entry(partition).or_insert(happening.at);
+        }
+    }
+    elected
+}
+
+/// When each partition got another leader or ISR.
+struct Changes<'a>(BTreeMap<&'a TopicPartition, Vec<Instant>>);
+
+impl Changes<'_> {
+    fn of(run: &RunOutcome) -> Changes<'_> {
+        let mut all: BTreeMap<_, Vec<Instant>> = BTreeMap::new();
+        for happening in &run.view.happenings {
+            if let What::Event(Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. }) =
+                &happening.what
+            {
+                all.entry(partition).or_default().push(happening.at);
+            }
+        }
+        Changes(all)
+    }
+
+    fn any_within(&self, name: &TopicPartition, time: Span) -> bool {
+        self.0.get(name).is_some_and(|all| all.iter().any(|at| (time.start..=time.end).contains(at)))
+    }
 }
 
 /// The last of the first acknowledgements that had to wait until one of these brokers had left an ISR, between the two.
@@ -328,8 +357,8 @@ fn held_up_by_a_follower(
     ended.max()
 }
 
-/// When the partitions had their whole ISR back, having lost a part of it between the two for the last time. What they lose
-/// again after another fault has begun is that one's.
+/// When these sorted partitions had their whole ISR back, having lost a part of it between the two for the last time. What they
+/// lose again after another fault has begun is that one's.
 fn isr_full(
     plan: &Plan,
     run: &RunOutcome,
@@ -340,7 +369,7 @@ fn isr_full(
         let topic = plan.topics.iter().find(|topic| topic.name == partition.topic);
         topic.map_or(usize::MAX, |topic| usize::try_from(topic.replication).unwrap_or(usize::MAX))
     };
-    let mut reduced: BTreeMap<&TopicPartition, bool> = BTreeMap::new();
+    let mut reduced: BTreeSet<&TopicPartition> = BTreeSet::new();
     let (mut lost_some, mut full_again) = (false, None);
     let next = next_fault(run, began);
     for happening in &run.view.happenings {
@@ -350,12 +379,15 @@ fn isr_full(
         else {
             continue;
         };
-        if !partitions.contains(partition) {
+        if partitions.binary_search(partition).is_err() {
             continue;
         }
-        reduced.insert(partition, isr.len() < full(partition));
+        match isr.len() < full(partition) {
+            true => reduced.insert(partition),
+            false => reduced.remove(partition),
+        };
         if happening.at >= began {
-            let any = reduced.values().any(|reduced| *reduced);
+            let any = !reduced.is_empty();
             if lost_some && !any {
                 (lost_some, full_again) = (false, Some(happening.at));
             }

@@ -37,7 +37,7 @@ impl Facts for RunningFacts<'_> {
                 partition(name)?.committed.as_ref().map(|committed| number(i64::from(committed.epoch.0)))
             }
             Quantity::SnapshotsLoaded => Some(count(self.view.snapshots_loaded() as u64)),
-            Quantity::Lag(table) => Some(count(self.view.group_of(table)?.lag(&self.view.partitions))),
+            Quantity::Lag(table) => Some(count(self.view.group_of(table)?.lag_now())),
             Quantity::Members(table) => Some(count(self.view.group_of(table)?.members.len() as u64)),
             Quantity::Rebalances(table) => Some(count(self.view.group_of(table)?.rebalances.len() as u64)),
             // Only known when all is over.

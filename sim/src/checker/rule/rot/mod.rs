@@ -34,9 +34,9 @@ impl FinishedRun<'_> {
         at: Instant,
     ) -> Option<Instant> {
         let since = self.view.rot.iter().find(|rot| rot.is_in_topic_id(log, broker))?.at;
-        let all = if log.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
-        let mut then = all.iter().filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
-        let last = then.rfind(|it| matches!(&it.what, What::Event(Event::ReplicaSetAside { partition, .. }) if partition == log));
+        let mut then =
+            self.moves_of(log).iter().filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
+        let last = then.rfind(|it| matches!(&it.what, What::Event(Event::ReplicaSetAside { .. })));
         last.map(|it| it.at)
     }
 

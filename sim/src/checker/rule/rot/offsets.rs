@@ -110,13 +110,10 @@ impl<'a> FinishedRun<'a> {
         lower: &Violation,
     ) -> Option<Excuse> {
         let wanted = lower.partition.as_ref()?;
-        let commits = self.view.groups.get(&higher.group)?.commits.iter();
-        let then = commits.filter(|it| it.at == higher.since && it.partition == *wanted);
+        let group = self.group(&higher.group)?;
+        let then = group.commits_accepted(wanted).filter(|it| it.at == higher.since);
         let undone = lower.offset?..then.map(|it| it.offset).max()?;
-        let lives = self.history.members.iter().filter(|life| life.group == higher.group);
-        let given = lives.flat_map(|life| {
-            life.deliveries.iter().filter(move |it| life.partition(it.partition) == Some(wanted))
-        });
+        let given = group.deliveries_of(wanted).map(|(_, one)| one);
         let before = given.filter(|it| it.at <= higher.since && undone.contains(&it.offset));
         let last = before.max_by_key(|it| it.offset)?;
         self.moved_by_rot(lower, last.offset..=last.offset, |_, at| at == Some(last.at))
@@ -179,8 +176,7 @@ impl<'a> FinishedRun<'a> {
         time: &RangeInclusive<Instant>,
     ) -> Option<Excuse> {
         let (group, state) = (table.group.as_ref()?, self.partition(wanted)?);
-        let lives = self.history.members.iter().filter(|life| life.group == group.id);
-        let resets = lives.flat_map(|life| life.resets_in(wanted));
+        let resets = self.group(&group.id)?.resets_of(wanted).map(|(_, reset)| reset);
         let mut back = resets.filter(|reset| reset.to <= offset && time.contains(&reset.at));
         let was_sent_back = back.any(|reset| {
             let was_written = |last: Offset| {

@@ -14,9 +14,9 @@ use tribunal_engine::time::{Duration, Instant};
 use super::super::group::logs_of;
 use super::super::{Excuse, ROT, broken_disk};
 use crate::checker::FinishedRun;
+use crate::checker::group::Group;
 use crate::checker::group::lag::Lag;
-use crate::checker::group::{Group, groups};
-use crate::evidence::view::{PartitionView, What, partition_of};
+use crate::evidence::view::{PartitionView, What};
 use crate::scenario::plan::ConsumerPlan;
 
 /// What a consumer comes to next in a log.
@@ -39,13 +39,13 @@ impl FinishedRun<'_> {
     /// Excuses that a group stands still until then: wherever records wait, it has come to a damaged batch; or a log that it needs
     /// commits nothing more. Or that was so shortly before: a group needs a while to go on once a sound copy has taken over.
     pub(in crate::checker) fn stopped_by_rot(&self, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
-        let group = groups(self.plan, self.history, self.view).find(|one| one.table.name == table.name)?;
+        let group = self.group_of(table)?;
         let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
         let is_written = |one: &&TopicPartition| output.is_some_and(|output| output.topic == one.topic);
         let logs = logs_of(self, table);
         let is_stopped = |before: Duration| {
             let at = Instant::START.after(until.since(Instant::START).saturating_sub(before));
-            let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(&group, one, at));
+            let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(group, one, at));
             let cannot_read = waiting.next() == Some(true) && waiting.all(|at_damage| at_damage);
             let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
             cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))
@@ -153,11 +153,9 @@ impl FinishedRun<'_> {
         let (mut led_by, mut in_sync, mut is_told) = (None, &[][..], false);
         // Under the last leader: the followers that came to damage, and those of them that have left the ISR lately.
         let (mut told, mut dropped) = (BTreeSet::new(), BTreeSet::<NodeId>::new());
-        let all = if log.topic.is_internal() { &self.view.internal_moves } else { &self.view.happenings };
-        for happening in all.iter().take_while(|happening| happening.at <= at) {
+        for happening in self.moves_of(log).iter().take_while(|happening| happening.at <= at) {
             let What::Event(event) = &happening.what else { continue };
             match event {
-                _ if partition_of(event) != Some(log) => {}
                 Event::BatchDamaged { file: None, .. } => {
                     is_told = true;
                     told.extend(happening.node);

@@ -24,10 +24,9 @@ const IN_FLIGHT: Duration = Duration::from_secs(1);
 /// Since when a partition had no owner at `at` because the last one had died.
 pub(super) fn idle_since(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Instant> {
     let never = Instant::from_nanos(u64::MAX);
-    let owned = group.lives.iter().flat_map(|life| {
-        let here = life.ownerships.iter().filter(|one| life.partition(one.partition) == Some(partition));
-        here.map(move |one| (one.until.or(life.ended).unwrap_or(never), one.until.is_none(), one.from))
-    });
+    let owned = group.ownerships_of(partition);
+    let owned =
+        owned.map(|(life, one)| (one.until.or(life.ended).unwrap_or(never), one.until.is_none(), one.from));
     let last = owned.filter(|(_, _, from)| *from < at).max();
     last.filter(|(end, died, _)| *died && *end <= at).map(|(end, ..)| end)
 }
@@ -104,12 +103,7 @@ fn held_for_the_dead(group: &Group<'_>, partition: &TopicPartition, free: Instan
     let later = &view.departures[view.departures.partition_point(|left| left.at <= free)..];
     let mut missed = later.iter().filter(|left| left.why == LeaveReason::SessionTimedOut).peekable();
     missed.peek()?;
-    let next = group.lives.iter().flat_map(|life| {
-        life.ownerships
-            .iter()
-            .filter(move |one| one.from >= free && life.partition(one.partition) == Some(partition))
-    });
-    let next = next.map(|one| one.from).min()?;
+    let next = group.ownerships_of(partition).map(|(_, one)| one.from).filter(|from| *from >= free).min()?;
     missed.take_while(|left| left.at <= next).find_map(|left| {
         let assigned = view.assignments.iter().rfind(|one| one.at < left.at)?;
         let mut own = assigned.assignments.iter().filter(|(member, _)| *member == left.member);

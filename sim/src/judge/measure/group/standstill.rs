@@ -189,20 +189,18 @@ fn waited_for_its_offsets(group: &Group<'_>, run: &FinishedRun<'_>, time: Span) 
 
 /// The longest part of this time in which a partition belonged to a process that had died.
 fn waited_for_a_dead_owner(group: &Group<'_>, time: Span) -> Duration {
-    let owned = || {
-        group.lives.iter().flat_map(|life| {
-            life.ownerships.iter().filter_map(move |one| Some((life, life.partition(one.partition)?, one)))
-        })
-    };
-    let dead = owned().filter(|(_, _, one)| one.until.is_none());
-    let waits = dead.filter_map(|(life, partition, dead)| {
-        let death = life.ended?;
-        let next = owned().filter(|(_, other, one)| *other == partition && one.from >= death);
-        let next = next.map(|(_, _, one)| one.from).min().unwrap_or(Instant::from_nanos(u64::MAX));
+    let gone = group.lives.iter().filter_map(|life| Some((life, life.ended?)));
+    let held = gone.flat_map(|(life, death)| {
+        let held = life.ownerships.iter().filter(|one| one.until.is_none());
+        held.filter_map(move |one| Some((life.partition(one.partition)?, one, death)))
+    });
+    let waits = held.map(|(partition, dead, death)| {
+        let next = group.ownerships_of(partition).map(|(_, one)| one.from).filter(|from| *from >= death);
+        let next = next.min().unwrap_or(Instant::from_nanos(u64::MAX));
         // From its removal on the group waits for something else.
         let removed = group.view.and_then(|view| view.left(&dead.member, dead.from)).map(|left| left.at);
         let next = next.min(removed.unwrap_or(next));
-        Some(next.min(time.end).since(death.max(time.start)))
+        next.min(time.end).since(death.max(time.start))
     });
     waits.max().unwrap_or_default()
 }

@@ -108,7 +108,9 @@ fn without_partitions(
 /// A time in which a member owned nothing, up to the assignment that gave all the work to others.
 fn while_needed(group: &Group<'_>, life: &MemberLife, gap: Span) -> Span {
     let all = group.view.map_or(&[][..], |view| view.assignments.as_slice());
-    let is_it = |member: &String| life.ownerships.iter().any(|one| one.member == *member);
+    let mut ids: Vec<&String> = life.ownerships.iter().map(|one| &one.member).collect();
+    ids.dedup();
+    let is_it = |member: &String| ids.contains(&member);
     let is_spare = |assigned: &&Assigned| {
         let others = assigned.assignments.iter().filter(|(member, _)| !is_it(member));
         others.map(|(_, partitions)| partitions.len()).sum::<usize>() >= group.partitions.len()
