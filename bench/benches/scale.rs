@@ -1,6 +1,7 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
-//! records a second; and as a run gets longer, with more power losses, restarts of clients or deleted segments. A run is timed whole:
-//! boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
+//! records a second; a group with more partitions or members; and as a run gets longer, with more power losses, restarts of clients or
+//! deleted segments. A run is timed whole: boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of
+//! an event.
 
 #![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
 
@@ -28,7 +29,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 6] = [
+const AXES: [Axis; 8] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -52,6 +53,12 @@ const AXES: [Axis; 6] = [
         },
     },
     Axis {
+        name: "partitions of a group",
+        sizes: &[10, 100, 1_000, 10_000],
+        grow: |plan, size| *plan = with_group(size, 10),
+    },
+    Axis { name: "members", sizes: &[5, 20, 100, 500], grow: |plan, size| *plan = with_group(size, size) },
+    Axis {
         name: "power losses",
         sizes: &[2, 8, 32, 128],
         grow: |plan, size| *plan = lasting("losses.toml", Duration::from_secs(30) * size.into()),
@@ -72,6 +79,13 @@ const AXES: [Axis; 6] = [
 fn lasting(file: &str, duration: Duration) -> Plan {
     let mut plan = steady::plan_of(file);
     plan.run.duration = duration;
+    plan
+}
+
+fn with_group(partitions: u16, members: u16) -> Plan {
+    let mut plan = steady::plan_of("group.toml");
+    plan.topics[0].partitions = partitions.into();
+    plan.consumers[0].group.as_mut().expect("the scenario has a group").members = members.into();
     plan
 }
 
@@ -109,7 +123,7 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (1200, 640)).into_drawing_area();
+    let picture = SVGBackend::new(file, (1600, 640)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
     for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {
