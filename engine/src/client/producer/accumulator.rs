@@ -9,14 +9,14 @@
 use std::collections::BTreeSet;
 
 use super::batch::{Batch, Content, Promise};
-use super::queues::{Queue, Queues};
+use super::queues::{Place, Queue, Queues};
 use super::sequences::{Identity, Sequences, Settled, UNDER_WAY_MAX};
 use super::shrinking::Estimates;
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::record::Compression;
 use crate::sorted::SortedSet;
-use crate::time::{Duration, Instant, Timestamp, earliest};
+use crate::time::{Duration, Instant, Timestamp};
 
 /// What became of a record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,6 +25,16 @@ pub(super) struct Appended {
     pub(super) is_new: bool,
     /// By how much the batch has grown.
     pub(super) bytes: usize,
+}
+
+/// The first batch of a queue.
+pub(super) struct Front<'a> {
+    pub(super) batch: &'a Batch,
+    /// When it may be sent, unless the order forbids that. A time that has passed is now.
+    pub(super) ready: Option<Instant>,
+    /// It has to wait for numbered batches under way. Kafka's producer has no limit for one partition: it sends the batch, is
+    /// refused for the gap, and waits then.
+    pub(super) is_out_of_turn: bool,
 }
 
 /// All queues.
@@ -125,40 +135,42 @@ impl Accumulator {
         Ok(Appended { is_new: true, bytes })
     }
 
-    /// When the first batch of each partition that has one may be sent; a time that has passed is now. `hurry` takes
-    /// no account of `linger.ms`. Partitions whose order forbids sending are left out.
-    pub(super) fn ready_times(
-        &self,
-        hurry: bool,
-    ) -> impl Iterator<Item = (&TopicPartition, &Batch, Instant)> {
-        self.queues.filled().filter_map(move |(partition, queue)| {
-            if !self.may_give_out(partition, queue) {
-                return None;
-            }
-            let first = queue.batches.front()?;
-            let full = queue.batches.len() > 1 || first.size_bytes() >= self.batch_size;
-            let ready = if first.failures > 0 {
-                first.not_before
-            } else if hurry || full {
-                first.created
-            } else {
-                first.created.after(self.linger)
-            };
-            Some((partition, first, ready))
-        })
+    /// How many queues there are. Their places count from 0.
+    pub(super) fn places(&self) -> usize {
+        self.queues.len()
     }
 
-    /// Partitions whose first batch has to wait for numbered ones under way. Kafka's producer has no limit for one
-    /// partition: it sends the batch, is refused for the gap, and waits then.
-    pub(super) fn out_of_turn(&self) -> impl Iterator<Item = &TopicPartition> {
-        let waits = |queue: &Queue| match queue.batches.front() {
-            Some(first) if first.number.is_some() => !queue.is_next(first.first_record),
-            _ => queue.under_way.len() >= UNDER_WAY_MAX,
+    pub(super) fn partition_at(&self, place: Place) -> &TopicPartition {
+        &self.queues.at(place).0
+    }
+
+    /// The first batch of a queue, if it has one.
+    pub(super) fn front(&self, place: Place) -> Option<Front<'_>> {
+        let (partition, queue) = self.queues.at(place);
+        let batch = queue.batches.front()?;
+        let ready = if batch.failures > 0 {
+            batch.not_before
+        } else if queue.batches.len() > 1 || batch.size_bytes() >= self.batch_size {
+            batch.created
+        } else {
+            batch.created.after(self.linger)
         };
-        self.queues
-            .filled()
-            .filter(move |(_, queue)| self.idempotent && waits(queue))
-            .map(|(partition, _)| partition)
+        let is_out_of_turn = self.idempotent
+            && match batch.number {
+                Some(_) => !queue.is_next(batch.first_record),
+                None => queue.under_way.len() >= UNDER_WAY_MAX,
+            };
+        Some(Front { batch, ready: self.may_give_out(partition, queue).then_some(ready), is_out_of_turn })
+    }
+
+    /// A queue whose [`Accumulator::front`] may have changed since this gave it last.
+    pub(super) fn take_touched(&mut self) -> Option<Place> {
+        self.queues.take_touched()
+    }
+
+    /// [`Accumulator::take_touched`] is to give every queue with a batch.
+    pub(super) fn touch_all(&mut self) {
+        self.queues.touch_all();
     }
 
     /// True if the last batch of `partition` has reached `batch.size`.
@@ -173,9 +185,8 @@ impl Accumulator {
     }
 
     /// When the oldest of the first batches of all queues was made.
-    pub(super) fn oldest(&self) -> Option<Instant> {
-        let firsts = self.queues.filled().map(|(_, queue)| queue.batches.front().map(|batch| batch.created));
-        firsts.fold(None, earliest)
+    pub(super) fn oldest(&mut self) -> Option<Instant> {
+        self.queues.oldest()
     }
 
     /// Whether the order allows the first batch of a queue to be sent.
@@ -253,6 +264,7 @@ impl Accumulator {
     /// A broker told an idempotent producer who it is.
     pub(super) fn identify(&mut self, identity: Identity) {
         let before = self.identity.replace(identity);
+        self.touch_all();
         if self.transactional && before != Some(identity) {
             // Nothing of the last transaction waits any more, and what went wrong in it is of no importance.
             self.troubled.clear();
@@ -275,6 +287,7 @@ impl Accumulator {
     /// A transaction begins. Its partitions are to be announced, each before its first batch, or not.
     pub(super) fn announce_first(&mut self, is_needed: bool) {
         self.announced = is_needed.then(BTreeSet::new);
+        self.touch_all();
     }
 
     /// Partitions with batches that wait to be announced.
@@ -292,6 +305,7 @@ impl Accumulator {
     pub(super) fn announced(&mut self, partitions: Vec<TopicPartition>) {
         if let Some(announced) = &mut self.announced {
             announced.extend(partitions);
+            self.queues.touch_all();
         }
     }
 
@@ -343,6 +357,7 @@ impl Accumulator {
                         }
                     }
                     self.queues.changed(&partition);
+                    self.touch_all();
                 }
             }
         }
@@ -357,10 +372,8 @@ impl Accumulator {
 
     /// Takes a queued batch older than `delivery.timeout.ms`.
     pub(super) fn take_expired(&mut self, now: Instant) -> Option<(TopicPartition, Batch)> {
-        let timeout = self.delivery_timeout;
-        let expired = |batch: &Batch| batch.created.after(timeout) <= now;
-        let partition =
-            self.queues.filled().find(|(_, queue)| queue.batches.front().is_some_and(expired))?.0.clone();
+        let expired = |created: Instant| created.after(self.delivery_timeout) <= now;
+        let partition = self.queues.filled().find(|(_, created)| expired(*created))?.0.clone();
         self.queues.pop(&partition).map(|batch| (partition, batch))
     }
 
@@ -425,7 +438,7 @@ mod tests {
     }
 
     fn ready(accumulator: &Accumulator) -> Option<Instant> {
-        accumulator.ready_times(false).next().map(|(_, _, ready)| ready)
+        accumulator.front(0)?.ready
     }
 
     #[test]

@@ -21,6 +21,7 @@ mod identity;
 mod ownership;
 mod partitioner;
 mod queues;
+mod schedule;
 mod sender;
 mod sequences;
 mod shrinking;

@@ -1,7 +1,7 @@
 //! A producer's queues of batches, one for each partition.
 //!
-//! Each turn of the sender goes through those that are not empty, several times. Mostly these are few, but while a leader is away
-//! they may be thousands: so they are reached without a search.
+//! Mostly few of them have a batch, but while a leader is away thousands may. So a queue that is borrowed for a change is noted as
+//! *touched*, and the sender need not look at the others.
 
 use std::collections::VecDeque;
 
@@ -9,6 +9,10 @@ use super::batch::Batch;
 use super::sequences::Sequences;
 use crate::id::TopicPartition;
 use crate::sorted::{SortedMap, SortedSet};
+use crate::time::{Instant, earliest};
+
+/// Names a queue without a search.
+pub(super) type Place = usize;
 
 /// The batches of one partition.
 #[derive(Default)]
@@ -31,44 +35,83 @@ impl Queue {
 /// The queues of all partitions that were ever written to.
 #[derive(Default)]
 pub(super) struct Queues {
-    all: Vec<Queue>,
-    places: SortedMap<TopicPartition, usize>,
-    /// The places of those that are not empty.
-    filled: SortedMap<TopicPartition, usize>,
+    all: Vec<(TopicPartition, Queue)>,
+    places: SortedMap<TopicPartition, Place>,
+    /// The places of those that are not empty, and when their first batch was made.
+    filled: SortedMap<TopicPartition, (Place, Instant)>,
+    /// The first of these times, unless it has to be found anew.
+    oldest: Option<Instant>,
+    /// Those that may have changed since [`Queues::take_touched`] gave them.
+    touched: SortedSet<Place>,
 }
 
 impl Queues {
+    pub(super) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    pub(super) fn at(&self, place: Place) -> &(TopicPartition, Queue) {
+        &self.all[place]
+    }
+
     pub(super) fn get(&self, partition: &TopicPartition) -> Option<&Queue> {
-        self.all.get(*self.places.get(partition)?)
+        Some(&self.all[*self.places.get(partition)?].1)
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut Queue> {
-        self.all.get_mut(*self.places.get(partition)?)
+        Some(self.touch(*self.places.get(partition)?))
     }
 
     pub(super) fn get_or_default(&mut self, partition: &TopicPartition) -> &mut Queue {
-        let place = self.places.get_or_insert_with(partition, || {
-            self.all.push(Queue::default());
+        let place = *self.places.get_or_insert_with(partition, || {
+            self.all.push((partition.clone(), Queue::default()));
             self.all.len() - 1
         });
-        &mut self.all[*place]
+        self.touch(place)
+    }
+
+    fn touch(&mut self, place: Place) -> &mut Queue {
+        self.touched.insert(place);
+        &mut self.all[place].1
+    }
+
+    /// Something has changed that matters to every queue with a batch.
+    pub(super) fn touch_all(&mut self) {
+        self.touched.extend(self.filled.values().map(|(place, _)| *place));
+    }
+
+    pub(super) fn take_touched(&mut self) -> Option<Place> {
+        self.touched.pop_first()
     }
 
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
-        self.all.iter_mut()
+        self.touch_all();
+        self.all.iter_mut().map(|(_, queue)| queue)
     }
 
-    /// Those that are not empty, in the order of their partitions.
-    pub(super) fn filled(&self) -> impl Iterator<Item = (&TopicPartition, &Queue)> {
-        self.filled.iter().map(|(partition, place)| (partition, &self.all[*place]))
+    /// The partitions of those that are not empty, in order, and when their first batch was made.
+    pub(super) fn filled(&self) -> impl Iterator<Item = (&TopicPartition, Instant)> {
+        self.filled.iter().map(|(partition, (_, created))| (partition, *created))
+    }
+
+    /// When the oldest of the first batches was made.
+    pub(super) fn oldest(&mut self) -> Option<Instant> {
+        self.oldest = self.oldest.or_else(|| self.filled().map(|(_, created)| created).min());
+        self.oldest
     }
 
     /// Batches were put into a queue, or taken out.
     pub(super) fn changed(&mut self, partition: &TopicPartition) {
-        match self.places.get(partition).filter(|place| !self.all[**place].batches.is_empty()) {
-            Some(place) => self.filled.insert(partition.clone(), *place),
+        let Some(&place) = self.places.get(partition) else { return };
+        let first = self.all[place].1.batches.front().map(|batch| batch.created);
+        let before = match first {
+            Some(created) => self.filled.insert(partition.clone(), (place, created)),
             None => self.filled.remove(partition),
         };
+        let before = before.map(|(_, created)| created);
+        if self.oldest.is_some() && before != first {
+            self.oldest = if before == self.oldest { None } else { earliest(self.oldest, first) };
+        }
     }
 
     /// Takes the first batch of a partition.

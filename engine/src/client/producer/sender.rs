@@ -10,6 +10,7 @@ use std::rc::Rc;
 use tokio::sync::oneshot::error::TryRecvError;
 
 use super::batch::Batch;
+use super::schedule::Schedule;
 use super::{Obstacle, Placed, Shared, State, identity, ownership};
 use crate::client::backoff::Backoff;
 use crate::client::cluster::Route;
@@ -18,15 +19,22 @@ use crate::client::outcome::{ClientError, Effect, Outcome, effect, is_stale_meta
 use crate::driver::{Alarm, Platform, Spawner as _};
 use crate::error::ErrorCode;
 use crate::id::{NodeId, TopicPartition};
-use crate::message::{ApiKey, ProducePartition, ProduceRequest, Request, Response};
+use crate::message::{ApiKey, ProducePartition, ProduceRequest, ProducedPartition, Request, Response};
 use crate::offset::Offset;
-use crate::sorted::{SortedMap, push_sparingly};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Instant, earliest};
 
 /// One Produce request under way.
 struct InFlight {
     call: Call,
     batches: Vec<(TopicPartition, Batch)>,
+    /// When the oldest of them without an outcome was made.
+    oldest: Option<Instant>,
+}
+
+/// [`InFlight::oldest`].
+fn oldest(batches: &[(TopicPartition, Batch)]) -> Option<Instant> {
+    batches.iter().filter(|(_, batch)| !batch.is_finished()).map(|(_, batch)| batch.created).min()
 }
 
 /// How one attempt to write a batch failed.
@@ -40,7 +48,8 @@ struct Failure {
 pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
     let mut alarm = Alarm::new(shared.platform.clock().clone());
     let mut sender = Sender { shared: &shared, in_flight: SortedMap::new(), turns: 0, asked_identity: false };
-    while !sender.turn(&mut alarm) {
+    let mut schedule = Schedule::default();
+    while !sender.turn(&mut schedule, &mut alarm) {
         shared.signal.or(&mut alarm).await;
     }
     shared.cluster.close();
@@ -56,7 +65,7 @@ struct Sender<'a, P: Platform> {
 
 impl<P: Platform> Sender<'_, P> {
     /// One turn; sets the alarm for the next. True if there is nothing left to do for ever.
-    fn turn(&mut self, alarm: &mut Alarm<P::Clock>) -> bool {
+    fn turn(&mut self, schedule: &mut Schedule, alarm: &mut Alarm<P::Clock>) -> bool {
         let now = self.shared.now();
         self.turns = self.turns.wrapping_add(1);
         let state = &mut *self.shared.state.borrow_mut();
@@ -79,7 +88,7 @@ impl<P: Platform> Sender<'_, P> {
         // After that: what was placed just now may have partitions to announce.
         self.attend_transaction(state);
         let hurry = out_of_memory || state.closing || !state.flushes.is_empty();
-        let ready = self.send_ready(state, now, hurry);
+        let ready = self.send_ready(state, schedule, now, hurry);
         let (accumulator, blocked) = (&state.accumulator, &state.blocked);
         // Dropping its sender ends a flush.
         state.flushes.retain(|(mark, _)| {
@@ -129,9 +138,10 @@ impl<P: Platform> Sender<'_, P> {
             });
             self.shared.cluster.learn_leaders(leaders, &response.node_endpoints);
         }
+        let mut next = 0;
         for (partition, mut batch) in batches {
             state.accumulator.landed(&partition, &batch);
-            let outcome = outcome_of(reply, &partition);
+            let outcome = outcome_of(reply, &partition, &mut next);
             if outcome.is_ok() {
                 state.accumulator.acknowledged(&partition, &batch);
             }
@@ -250,28 +260,28 @@ impl<P: Platform> Sender<'_, P> {
             batch.give_up(&error, false);
             state.accumulator.complete(&mut batch);
         }
-        let requests = self.in_flight.values_mut().flatten();
-        for (partition, batch) in requests.flat_map(|request| &mut request.batches) {
-            if !batch.is_finished() && batch.created.after(after) <= now {
-                let error = ClientError::DeliveryTimeout { after, last: batch.last_error() };
-                state.accumulator.gave_up(partition, batch, true);
-                state.fail_transaction(&error);
-                state.lose(batch);
-                batch.give_up(&error, true);
-                state.accumulator.complete(batch);
+        for request in self.in_flight.values_mut().flatten() {
+            for (partition, batch) in &mut request.batches {
+                if !batch.is_finished() && batch.created.after(after) <= now {
+                    let error = ClientError::DeliveryTimeout { after, last: batch.last_error() };
+                    state.accumulator.gave_up(partition, batch, true);
+                    state.fail_transaction(&error);
+                    state.lose(batch);
+                    batch.give_up(&error, true);
+                    state.accumulator.complete(batch);
+                }
             }
+            request.oldest = oldest(&request.batches);
         }
     }
 
     /// The first delivery timeout among all batches.
     #[inline(never)]
-    fn next_expiry(&self, state: &State) -> Option<Instant> {
+    fn next_expiry(&self, state: &mut State) -> Option<Instant> {
         let mut first = state.accumulator.oldest();
         for requests in self.in_flight.values() {
             for request in requests {
-                for (_, batch) in &request.batches {
-                    first = earliest(first, Some(batch.created).filter(|_| !batch.is_finished()));
-                }
+                first = earliest(first, request.oldest);
             }
         }
         first.map(|created| created.after(self.shared.config.delivery_timeout))
@@ -308,13 +318,22 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     /// Sends every batch that may go. Gives when the next one may.
-    fn send_ready(&mut self, state: &mut State, now: Instant, hurry: bool) -> Option<Instant> {
+    fn send_ready(
+        &mut self,
+        state: &mut State,
+        schedule: &mut Schedule,
+        now: Instant,
+        hurry: bool,
+    ) -> Option<Instant> {
         let mut next = None;
         while state.accumulator.has_batches() {
-            let (nodes, later) = self.plan(state, now, hurry);
-            next = earliest(next, later);
+            schedule.update(&mut state.accumulator, &self.shared.cluster.metadata(), now);
+            if schedule.lacks_leader() {
+                self.shared.cluster.request_update();
+            }
+            next = earliest(next, schedule.next_ready(hurry));
             let mut sent = false;
-            for (node, partitions) in nodes {
+            for (node, partitions) in schedule.ready(hurry) {
                 let waiting = self.in_flight.get(&node).map_or(0, VecDeque::len);
                 if waiting >= self.shared.config.max_in_flight_requests_per_connection {
                     continue;
@@ -338,78 +357,35 @@ impl<P: Platform> Sender<'_, P> {
         next
     }
 
-    /// The brokers with a batch that is ready, each with all partitions it leads whose first batch may be sent along,
-    /// and when the next batch will be ready. As in Kafka a request takes batches along that still linger.
-    fn plan(
-        &self,
-        state: &State,
-        now: Instant,
-        hurry: bool,
-    ) -> (impl Iterator<Item = (NodeId, Vec<TopicPartition>)> + use<P>, Option<Instant>) {
-        let metadata = self.shared.cluster.metadata();
-        let mut nodes: SortedMap<NodeId, (bool, Vec<TopicPartition>)> = SortedMap::new();
-        let mut next = None;
-        let mut leaderless = false;
-        for (partition, batch, ready) in state.accumulator.ready_times(hurry) {
-            let Some(leader) = metadata.leader(partition) else {
-                leaderless = true;
-                continue;
-            };
-            let new_leader = batch.failures > 0 && leader.epoch > batch.leader_epoch;
-            let is_ready = ready <= now || new_leader;
-            if is_ready || batch.failures == 0 {
-                let (any, partitions) = nodes.get_or_default(&leader.broker);
-                *any |= is_ready;
-                push_sparingly(partitions, partition.clone());
-            }
-            if !is_ready {
-                next = earliest(next, Some(ready));
-            }
-        }
-        // Kafka's producer stops filling a request at such a partition, and begins the next one there. So batches at a silent
-        // old leader hold up everything for the new one, until their request times out.
-        let mut held = Vec::new();
-        for partition in state.accumulator.out_of_turn() {
-            held.extend(metadata.leader(partition).map(|leader| leader.broker));
-        }
-        drop(metadata);
-        if leaderless {
-            self.shared.cluster.request_update();
-        }
-        let ready = nodes.into_iter().filter(move |(node, (any, _))| *any && !held.contains(node));
-        (ready.map(|(node, (_, partitions))| (node, partitions)), next)
-    }
-
     /// Sends one request with at most one batch a partition, up to `max.request.size`. False if there was none.
     fn send(
         &mut self,
         state: &mut State,
         node: NodeId,
         connection: &Connection,
-        mut partitions: Vec<TopicPartition>,
+        partitions: &SortedSet<TopicPartition>,
     ) -> bool {
         let config = &self.shared.config;
         // Another partition comes first each time, so that none starves when a request is full.
         let first = self.turns % partitions.len().max(1);
-        partitions.rotate_left(first);
         let mut size = 0;
         let mut batches: Vec<(TopicPartition, Batch)> = Vec::with_capacity(partitions.len());
         let room = Vec::with_capacity(partitions.len());
         let mut request = ProduceRequest::new(config.acks.code(), config.request_timeout, room);
         request.transactional_id = self.shared.ownership.as_ref().map(|ownership| ownership.id.clone());
-        for partition in partitions {
-            let Some(bytes) = state.accumulator.first(&partition).map(Batch::size_bytes) else { continue };
+        for partition in partitions.iter().skip(first).chain(partitions.iter().take(first)) {
+            let Some(bytes) = state.accumulator.first(partition).map(Batch::size_bytes) else { continue };
             if !batches.is_empty() && size + bytes > config.max_request_size {
                 break;
             }
-            let Some(mut batch) = state.accumulator.take(&partition) else { continue };
+            let Some(mut batch) = state.accumulator.take(partition) else { continue };
             size += batch.size_bytes();
-            if let Some(leader) = self.shared.cluster.metadata().leader(&partition) {
+            if let Some(leader) = self.shared.cluster.metadata().leader(partition) {
                 batch.leader_epoch = leader.epoch;
             }
             let records = Some(batch.seal());
             request.partitions.push(ProducePartition { partition: partition.clone(), records });
-            batches.push((partition, batch));
+            batches.push((partition.clone(), batch));
         }
         if batches.is_empty() {
             return false;
@@ -418,7 +394,7 @@ impl<P: Platform> Sender<'_, P> {
             open.is_known = true;
         }
         let call = connection.call(Request::Produce(request), config.request_timeout);
-        self.in_flight.get_or_default(&node).push_back(InFlight { call, batches });
+        self.in_flight.get_or_default(&node).push_back(InFlight { call, oldest: oldest(&batches), batches });
         true
     }
 
@@ -448,8 +424,13 @@ fn give_up_waiting(state: &mut State, error: &ClientError) {
     }
 }
 
-/// What a reply says of one partition: the first offset (none with acks=0), or how the attempt failed.
-fn outcome_of(reply: &Reply, partition: &TopicPartition) -> Result<Option<Offset>, Failure> {
+/// What a reply says of one partition: the first offset (none with acks=0), or how the attempt failed. `next` is as for
+/// [`find_from`].
+fn outcome_of(
+    reply: &Reply,
+    partition: &TopicPartition,
+    next: &mut usize,
+) -> Result<Option<Offset>, Failure> {
     let response = match reply {
         Ok(None) => return Ok(None),
         Ok(Some(Response::Produce(response))) => response,
@@ -459,7 +440,7 @@ fn outcome_of(reply: &Reply, partition: &TopicPartition) -> Result<Option<Offset
             return Err(Failure { error: ClientError::Connection(why.clone()), doubtful: *sent, retriable });
         }
     };
-    let Some(produced) = response.partitions.iter().find(|produced| produced.partition == *partition) else {
+    let Some(produced) = find_from(&response.partitions, partition, next) else {
         return Err(incomplete());
     };
     match produced.error {
@@ -472,6 +453,18 @@ fn outcome_of(reply: &Reply, partition: &TopicPartition) -> Result<Option<Offset
             retriable: code.is_retriable(),
         }),
     }
+}
+
+/// Finds the answer for a partition. The search begins at `next` and leaves it behind what it found: answers mostly have the order
+/// of their request, and there may be thousands.
+fn find_from<'a>(
+    answers: &'a [ProducedPartition],
+    partition: &TopicPartition,
+    next: &mut usize,
+) -> Option<&'a ProducedPartition> {
+    let found = (*next..answers.len()).chain(0..*next).find(|at| answers[*at].partition == *partition)?;
+    *next = found + 1;
+    Some(&answers[found])
 }
 
 fn incomplete() -> Failure {
