@@ -78,6 +78,11 @@ impl FetchSession {
         self.told.get(partition)
     }
 
+    /// What the leader was told of each partition, in their order.
+    pub(crate) fn all_told(&self) -> impl Iterator<Item = (&TopicPartition, &Asked)> {
+        self.told.iter()
+    }
+
     /// Whether the broker could misread a request that has only the changes. By name, a topic that was created anew would be asked for
     /// and taken out in one request. And without ids, a request that names no topic would go out in a version with ids.
     fn must_be_whole(&self) -> bool {

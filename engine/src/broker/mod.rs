@@ -260,6 +260,7 @@ impl Broker {
     }
 
     /// Whether the mark of that stop is still on the disk. The broker deletes it when it has registered.
+    #[cfg(feature = "driver")]
     #[must_use]
     pub(crate) fn with_mark(mut self, has_mark: bool) -> Broker {
         self.lifecycle.has_mark = has_mark;

@@ -2,18 +2,21 @@
 //!
 //! Most partitions of most fetches stand still: their follower has everything, and was told so. Such a partition *rests* in the
 //! follower's fetch session: a fetch does not look at it, and counts for it all the same (`fetched`). So a fetch costs what
-//! has changed, not what there is. Whoever takes a replica to change it ends its rest first, here and nowhere else: then the
-//! follower was last seen when its session was used last, and the session looks at the partition again.
-//! In the same way a partition rests for a consumer that has read all of it. A session with a single partition does not let it rest.
-//! The one exception is a change that no reader can see ([`Replicas::for_checkpoint`]).
+//! has changed, not what there is. In the same way a partition rests for a consumer that has read all that is committed. A session
+//! with a single partition does not let it rest.
+//!
+//! Whoever takes a replica to change it ends its rests first: then the follower was last seen when its session was used last, and
+//! the session looks at the partition again. There are two exceptions: a change that no reader can see
+//! ([`Replicas::for_checkpoint`]), and a follower's fetch, which mostly changes nothing ([`Replicas::get_for_fetch`]).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Deref;
 
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
 use crate::message::IsrMember;
+use crate::offset::Offset;
 use crate::replica::Replica;
-use crate::sorted::SortedMap;
+use crate::sorted::{SortedMap, in_step};
 use crate::time::Instant;
 
 /// Where a partition rests: in which session, and at which place there.
@@ -22,15 +25,12 @@ pub(super) struct Rest {
     pub(super) session: i32,
     pub(super) place: u64,
     pub(super) is_consumer: bool,
+    /// The high watermark, which the reader knows.
+    pub(super) high_watermark: Offset,
 }
 
 /// In so many sessions a partition may rest. A consumer that goes away leaves its rests behind, until the replica is next changed.
 const RESTS_MAX: usize = 64;
-
-/// Whether consumers have nothing to wait for but an append. A follower's fetch, which ends no rest, gives them nothing then.
-pub(super) fn is_all_committed(replica: &Replica) -> bool {
-    replica.high_watermark() == replica.log().end_offset()
-}
 
 /// The replicas by partition; to read, a map like any other.
 #[derive(Debug, Default)]
@@ -85,8 +85,7 @@ impl Replicas {
         self.all.iter_mut()
     }
 
-    /// A replica, to tell it of a fetch in this session. Whatever that changes for others ends their rest, because the replica
-    /// is taken again for it.
+    /// A replica, to tell it of a fetch in this session. Others go on resting, so the caller wakes them if that changes anything.
     pub(super) fn get_for_fetch(&mut self, partition: &TopicPartition, session: i32) -> Option<&mut Replica> {
         if let Some(rests) = self.resting.get_mut(partition) {
             let before = rests.len();
@@ -164,16 +163,18 @@ impl Replicas {
 
     /// Panics on a bug of ours.
     pub(super) fn invariants(&self) {
+        let mut replica_of = in_step(self.all.iter());
         for (partition, rests) in self.resting.iter() {
+            let replica = replica_of(partition);
             for rest in rests {
                 let follower = self.fetched.get(&rest.session).map(|(follower, _)| follower.broker);
-                let may_rest = |replica: &Replica| match rest.is_consumer {
-                    true => is_all_committed(replica),
-                    false => follower.is_some_and(|follower| replica.may_rest(follower)),
+                let may_rest = |replica: &Replica| {
+                    replica.high_watermark() == rest.high_watermark
+                        && (rest.is_consumer || follower.is_some_and(|follower| replica.may_rest(follower)))
                 };
                 assert!(
-                    self.all.get(partition).is_some_and(may_rest),
-                    "{partition} rests, and its reader lacks records"
+                    replica.is_some_and(may_rest),
+                    "{partition} rests, and its reader has missed a change"
                 );
             }
         }

@@ -15,7 +15,7 @@ use crate::id::{NodeId, TopicId, TopicPartition};
 use crate::machine::{CallError, CallToken, Effect, Effects, Lane, Wakeup};
 use crate::message::{FetchRequest, FetchedPartition, Response};
 use crate::replica::{FetchPosition, Follower, Replica};
-use crate::sorted::{SortedMap, SortedSet};
+use crate::sorted::{SortedMap, SortedSet, in_step};
 use crate::time::{Instant, Now, earliest};
 
 /// The conversations with leaders.
@@ -304,10 +304,12 @@ impl Broker {
             assert!(fetcher.writing.is_subset(&fetcher.moved), "who writes has moved");
             let followed = self.replication.followed.get(leader).into_iter().flat_map(SortedSet::iter);
             let still = followed.filter(|partition| !fetcher.moved.contains(partition));
+            let (mut replica_of, mut told_of) =
+                (in_step(self.replicas.iter()), in_step(fetcher.session.all_told()));
             for partition in still.filter(|_| fetcher.session.is_open()) {
-                let Some(replica) = self.replicas.get(partition) else { continue };
+                let Some(replica) = replica_of(partition) else { continue };
                 let fetch = replica.fetch_position().map(|at| replica.fetch_request(at, max_bytes));
-                let told = fetcher.session.told(partition).map(|(_, told)| told);
+                let told = told_of(partition).map(|(_, told)| told);
                 assert_eq!(told, fetch.as_ref(), "the leader knows where {partition} is");
             }
         }

@@ -60,6 +60,8 @@ struct Progress {
     broker_epoch: BrokerEpoch,
     /// That fetch came from the boot that the metadata knows. No other can join the ISR.
     is_registered: bool,
+    /// Its log was the same at that fetch as at the one before.
+    stands_still: bool,
 }
 
 impl Progress {
@@ -72,6 +74,7 @@ impl Progress {
             last_caught_up,
             broker_epoch: BrokerEpoch::NONE,
             is_registered: false,
+            stands_still: false,
         }
     }
 
@@ -300,21 +303,31 @@ impl Replica {
         Ok(FollowerFetch::Read { moved })
     }
 
-    /// True if fetches of this follower change nothing here but when it was seen: it has everything, everything is committed,
-    /// and it is in sync, or the controller has to decide on an ISR first.
+    /// True if fetches of this follower change nothing here but when it was seen: it has everything, they cannot commit more,
+    /// and it is in sync, or cannot get in sync before the controller has decided on an ISR or on its broker.
     #[must_use]
     pub fn may_rest(&self, follower: NodeId) -> bool {
         let end = self.log.end_offset();
-        let all_committed = self.high_watermark == end && self.log.progress().submitted() == end;
-        all_committed
-            && self.leader().is_ok_and(|leader| {
-                let has = leader.followers.get(&follower).and_then(|progress| progress.end);
-                let is_settled = match &leader.proposal {
-                    Some(proposal) => proposal.sent,
-                    None => leader.isr.contains(&follower),
-                };
-                is_settled && has == Some(end)
-            })
+        let Role::Leader(leader) = &self.role else { return false };
+        let Some(progress) = leader.followers.get(&follower) else { return false };
+        let is_settled = || match &leader.proposal {
+            Some(proposal) => proposal.sent,
+            None => leader.isr.contains(&follower) || leader.fenced.contains(&follower),
+        };
+        // The first follower to have a record mostly waits for the others for a moment only, too short for a rest.
+        progress.end == Some(end)
+            && self.log.progress().submitted() == end
+            && (self.high_watermark == end || progress.stands_still && self.is_held_up(leader))
+            && is_settled()
+    }
+
+    /// True if the high watermark stays where it is, whatever time passes, until the ISR changes or a member that lags has fetched.
+    fn is_held_up(&self, leader: &Leader) -> bool {
+        let end_of = |member| leader.followers.get(&member).and_then(|progress| progress.end);
+        leader.isr.len() < self.effective_min_isr(leader)
+            || leader
+                .awaited_members(&self.settings)
+                .any(|member| end_of(member) <= Some(self.high_watermark))
     }
 
     /// A follower that may rest went on fetching, last at that time.
@@ -350,7 +363,7 @@ impl Replica {
         }
         let start = fetch.log_start_offset.max(Offset::ZERO);
         let moved = progress.end != Some(end) || progress.start != start;
-        (progress.end, progress.start) = (Some(end), start);
+        (progress.end, progress.start, progress.stands_still) = (Some(end), start, !moved);
         progress.last_fetch = now.mono;
         progress.leader_end_at_last_fetch = leader_end;
         progress.broker_epoch = follower.broker_epoch;
@@ -509,15 +522,20 @@ impl Leader {
         leader_end: Offset,
         now: Instant,
     ) -> impl Iterator<Item = NodeId> {
+        let awaits_joining = settings.variant.high_watermark_quorum == HighWatermarkQuorum::MaximalIsr;
+        let joining = self.joining(leader_end, now, settings.lag_time_max);
+        self.awaited_members(settings).chain(joining.filter(move |_| awaits_joining))
+    }
+
+    /// Those of them that are in the maximal ISR.
+    fn awaited_members(&self, settings: &ReplicaSettings) -> impl Iterator<Item = NodeId> {
         let (me, rule) = (settings.broker, settings.variant.high_watermark_quorum);
         let others = move || self.maximal().filter(move |member| *member != me);
-        let members = others().filter(move |member| match rule {
+        others().filter(move |member| match rule {
             HighWatermarkQuorum::MaximalIsr => true,
             HighWatermarkQuorum::CommittedIsr => self.isr.contains(member),
             HighWatermarkQuorum::IgnoreOneMember => Some(*member) != others().max(),
-        });
-        let joining = self.joining(leader_end, now, settings.lag_time_max);
-        members.chain(joining.filter(move |_| rule == HighWatermarkQuorum::MaximalIsr))
+        })
     }
 
     /// Followers outside the maximal ISR that have caught up: the high watermark waits for them, or a busy leader

@@ -273,6 +273,37 @@ fn a_consumer_that_has_long_had_everything_gets_the_next_record_at_once() {
     assert_eq!(told.collect::<Vec<_>>(), [(1, vec![0])]);
 }
 
+#[test]
+fn readers_that_wait_for_a_follower_which_is_away_hear_at_once_when_it_has_the_record() {
+    let mut cluster = cluster(&[], &[&[1, 2, 3], &[1, 2, 3]]);
+    cluster.advance(Duration::from_secs(1));
+    cluster.cut(1, 3);
+    cluster.produce(1, 1, &["held up"]);
+    // Broker 2 asks a few times, and has nothing more to get.
+    cluster.advance(Duration::from_secs(2));
+    wait_in_a_session(&mut cluster, 2);
+    let waits = cluster.asked();
+    cluster.mend(1, 3);
+    cluster.advance(Duration::from_secs(2));
+    let Some(Response::Fetch(response)) = cluster.answer_to(waits) else { panic!("the record is committed") };
+    assert_eq!(offsets(&response.topics[0].partitions[0].records), [0]);
+    assert_eq!(cluster.isr(), [1, 2, 3]);
+    let follower = read(&mut cluster, 2, 11, fetch(vec![wanted(0, 0)]));
+    assert_eq!(follower[0].high_watermark, Offset(1), "the other follower was told, too");
+}
+
+#[test]
+fn a_fenced_follower_that_has_long_had_everything_gets_in_sync_when_it_is_let_in() {
+    let mut cluster = cluster(&[], &[&[1, 2, 3], &[1, 2, 3]]);
+    produce(&mut cluster, 1, 0, &[1]);
+    cluster.cut(3, CONTROLLER);
+    cluster.advance(Duration::from_secs(15));
+    assert_eq!(cluster.isr(), [1, 2]);
+    cluster.mend(3, CONTROLLER);
+    cluster.advance(Duration::from_secs(10));
+    assert_eq!(cluster.isr(), [1, 2, 3]);
+}
+
 /// Opens a session for so many partitions, asks until they have nothing to say, and lets a request wait.
 fn wait_in_a_session(cluster: &mut MiniCluster, partitions: i32) {
     let all = (0..partitions).map(|partition| wanted(partition, 0)).collect();

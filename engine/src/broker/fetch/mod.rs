@@ -15,7 +15,7 @@ use std::iter;
 use self::plan::{Available, Limits, Plan, Reader, Target, Verdict};
 use self::session::{Answered, Place, Session, Sessions, TopicKey, Wanted};
 use super::parked::{ParkId, Parked};
-use super::replicas::{Rest, is_all_committed};
+use super::replicas::Rest;
 use super::{Broker, BrokerSettings, DiskWait, Marks, partition_of};
 use crate::error::ErrorCode;
 use crate::event::Event;
@@ -27,7 +27,7 @@ use crate::message::{
     FetchRequest, FetchResponse, FetchedPartition, FetchedTopic, IsrMember, MetadataBroker,
 };
 use crate::metadata::{MetadataImage, TopicImage};
-use crate::replica::{FollowerFetch, Leader, Replica};
+use crate::replica::{FollowerFetch, Leader};
 use crate::rng::Rng;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::storage::{DiskDone, DiskError, DiskOutcome, FileName};
@@ -237,6 +237,8 @@ impl Broker {
                     let proposes = replica.leader().is_ok_and(Leader::has_unsent_proposal);
                     // Most partitions of most fetches stand still.
                     if moved || proposes || before != Marks::of(replica) {
+                        // First, so that readers which rest here are among those that are told.
+                        self.replicas.wake(partition);
                         self.after_change(now, partition, before, effects);
                     }
                 }
@@ -311,16 +313,17 @@ impl Broker {
         for (place, target) in fetch.targets.iter() {
             let Some(partition) = &target.partition else { continue };
             let has_news = plan.answers.binary_search_by_key(place, |(wanted, _)| wanted.place).is_ok();
-            let may = |replica: &Replica| match is_consumer {
-                true => {
-                    is_all_committed(replica) && target.wanted.fetch.fetch_offset == replica.high_watermark()
-                }
+            if has_news || verdicts.contains_key(place) {
+                continue;
+            }
+            let Some(replica) = self.replicas.get(partition) else { continue };
+            let high_watermark = replica.high_watermark();
+            let may_rest = match is_consumer {
+                true => target.wanted.fetch.fetch_offset == high_watermark,
                 false => replica.may_rest(follower.broker),
             };
-            if !has_news
-                && !verdicts.contains_key(place)
-                && self.replicas.get(partition).is_some_and(may)
-                && self.replicas.rest(partition, Rest { session, place: *place, is_consumer })
+            if may_rest
+                && self.replicas.rest(partition, Rest { session, place: *place, is_consumer, high_watermark })
             {
                 self.fetches.sessions.rest(session, *place);
             }
