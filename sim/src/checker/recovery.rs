@@ -58,11 +58,11 @@ impl Pending {
     /// What keeps a cluster from being at rest: every partition led, every replica in sync and level, no group rebalancing.
     pub(crate) fn in_cluster(view: &ClusterView) -> impl Iterator<Item = Pending> {
         let partitions = view.partitions.iter().flat_map(|(name, state)| Pending::in_partition(name, state));
-        partitions.chain(Pending::of_coordinators(view))
+        partitions.chain(Pending::in_coordination(view))
     }
 
     /// Only the coordinators' logs without a leader, and the groups that are rebalancing.
-    pub(crate) fn of_coordinators(view: &ClusterView) -> impl Iterator<Item = Pending> {
+    pub(crate) fn in_coordination(view: &ClusterView) -> impl Iterator<Item = Pending> {
         let internal = view.internal_without_leader().cloned().map(Pending::NoLeader);
         let groups = view.groups.values().filter(|group| group.is_rebalancing());
         internal.chain(groups.map(|group| Pending::Rebalance(group.table.clone())))

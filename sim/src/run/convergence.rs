@@ -17,7 +17,7 @@ impl Convergence {
         let is_unsettled = |name: &TopicPartition| {
             view.partitions.get(name).is_some_and(|state| !Pending::in_partition(name, state).is_empty())
         };
-        Pending::of_coordinators(view).next().is_some() || self.any(view.partitions.keys(), is_unsettled)
+        Pending::in_coordination(view).next().is_some() || self.any(view.partitions.keys(), is_unsettled)
     }
 
     /// Whether any of `all` is unsettled. While one of those it knows still is, it looks at no other.

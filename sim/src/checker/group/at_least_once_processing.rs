@@ -170,8 +170,8 @@ fn last_of_keys_jumped_over(
         return Vec::new();
     }
     let mut last: BTreeMap<Option<u64>, Offset> = BTreeMap::new();
-    for send in run.history.sends.iter().flatten() {
-        if let Some((_, Some(offset))) = send.acknowledged().filter(|(to, _)| *to == partition) {
+    for send in run.sends().acknowledged_by(partition) {
+        if let Some((_, Some(offset))) = send.acknowledged() {
             last.entry(send.key).and_modify(|last| *last = offset.max(*last)).or_insert(offset);
         }
     }
@@ -274,10 +274,8 @@ fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<Step> {
     let owners = &Succession::of(group, partition);
     let given = group.deliveries_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
     let done = given.filter_map(|(_, one)| Some((one.processed?, one.offset.next())));
-    let resets = group.resets_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
     let commits = group.commits_accepted(partition);
-    let own =
-        done.chain(resets.map(|(_, one)| (one.at, one.to))).map(|(at, to)| Step { at, to, is_commit: false });
+    let own = done.chain(owners.resets(group, partition)).map(|(at, to)| Step { at, to, is_commit: false });
     own.chain(commits.map(|one| Step { at: one.at, to: one.offset, is_commit: true })).collect()
 }
 

@@ -160,21 +160,25 @@ pub(super) fn aborted<'a>(group: &Group<'a>) -> Hidden<'a> {
             };
         }
     }
-    for (name, sent) in untold.into_iter().filter(|(name, _)| is_read(name)) {
-        let places = unexplained(group, &name, sent);
+    untold.retain(|name, _| is_read(name));
+    let mut known = Chosen::new(group.cluster);
+    let is_beside_untold = |send: &&Send| send.acknowledged().is_some_and(|(to, _)| untold.contains_key(to));
+    history.sends.iter().flatten().filter(is_beside_untold).for_each(|send| known.add(send));
+    for (name, sent) in untold {
+        let places = known.log(&name).map(|log| unexplained(group, &name, log, sent)).unwrap_or_default();
         chosen.log(&name).into_iter().for_each(|log| log.places.extend(&places));
     }
     chosen.hidden()
 }
 
 /// Where records may have been that were sent at these times and are gone: for each the next place of which nothing else is known.
-fn unexplained(group: &Group<'_>, name: &TopicPartition, mut sent: Vec<Instant>) -> Vec<Place> {
-    let mut known = Chosen::new(group.cluster);
-    let sends = group.history.sends.iter().flatten();
-    sends
-        .filter(|send| send.acknowledged().is_some_and(|(to, _)| to == name))
-        .for_each(|send| known.add(send));
-    let Some(log) = known.log(name) else { return Vec::new() };
+/// `log` has the places of the acknowledged ones.
+fn unexplained(
+    group: &Group<'_>,
+    name: &TopicPartition,
+    log: &mut Log<'_>,
+    mut sent: Vec<Instant>,
+) -> Vec<Place> {
     let left =
         group.history.final_reads.get(name).into_iter().flatten().map(|(offset, _)| (at_the_end(), *offset));
     let given = group.deliveries_of(name).map(|(_, one)| (one.at, one.offset));

@@ -5,7 +5,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::Group;
-use super::rebalance_ends::Absence;
+use super::absence::Absence;
 use super::standstill::Reason;
 use crate::checker::FinishedRun;
 use crate::evidence::fault::FaultRecord;

@@ -9,7 +9,6 @@
 //! waits for that group. The probes that test recovery are the other way round: a group must get to them, but they are no lag of the
 //! scenario's load.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
@@ -247,11 +246,12 @@ impl Lag {
 }
 
 /// Where a group went in a partition, and when; not in the order of time. Besides its commits or its work, these are the positions
-/// that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition.
+/// of [`Succession::resets`].
 fn positions(group: &Group<'_>, partition: &TopicPartition, by_work: bool) -> Vec<(Instant, Offset)> {
-    let owners = LazyCell::new(|| Succession::of(group, partition));
-    let resets = group.resets_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
-    let resets = resets.map(|(_, one)| (one.at, one.to));
+    // Most partitions have none, and this is asked for each violation.
+    let resets =
+        group.resets_of(partition).next().map(|_| Succession::of(group, partition).resets(group, partition));
+    let resets = resets.into_iter().flatten();
     if by_work || group.table.group.as_ref().is_some_and(|group| group.commit == Commit::Never) {
         resets.chain(worked_off(group, partition)).collect()
     } else {

@@ -3,6 +3,7 @@
 //! They compare two views of a group: what its members saw ([`MemberLife`]) and what its coordinators decided
 //! ([`GroupView`]). A group is judged only if a scenario has one.
 
+pub(crate) mod absence;
 pub mod acknowledged_commit_survives;
 pub mod assignment_complete;
 pub mod at_least_once_processing;
@@ -30,9 +31,10 @@ use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
+use self::absence::{Absence, absences};
 use self::by_partition::Indexes;
 use self::hidden::Hidden;
-use self::rebalance_ends::Absence;
+use super::FinishedRun;
 use crate::evidence::history::{History, MemberLife};
 use crate::evidence::view::{ClusterView, GroupView, Phase};
 use crate::scenario::Plan;
@@ -90,7 +92,7 @@ impl<'a> Group<'a> {
 
     /// When it had no coordinator.
     fn absences(&self) -> &[Absence] {
-        let of = |view| rebalance_ends::absences(view, self.cluster, self.join_timeout());
+        let of = |view| absences(view, self.cluster, self.join_timeout());
         self.absences.get_or_init(|| self.view.map(of).unwrap_or_default())
     }
 }
@@ -124,6 +126,23 @@ impl Group<'_> {
             config.membership.as_ref().filter(|member| member.group_protocol == GroupProtocol::Classic);
         let rebalance = classic.map(|member| member.max_poll_interval + JOIN_GROUP_TIMEOUT_LAPSE);
         config.request_timeout.max(rebalance.unwrap_or_default())
+    }
+}
+
+impl<'a> FinishedRun<'a> {
+    /// The groups of the scenario.
+    pub(super) fn groups(&self) -> &[Group<'a>] {
+        self.known.groups.get_or_init(|| groups(self.plan, self.history, self.view).collect())
+    }
+
+    /// The group of an id.
+    pub(super) fn group(&self, id: &str) -> Option<&Group<'a>> {
+        self.groups().iter().find(|group| group.id == id)
+    }
+
+    /// The group of a consumer's table, if it has one.
+    pub(super) fn group_of(&self, table: &ConsumerPlan) -> Option<&Group<'a>> {
+        self.group(&table.group.as_ref()?.id)
     }
 }
 

@@ -2,6 +2,7 @@
 //! where it stands is not where the group stands.
 
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::Group;
@@ -22,5 +23,11 @@ impl<'a> Succession<'a> {
         let by_then = &self.0[..self.0.partition_point(|(from, _)| *from <= at)];
         let own = by_then.iter().rfind(|(_, owner)| std::ptr::eq(*owner, life));
         own.zip(by_then.last()).is_some_and(|(own, last)| own.0 < last.0)
+    }
+
+    /// The positions that `auto.offset.reset`, or a log that was cut, gave to members that had not lost the partition, and when.
+    pub(super) fn resets(&self, group: &Group<'a>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
+        let kept = group.resets_of(partition).filter(|(life, one)| !self.has_lost(life, one.at));
+        kept.map(|(_, one)| (one.at, one.to)).collect()
     }
 }

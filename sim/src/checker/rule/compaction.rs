@@ -6,7 +6,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use super::Excuse;
-use crate::evidence::history::{History, Send, TransactionEnd};
+use crate::evidence::history::{Send, TransactionEnd};
 
 /// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
 /// gone, or hidden by a rotten offset; or the end of a transaction is gone, so that this record or that one counts as aborted; or
@@ -24,11 +24,11 @@ pub(super) fn compacted_away(
         run.marker_of_record_lost(one.record, partition, at)
             .or_else(|| run.aborted_instead(one.record, partition, at))
     };
-    let mut later = later_of_its_key(run.history, send, partition, offset).peekable();
+    let mut later = later_of_its_key(run, send, partition, offset).peekable();
     let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
     lost.or_else(|| later.chain([send]).find_map(aborted))
         .or_else(|| replaced_by_a_forgotten_one(run, send, partition, offset))
-        .or_else(|| later_of_its_key(run.history, send, partition, offset).find_map(hidden))
+        .or_else(|| later_of_its_key(run, send, partition, offset).find_map(hidden))
 }
 
 /// Whether a record made way for one whose transaction was never ended, and which the next commit of its producer took along.
@@ -73,19 +73,17 @@ pub(in crate::checker) fn was_cleaned_up(
     offset < end
         && (was_aborted()
             || was_sent_again
-            || later_of_its_key(run.history, send, partition, offset).any(|later| later.invoked <= at))
+            || later_of_its_key(run, send, partition, offset).any(|later| later.invoked <= at))
 }
 
 /// The records with the key of one at `offset` that stand behind it, or may.
 fn later_of_its_key<'a>(
-    history: &'a History,
+    run: &'a FinishedRun<'_>,
     send: &'a Send,
     partition: &'a TopicPartition,
     offset: Offset,
 ) -> impl Iterator<Item = &'a Send> {
-    let all = history.sends.iter().flatten().rev();
-    let same =
-        all.filter(|other| other.key.is_some() && other.key == send.key && other.record != send.record);
+    let same = run.sends_with(send.key).iter().rev().copied().filter(|other| other.record != send.record);
     same.filter(move |other| match other.acknowledged() {
         Some((to, Some(at))) => to == partition && at > offset,
         // Where it went, and whether, is not known.

@@ -50,7 +50,7 @@ impl<'a> FinishedRun<'a> {
     /// By when something was in a log in which it counted at `counted`. A broker that was in sync then, though it had stopped and
     /// was not back yet, had copied it before it stopped.
     pub(super) fn copied_by(&self, log: &TopicPartition, counted: Instant) -> Instant {
-        let moves = || self.moves_of(log).iter();
+        let moves = || self.happenings_of_log(log).iter();
         let in_sync = moves().rev().filter(|one| one.at <= counted).find_map(|one| match &one.what {
             What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
             _ => None,
@@ -95,7 +95,7 @@ impl<'a> FinishedRun<'a> {
         until: Instant,
     ) -> Option<Excuse> {
         let (mut loaded, mut committed) = (Offset::ZERO, Offset::ZERO);
-        for one in self.moves_of(log).iter().take_while(|one| one.at <= until) {
+        for one in self.happenings_of_log(log).iter().take_while(|one| one.at <= until) {
             match &one.what {
                 What::Event(Event::HighWatermark { high_watermark, .. }) => {
                     committed = committed.max(*high_watermark);
@@ -143,7 +143,7 @@ impl<'a> FinishedRun<'a> {
         broker: NodeId,
         at: Instant,
     ) -> Option<Excuse> {
-        let before = self.moves_of(log).iter().rev().filter(|one| one.at <= at);
+        let before = self.happenings_of_log(log).iter().rev().filter(|one| one.at <= at);
         let elections = before.filter_map(|one| match &one.what {
             What::Event(Event::LeaderElected { leader, reason, .. }) => Some((*leader, *reason)),
             _ => None,
@@ -159,7 +159,7 @@ impl<'a> FinishedRun<'a> {
         from: Instant,
         until: Instant,
     ) -> Option<Excuse> {
-        let mut then = self.moves_of(log).iter().filter(|one| from <= one.at && one.at <= until);
+        let mut then = self.happenings_of_log(log).iter().filter(|one| from <= one.at && one.at <= until);
         then.find_map(|one| match &one.what {
             What::Event(Event::Appended { .. }) => self.deposed_uncleanly(log, one.node?, one.at),
             _ => None,
@@ -301,7 +301,8 @@ impl<'a> FinishedRun<'a> {
 
     /// The brokers on whose disks bits had rotted, and that came back by `until` with less of this log.
     fn cut_by_rot(&self, log: &Log<'_>, until: Instant) -> BTreeSet<NodeId> {
-        let then = self.moves_of(&log.name).iter().filter(|one| log.from <= one.at && one.at <= until);
+        let then =
+            self.happenings_of_log(&log.name).iter().filter(|one| log.from <= one.at && one.at <= until);
         let cut = then.filter_map(|one| match &one.what {
             // A process may die between its cut and the word of it: then the next one only misses the records.
             What::Event(Event::RecoveryCut { partition, .. } | Event::LogShrank { partition, .. }) => {
@@ -323,7 +324,8 @@ impl<'a> FinishedRun<'a> {
                 || self.cut_by_rot(log, at).contains(&broker)
         };
         let mut in_sync = &[][..];
-        let mut moves = self.moves_of(&log.name).iter().take_while(|happening| happening.at <= log.until);
+        let mut moves =
+            self.happenings_of_log(&log.name).iter().take_while(|happening| happening.at <= log.until);
         let came_back = moves.any(|happening| match &happening.what {
             What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => {
                 in_sync = isr;
@@ -339,7 +341,7 @@ impl<'a> FinishedRun<'a> {
 
     /// The brokers that ever were in sync for an internal partition.
     pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
-        let in_sync = self.moves_of(log).iter().filter_map(|happening| match &happening.what {
+        let in_sync = self.happenings_of_log(log).iter().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
             _ => None,
         });

@@ -1,4 +1,4 @@
-//! Finds what checkers and rules ask about a partition, a process or a group without a walk through the whole run. They ask once for
+//! Finds what checkers and rules ask about a partition, a process or a key without a walk through the whole run. They ask once for
 //! each lost record, and a long run loses hundreds of thousands.
 
 use std::collections::BTreeMap;
@@ -11,10 +11,8 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
-use crate::checker::group::{Group, groups};
 use crate::evidence::history::Send;
 use crate::evidence::view::{Append, Happening, What, partition_of};
-use crate::scenario::plan::ConsumerPlan;
 
 /// The happenings of a run, by partition.
 #[derive(Clone, Debug, Default)]
@@ -100,13 +98,13 @@ impl ByOffset {
 
 /// All sends of a run, probes too.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Sends<'a> {
+pub(in crate::checker) struct Sends<'a> {
     acknowledged: BTreeMap<&'a TopicPartition, Vec<&'a Send>>,
     pub(super) unacknowledged: Vec<&'a Send>,
 }
 
 impl<'a> Sends<'a> {
-    pub(super) fn acknowledged_by(&self, partition: &TopicPartition) -> &[&'a Send] {
+    pub(in crate::checker) fn acknowledged_by(&self, partition: &TopicPartition) -> &[&'a Send] {
         self.acknowledged.get(partition).map_or(&[], Vec::as_slice)
     }
 }
@@ -115,23 +113,8 @@ impl<'a> Sends<'a> {
 pub(in crate::checker) type Placed<'a> = (Offset, &'a Send);
 
 impl<'a> FinishedRun<'a> {
-    /// The groups of the scenario.
-    pub(in crate::checker) fn groups(&self) -> &[Group<'a>] {
-        self.known.groups.get_or_init(|| groups(self.plan, self.history, self.view).collect())
-    }
-
-    /// The group of an id.
-    pub(in crate::checker) fn group(&self, id: &str) -> Option<&Group<'a>> {
-        self.groups().iter().find(|group| group.id == id)
-    }
-
-    /// The group of a consumer's table, if it has one.
-    pub(in crate::checker) fn group_of(&self, table: &ConsumerPlan) -> Option<&Group<'a>> {
-        self.group(&table.group.as_ref()?.id)
-    }
-
     /// All sends, by the partition that acknowledged them.
-    pub(super) fn sends(&self) -> &Sends<'a> {
+    pub(in crate::checker) fn sends(&self) -> &Sends<'a> {
         self.known.sends.get_or_init(|| {
             let mut all = Sends::default();
             for send in self.history.sends.iter().flatten() {
@@ -142,6 +125,17 @@ impl<'a> FinishedRun<'a> {
             }
             all
         })
+    }
+
+    /// All sends with a key, client by client.
+    pub(super) fn sends_with(&self, key: Option<u64>) -> &[&'a Send] {
+        let all = self.known.keyed.get_or_init(|| {
+            let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
+            let keyed = self.history.sends.iter().flatten().filter_map(|send| Some((send.key?, send)));
+            keyed.for_each(|(key, send)| all.entry(key).or_default().push(send));
+            all
+        });
+        key.and_then(|key| all.get(&key)).map_or(&[], Vec::as_slice)
     }
 
     /// The sends of the load that were acknowledged with one of these offsets, each client's in their order.
@@ -193,7 +187,7 @@ impl<'a> FinishedRun<'a> {
     }
 
     /// Like [`Self::happenings_of`], but it may also be one of the brokers' own logs. Of those less is known.
-    pub(super) fn moves_of(&self, log: &TopicPartition) -> &[&'a Happening] {
+    pub(super) fn happenings_of_log(&self, log: &TopicPartition) -> &[&'a Happening] {
         if !log.topic.is_internal() {
             return self.happenings_of(log);
         }

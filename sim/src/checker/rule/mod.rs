@@ -14,7 +14,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use crate::checker::group::Group;
-use crate::evidence::history::{Delivery, RecordId};
+use crate::evidence::history::{Delivery, RecordId, Send};
 use crate::scenario::disk_fault::DiskFaultKind;
 
 mod absence;
@@ -117,6 +117,8 @@ pub struct Known<'a> {
     moves: OnceCell<index::ByPartition<'a>>,
     /// All sends, by the partition that acknowledged them.
     sends: OnceCell<index::Sends<'a>>,
+    /// The sends with a key, by that key.
+    keyed: OnceCell<BTreeMap<u64, Vec<&'a Send>>>,
     /// The appends of the partitions that were asked about.
     appends: RefCell<BTreeMap<&'a TopicPartition, index::ByEpoch<index::ByOffset>>>,
     /// The sends of the load that were acknowledged with an offset, by partition and offset.
@@ -130,7 +132,7 @@ pub struct Known<'a> {
     /// Whether too many copies were lost of a place. After each loss its offset is another record's.
     copies_lost: RefCell<BTreeMap<Place, Option<Excuse>>>,
     /// The groups, each with what has been looked up of it.
-    groups: OnceCell<Vec<Group<'a>>>,
+    pub(super) groups: OnceCell<Vec<Group<'a>>>,
     /// What groups were given.
     given: OnceCell<Given<'a>>,
     /// Who has read what.

@@ -85,7 +85,7 @@ impl FinishedRun<'_> {
         let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
         let mut ends: BTreeMap<NodeId, (Instant, Offset)> = BTreeMap::new();
         let (mut is_led, mut asks) = (true, false);
-        for happening in self.moves_of(wanted).iter().take_while(|it| it.at <= until) {
+        for happening in self.happenings_of_log(wanted).iter().take_while(|it| it.at <= until) {
             let What::Event(event) = &happening.what else { continue };
             match event {
                 Event::LeaderElected { leader: None, .. } if is_led && happening.at <= by => {

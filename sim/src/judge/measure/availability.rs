@@ -100,7 +100,8 @@ impl Observed {
     }
 
     fn availability(mut self, load: Span) -> Availability {
-        self.wanted.sort_unstable();
+        // Every partition gets the sends that had none. They are in order already, and this sort makes use of that.
+        self.wanted.sort();
         self.acked.sort_unstable();
         let mut found = Availability::default();
         let mut wanted = self.wanted.into_iter().peekable();
@@ -348,6 +349,7 @@ pub(super) fn measure(
         }
     }
     free.values_mut().for_each(|times| times.sort_unstable());
+    homeless.values_mut().for_each(|sends| sends.wanted.sort_unstable());
     let healed =
         run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
     let of = |found: Observed| Observed { healed, ..found }.until_answered(load);

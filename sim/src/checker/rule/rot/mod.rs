@@ -34,8 +34,10 @@ impl FinishedRun<'_> {
         at: Instant,
     ) -> Option<Instant> {
         let since = self.view.rot.iter().find(|rot| rot.is_in_topic_id(log, broker))?.at;
-        let mut then =
-            self.moves_of(log).iter().filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
+        let mut then = self
+            .happenings_of_log(log)
+            .iter()
+            .filter(|it| it.node == Some(broker) && since <= it.at && it.at <= at);
         let last = then.rfind(|it| matches!(&it.what, What::Event(Event::ReplicaSetAside { .. })));
         last.map(|it| it.at)
     }

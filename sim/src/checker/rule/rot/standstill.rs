@@ -153,7 +153,7 @@ impl FinishedRun<'_> {
         let (mut led_by, mut in_sync, mut is_told) = (None, &[][..], false);
         // Under the last leader: the followers that came to damage, and those of them that have left the ISR lately.
         let (mut told, mut dropped) = (BTreeSet::new(), BTreeSet::<NodeId>::new());
-        for happening in self.moves_of(log).iter().take_while(|happening| happening.at <= at) {
+        for happening in self.happenings_of_log(log).iter().take_while(|happening| happening.at <= at) {
             let What::Event(event) = &happening.what else { continue };
             match event {
                 Event::BatchDamaged { file: None, .. } => {
