@@ -5,15 +5,23 @@
 #
 # TRIBUNAL is the binary (default: target/release/tribunal, built if it is not there); SCRIPT is one or more of java, go, kcat,
 # confluent, kafka_python, groups, exactly_once, startup, restart, slow_disk, connected, connected-fifty, kill9, kill9-ten, kill9-combined,
-# many_partitions (default: all but those with a number of their own and the last two). Clients are installed from their packages into
-# target/clients, once; Java, Maven and Go have to be here. Everything runs on loopback, on ports the system chose, and is bounded in time.
+# many_partitions. `timed` stands for those from startup to connected, which need a quiet machine; `untimed` for those from java to
+# exactly_once, and kill9. The default is both. Clients are installed from their packages into target/clients, once; Java, Maven and Go
+# have to be here. Everything runs on loopback, on ports the system chose, and is bounded in time.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../.."
 tribunal=${1:-target/release/tribunal}
 shift || true
-scripts=("$@")
-[ ${#scripts[@]} -gt 0 ] || scripts=(startup restart slow_disk connected java go kcat confluent kafka_python groups exactly_once kill9)
+[ $# -gt 0 ] || set -- timed untimed
+scripts=()
+for script in "$@"; do
+    case $script in
+        timed) scripts+=(startup restart slow_disk connected) ;;
+        untimed) scripts+=(java go kcat confluent kafka_python groups exactly_once kill9) ;;
+        *) scripts+=("$script") ;;
+    esac
+done
 cache=$PWD/target/clients
 work=$(mktemp -d)
 server=
