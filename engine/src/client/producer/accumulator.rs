@@ -51,8 +51,9 @@ pub(super) struct Accumulator {
     announced: Option<BTreeSet<TopicPartition>>,
     /// Who an idempotent producer is; none before a broker has told.
     identity: Option<Identity>,
-    /// Partitions with a batch that was given up after it had a number.
-    troubled: BTreeSet<TopicPartition>,
+    /// What [`Accumulator::settle`] looks at next: partitions with a batch that was given up after it had a number. One that has
+    /// to wait comes back when another of its batches lands or is given up.
+    to_settle: BTreeSet<TopicPartition>,
     free: usize,
     queues: Queues,
     /// First records of all batches without an outcome.
@@ -72,7 +73,7 @@ impl Accumulator {
             transactional: config.transactional_id.is_some(),
             announced: None,
             identity: None,
-            troubled: BTreeSet::new(),
+            to_settle: BTreeSet::new(),
             free: config.buffer_memory,
             queues: Queues::default(),
             incomplete: SortedSet::new(),
@@ -158,7 +159,7 @@ impl Accumulator {
         let is_out_of_turn = self.idempotent
             && match batch.number {
                 Some(_) => !queue.is_next(batch.first_record),
-                None => queue.under_way.len() >= UNDER_WAY_MAX,
+                None => queue.under_way() >= UNDER_WAY_MAX,
             };
         Some(Front { batch, ready: self.may_give_out(partition, queue).then_some(ready), is_out_of_turn })
     }
@@ -185,7 +186,7 @@ impl Accumulator {
     }
 
     /// When the oldest of the first batches of all queues was made.
-    pub(super) fn oldest(&mut self) -> Option<Instant> {
+    pub(super) fn oldest(&self) -> Option<Instant> {
         self.queues.oldest()
     }
 
@@ -195,13 +196,13 @@ impl Accumulator {
         if self.announced.as_ref().is_some_and(|announced| !announced.contains(partition)) {
             return false;
         }
-        if self.keep_order && !queue.under_way.is_empty() {
+        if self.keep_order && queue.under_way() > 0 {
             return false;
         }
         match (self.idempotent, self.identity, first.number) {
             (false, ..) => true,
             (true, None, _) => false,
-            (true, Some(identity), None) => queue.sequences.may_number(identity, queue.under_way.len()),
+            (true, Some(identity), None) => queue.sequences.may_number(identity, queue.under_way()),
             (true, Some(_), Some(_)) => queue.sequences.may_retry() && queue.is_next(first.first_record),
         }
     }
@@ -212,8 +213,7 @@ impl Accumulator {
             return None;
         }
         let mut batch = self.queues.pop(partition)?;
-        let queue = self.queues.get_mut(partition)?;
-        queue.under_way.insert(batch.first_record);
+        let queue = self.queues.sent(partition, batch.first_record)?;
         if let (true, Some(identity), None) = (self.idempotent, self.identity, batch.number) {
             batch.number = Some(queue.sequences.number(identity, batch.first_record, batch.count));
         }
@@ -231,8 +231,12 @@ impl Accumulator {
 
     /// A batch of `partition` is no longer under way.
     pub(super) fn landed(&mut self, partition: &TopicPartition, batch: &Batch) {
-        if let Some(queue) = self.queues.get_mut(partition) {
-            queue.under_way.remove(&batch.first_record);
+        if self
+            .queues
+            .landed(partition, batch.first_record)
+            .is_some_and(|queue| queue.sequences.is_troubled())
+        {
+            self.to_settle.insert(partition.clone());
         }
     }
 
@@ -264,13 +268,14 @@ impl Accumulator {
     /// A broker told an idempotent producer who it is.
     pub(super) fn identify(&mut self, identity: Identity) {
         let before = self.identity.replace(identity);
-        self.touch_all();
         if self.transactional && before != Some(identity) {
             // Nothing of the last transaction waits any more, and what went wrong in it is of no importance.
-            self.troubled.clear();
+            self.to_settle.clear();
             for queue in self.queues.values_mut() {
                 queue.sequences = Sequences::default();
             }
+        } else {
+            self.touch_all();
         }
     }
 
@@ -293,12 +298,7 @@ impl Accumulator {
     /// Partitions with batches that wait to be announced.
     pub(super) fn to_announce(&self) -> Vec<TopicPartition> {
         let Some(announced) = &self.announced else { return Vec::new() };
-        self.queues
-            .filled()
-            .map(|(partition, _)| partition)
-            .filter(|partition| !announced.contains(*partition))
-            .cloned()
-            .collect()
+        self.queues.filled().filter(|partition| !announced.contains(*partition)).cloned().collect()
     }
 
     /// The coordinator knows of these partitions.
@@ -320,7 +320,7 @@ impl Accumulator {
     pub(super) fn gave_up(&mut self, partition: &TopicPartition, batch: &Batch, doubtful: bool) {
         if let (Some(_), Some(queue)) = (batch.number, self.queues.get_mut(partition)) {
             queue.sequences.gave_up(doubtful);
-            self.troubled.insert(partition.clone());
+            self.to_settle.insert(partition.clone());
         }
     }
 
@@ -336,30 +336,31 @@ impl Accumulator {
     /// A transactional producer gives the whole transaction up instead, and its coordinator decides about the epoch.
     pub(super) fn settle(&mut self) -> Vec<Batch> {
         let mut given_up = Vec::new();
-        if self.transactional || self.troubled.is_empty() {
+        if self.transactional || self.to_settle.is_empty() {
             return given_up;
         }
-        for partition in std::mem::take(&mut self.troubled) {
+        let before = self.identity;
+        for partition in std::mem::take(&mut self.to_settle) {
             let Some(queue) = self.queues.get_mut(&partition) else { continue };
             let retries = queue.batches.iter().any(|batch| batch.number.is_some());
-            let settled = if queue.under_way.is_empty() { queue.sequences.settle(retries) } else { None };
-            match settled {
-                None => drop(self.troubled.insert(partition)),
-                Some(Settled::GoOn) => {}
-                Some(Settled::NewEpoch) => {
-                    self.identity = self.identity.and_then(Identity::bumped);
-                    let batches = std::mem::take(&mut queue.batches);
-                    for mut batch in batches {
-                        if batch.number.take().is_some() && batch.is_in_doubt() {
-                            given_up.push(batch);
-                        } else {
-                            queue.batches.push_back(batch);
-                        }
-                    }
-                    self.queues.changed(&partition);
-                    self.touch_all();
+            if queue.under_way() > 0 || queue.sequences.settle(retries) != Some(Settled::NewEpoch) {
+                continue;
+            }
+            self.identity = self.identity.and_then(Identity::bumped);
+            for mut batch in std::mem::take(&mut queue.batches) {
+                if batch.number.take().is_some() && batch.is_in_doubt() {
+                    given_up.push(batch);
+                } else {
+                    queue.batches.push_back(batch);
                 }
             }
+            self.queues.changed(&partition);
+        }
+        match self.identity {
+            after if after == before => {}
+            // The first batch of an epoch waits for those under way. The other queues are as they were.
+            Some(_) => self.queues.touch_sending(),
+            None => self.queues.touch_all(),
         }
         given_up
     }
@@ -370,16 +371,24 @@ impl Accumulator {
         self.incomplete.remove(&batch.first_record);
     }
 
-    /// Takes a queued batch older than `delivery.timeout.ms`.
-    pub(super) fn take_expired(&mut self, now: Instant) -> Option<(TopicPartition, Batch)> {
-        let expired = |created: Instant| created.after(self.delivery_timeout) <= now;
-        let partition = self.queues.filled().find(|(_, created)| expired(*created))?.0.clone();
-        self.queues.pop(&partition).map(|batch| (partition, batch))
+    /// Takes the queued batches that are older than `delivery.timeout.ms`, in the order of their partitions.
+    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<(TopicPartition, Batch)> {
+        let timeout = self.delivery_timeout;
+        let is_expired = |created: Instant| created.after(timeout) <= now;
+        let oldest = self.queues.by_age().take_while(|(_, created)| is_expired(*created));
+        let partitions: BTreeSet<TopicPartition> = oldest.map(|(partition, _)| partition.clone()).collect();
+        let mut expired = Vec::new();
+        for partition in partitions {
+            while self.first(&partition).is_some_and(|batch| is_expired(batch.created)) {
+                expired.extend(self.queues.pop(&partition).map(|batch| (partition.clone(), batch)));
+            }
+        }
+        expired
     }
 
     /// Takes any queued batch.
     pub(super) fn take_any(&mut self) -> Option<Batch> {
-        let partition = self.queues.filled().next()?.0.clone();
+        let partition = self.queues.filled().next()?.clone();
         self.queues.pop(&partition)
     }
 
@@ -545,8 +554,46 @@ mod tests {
             ("linger.ms", "0"),
         ]);
         append(&mut accumulator, 0, 10);
-        assert!(accumulator.take_expired(at(1009)).is_none());
-        assert!(accumulator.take_expired(at(1010)).is_some());
+        assert_eq!(accumulator.take_expired(at(1009)).len(), 0);
+        assert_eq!(accumulator.take_expired(at(1010)).len(), 1);
+    }
+
+    /// Two batches are under way after one that was acknowledged. The first of them is given up in doubt.
+    fn with_one_in_doubt() -> (Accumulator, Batch) {
+        let mut accumulator = accumulator(&[("batch.size", "0")]);
+        (0..4).for_each(|number| _ = append(&mut accumulator, number, 0));
+        let proof = accumulator.take(&partition()).expect("a batch");
+        accumulator.landed(&partition(), &proof);
+        accumulator.acknowledged(&partition(), &proof);
+        let [first, second] = [(); 2].map(|()| accumulator.take(&partition()).expect("a batch"));
+        accumulator.landed(&partition(), &first);
+        accumulator.gave_up(&partition(), &first, true);
+        assert!(accumulator.settle().is_empty() && ready(&accumulator).is_none());
+        (accumulator, second)
+    }
+
+    #[test]
+    fn a_partition_in_doubt_goes_on_when_a_later_batch_is_acknowledged() {
+        let (mut accumulator, second) = with_one_in_doubt();
+        accumulator.landed(&partition(), &second);
+        accumulator.acknowledged(&partition(), &second);
+        assert!(accumulator.settle().is_empty());
+        let number = accumulator.take(&partition()).and_then(|batch| batch.number).expect("a batch");
+        assert_eq!((number.identity.epoch, number.sequence), (0, 3));
+    }
+
+    #[test]
+    fn a_partition_in_doubt_gets_a_new_epoch_when_its_last_retry_expires() {
+        let (mut accumulator, second) = with_one_in_doubt();
+        accumulator.landed(&partition(), &second);
+        accumulator.put_back(&partition(), second);
+        assert!(accumulator.settle().is_empty());
+        assert_eq!(accumulator.identity().map(|identity| identity.epoch), Some(0));
+        let expired = accumulator.take_expired(at(120_000));
+        assert_eq!(expired.iter().map(|(_, batch)| batch.first_record).collect::<Vec<_>>(), [2, 3]);
+        expired.iter().for_each(|(partition, batch)| accumulator.gave_up(partition, batch, true));
+        assert!(accumulator.settle().is_empty());
+        assert_eq!(accumulator.identity().map(|identity| identity.epoch), Some(1));
     }
 
     #[test]

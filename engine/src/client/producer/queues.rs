@@ -9,7 +9,7 @@ use super::batch::Batch;
 use super::sequences::Sequences;
 use crate::id::TopicPartition;
 use crate::sorted::{SortedMap, SortedSet};
-use crate::time::{Instant, earliest};
+use crate::time::Instant;
 
 /// Names a queue without a search.
 pub(super) type Place = usize;
@@ -19,11 +19,16 @@ pub(super) type Place = usize;
 pub(super) struct Queue {
     pub(super) batches: VecDeque<Batch>,
     /// First records of the batches under way.
-    pub(super) under_way: SortedSet<u64>,
+    under_way: SortedSet<u64>,
     pub(super) sequences: Sequences,
 }
 
 impl Queue {
+    /// How many batches are under way.
+    pub(super) fn under_way(&self) -> usize {
+        self.under_way.len()
+    }
+
     /// True if no batch with a number comes before the one of that first record.
     pub(super) fn is_next(&self, first_record: u64) -> bool {
         let before = |first: u64| first < first_record;
@@ -39,8 +44,10 @@ pub(super) struct Queues {
     places: SortedMap<TopicPartition, Place>,
     /// The places of those that are not empty, and when their first batch was made.
     filled: SortedMap<TopicPartition, (Place, Instant)>,
-    /// The first of these times, unless it has to be found anew.
-    oldest: Option<Instant>,
+    /// The same in the order of these times.
+    by_age: SortedSet<(Instant, Place)>,
+    /// Those with a batch under way.
+    sending: SortedSet<Place>,
     /// Those that may have changed since [`Queues::take_touched`] gave them.
     touched: SortedSet<Place>,
 }
@@ -80,24 +87,34 @@ impl Queues {
         self.touched.extend(self.filled.values().map(|(place, _)| *place));
     }
 
+    /// Something has changed that matters to every queue with a batch under way.
+    pub(super) fn touch_sending(&mut self) {
+        self.touched.extend(self.sending.iter().copied());
+    }
+
     pub(super) fn take_touched(&mut self) -> Option<Place> {
         self.touched.pop_first()
     }
 
+    /// All queues. Those with a batch are touched.
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
         self.touch_all();
         self.all.iter_mut().map(|(_, queue)| queue)
     }
 
-    /// The partitions of those that are not empty, in order, and when their first batch was made.
-    pub(super) fn filled(&self) -> impl Iterator<Item = (&TopicPartition, Instant)> {
-        self.filled.iter().map(|(partition, (_, created))| (partition, *created))
+    /// The partitions of those that are not empty, in order.
+    pub(super) fn filled(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.filled.keys()
+    }
+
+    /// The partitions of those that are not empty, and when their first batch was made; the oldest first.
+    pub(super) fn by_age(&self) -> impl Iterator<Item = (&TopicPartition, Instant)> {
+        self.by_age.iter().map(|(created, place)| (&self.all[*place].0, *created))
     }
 
     /// When the oldest of the first batches was made.
-    pub(super) fn oldest(&mut self) -> Option<Instant> {
-        self.oldest = self.oldest.or_else(|| self.filled().map(|(_, created)| created).min());
-        self.oldest
+    pub(super) fn oldest(&self) -> Option<Instant> {
+        self.by_age.first().map(|(created, _)| *created)
     }
 
     /// Batches were put into a queue, or taken out.
@@ -109,9 +126,32 @@ impl Queues {
             None => self.filled.remove(partition),
         };
         let before = before.map(|(_, created)| created);
-        if self.oldest.is_some() && before != first {
-            self.oldest = if before == self.oldest { None } else { earliest(self.oldest, first) };
+        if before != first {
+            if let Some(created) = before {
+                self.by_age.remove(&(created, place));
+            }
+            self.by_age.extend(first.map(|created| (created, place)));
         }
+    }
+
+    /// The batch of that first record is under way.
+    pub(super) fn sent(&mut self, partition: &TopicPartition, first_record: u64) -> Option<&mut Queue> {
+        let place = *self.places.get(partition)?;
+        self.sending.insert(place);
+        let queue = self.touch(place);
+        queue.under_way.insert(first_record);
+        Some(queue)
+    }
+
+    /// The batch of that first record is no longer under way.
+    pub(super) fn landed(&mut self, partition: &TopicPartition, first_record: u64) -> Option<&mut Queue> {
+        let place = *self.places.get(partition)?;
+        let under_way = &mut self.all[place].1.under_way;
+        under_way.remove(&first_record);
+        if under_way.is_empty() {
+            self.sending.remove(&place);
+        }
+        Some(self.touch(place))
     }
 
     /// Takes the first batch of a partition.

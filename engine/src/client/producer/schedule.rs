@@ -294,6 +294,28 @@ mod tests {
     }
 
     #[test]
+    fn a_new_epoch_holds_back_only_the_partitions_with_a_batch_under_way() {
+        let mut parts = Parts::with_idempotence("true", &[1, 1, 1]);
+        parts.accumulator.identify(Identity { id: ProducerId(7), epoch: 0 });
+        let mut send = |index, millis| {
+            parts.append(index, millis);
+            parts.accumulator.take(&partition(index)).expect("a batch")
+        };
+        let (refused, proof) = (send(0, 0), send(1, 1));
+        parts.accumulator.landed(&partition(1), &proof);
+        parts.accumulator.acknowledged(&partition(1), &proof);
+        parts.append(1, 2);
+        assert!(parts.accumulator.take(&partition(1)).is_some());
+        parts.append(1, 3);
+        parts.append(2, 4);
+        assert_eq!(parts.requests(20, false), [(1, vec![1, 2])]);
+        parts.accumulator.landed(&partition(0), &refused);
+        parts.accumulator.gave_up(&partition(0), &refused, false);
+        assert!(parts.accumulator.settle().is_empty());
+        assert_eq!(parts.requests(20, false), [(1, vec![2])]);
+    }
+
+    #[test]
     fn the_oldest_batch_is_known_however_batches_come_and_go() {
         let mut parts = Parts::led_by(&[1, 1, 1]);
         [(1, 5), (0, 6), (2, 7)].into_iter().for_each(|(index, millis)| parts.append(index, millis));

@@ -32,7 +32,7 @@ struct InFlight {
     oldest: Option<Instant>,
 }
 
-/// [`InFlight::oldest`].
+/// When the oldest of these batches without an outcome was made.
 fn oldest(batches: &[(TopicPartition, Batch)]) -> Option<Instant> {
     batches.iter().filter(|(_, batch)| !batch.is_finished()).map(|(_, batch)| batch.created).min()
 }
@@ -252,7 +252,7 @@ impl<P: Platform> Sender<'_, P> {
     #[cold]
     fn expire(&mut self, state: &mut State, now: Instant) {
         let after = self.shared.config.delivery_timeout;
-        while let Some((partition, mut batch)) = state.accumulator.take_expired(now) {
+        for (partition, mut batch) in state.accumulator.take_expired(now) {
             let error = ClientError::DeliveryTimeout { after, last: batch.last_error() };
             state.accumulator.gave_up(&partition, &batch, batch.is_in_doubt());
             state.fail_transaction(&error);
@@ -277,7 +277,7 @@ impl<P: Platform> Sender<'_, P> {
 
     /// The first delivery timeout among all batches.
     #[inline(never)]
-    fn next_expiry(&self, state: &mut State) -> Option<Instant> {
+    fn next_expiry(&self, state: &State) -> Option<Instant> {
         let mut first = state.accumulator.oldest();
         for requests in self.in_flight.values() {
             for request in requests {
@@ -425,7 +425,7 @@ fn give_up_waiting(state: &mut State, error: &ClientError) {
 }
 
 /// What a reply says of one partition: the first offset (none with acks=0), or how the attempt failed. `next` is as for
-/// [`find_from`].
+/// [`answer_for`].
 fn outcome_of(
     reply: &Reply,
     partition: &TopicPartition,
@@ -440,7 +440,7 @@ fn outcome_of(
             return Err(Failure { error: ClientError::Connection(why.clone()), doubtful: *sent, retriable });
         }
     };
-    let Some(produced) = find_from(&response.partitions, partition, next) else {
+    let Some(produced) = answer_for(&response.partitions, partition, next) else {
         return Err(incomplete());
     };
     match produced.error {
@@ -457,7 +457,7 @@ fn outcome_of(
 
 /// Finds the answer for a partition. The search begins at `next` and leaves it behind what it found: answers mostly have the order
 /// of their request, and there may be thousands.
-fn find_from<'a>(
+fn answer_for<'a>(
     answers: &'a [ProducedPartition],
     partition: &TopicPartition,
     next: &mut usize,

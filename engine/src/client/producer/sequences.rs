@@ -83,6 +83,11 @@ impl Sequences {
         under_way == 0 || (proven && under_way < UNDER_WAY_MAX)
     }
 
+    /// True if a batch was given up, and [`Sequences::settle`] has not yet dealt with that.
+    pub(super) fn is_troubled(&self) -> bool {
+        self.trouble.is_some()
+    }
+
     /// Whether batches with numbers may be sent again: not if they are to be renumbered.
     pub(super) fn may_retry(&self) -> bool {
         self.trouble != Some(Trouble::Gap)
