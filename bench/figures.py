@@ -43,7 +43,8 @@ cluster does, the more both pay for the engine's own work, and the less the sche
 
 ## Larger clusters
 
-Whole runs of `scenarios/steady.toml`, from the boot to the last verdict, always with 40 records a second; the median of three.
+Whole runs of `scenarios/steady.toml`, from the boot to the last verdict, with 40 records a second; the median of three.
+Partitions linger in `bench/linger.toml`, with 2 000 records a second; the outage is that of `bench/outage.toml`, with 400.
 The group is that of `bench/group.toml`, in which a broker crashes and a member restarts; each member has at least one partition.
 Power losses are those of `bench/losses.toml`, one every 30 seconds. `restarts.toml` and `deletions.toml` have one a second.
 

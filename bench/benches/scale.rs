@@ -1,7 +1,7 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
-//! records a second; a group with more partitions or members; and as a run gets longer, with more power losses, restarts of clients or
-//! deleted segments. A run is timed whole: boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of
-//! an event.
+//! records a second; more partitions for batches to linger in, or to wait in during an outage; a group with more partitions or members;
+//! and as a run gets longer, with more power losses, restarts of clients or deleted segments. A run is timed whole: boot, load, final
+//! read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
 
 #![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
 
@@ -29,7 +29,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 8] = [
+const AXES: [Axis; 10] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -51,6 +51,16 @@ const AXES: [Axis; 8] = [
             plan.producers[0].count = size.into();
             plan.producers[0].rate = Rate { records: 40, per: Duration::from_secs(size.into()) };
         },
+    },
+    Axis {
+        name: "partitions that linger",
+        sizes: &[10, 100, 1_000, 10_000],
+        grow: |plan, size| *plan = with_partitions("linger.toml", size),
+    },
+    Axis {
+        name: "partitions in an outage",
+        sizes: &[10, 100, 1_000, 10_000],
+        grow: |plan, size| *plan = with_partitions("outage.toml", size),
     },
     Axis {
         name: "partitions of a group",
@@ -82,9 +92,15 @@ fn lasting(file: &str, duration: Duration) -> Plan {
     plan
 }
 
-fn with_group(partitions: u16, members: u16) -> Plan {
-    let mut plan = steady::plan_of("group.toml");
+/// The plan of a scenario of `bench/`, with so many partitions.
+fn with_partitions(file: &str, partitions: u16) -> Plan {
+    let mut plan = steady::plan_of(file);
     plan.topics[0].partitions = partitions.into();
+    plan
+}
+
+fn with_group(partitions: u16, members: u16) -> Plan {
+    let mut plan = with_partitions("group.toml", partitions);
     plan.consumers[0].group.as_mut().expect("the scenario has a group").members = members.into();
     plan
 }
@@ -123,7 +139,7 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (1600, 640)).into_drawing_area();
+    let picture = SVGBackend::new(file, (2000, 640)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
     for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {
