@@ -1,0 +1,279 @@
+//! What a trial has shown, in words: what helped, at what price, and what it leaves open.
+
+use tribunal_engine::config::{ProducerConfig, Scope, key};
+use tribunal_reports::artifact::Advice;
+use tribunal_reports::format;
+
+use super::problem::Kind;
+use super::trial::{Found, Trial, Tried};
+use crate::campaign::verdict;
+use crate::judge::promise::risks;
+use crate::scenario::plan::Change;
+use crate::scenario::{Guarantee, Plan};
+
+impl Trial<'_> {
+    /// Nothing if nothing helped against what may be normal.
+    pub(super) fn advice(&self, found: Found) -> Option<Advice> {
+        let Found { before, helped, others, at_a_loss, tried } = found;
+        match (helped, at_a_loss) {
+            (None, _) if self.problem.may_be_normal => None,
+            (None, Some((changes, lost))) => Some(self.told_of_a_loss(&changes, lost, tried)),
+            (helped, _) => Some(self.told(&before, helped, &others, tried)),
+        }
+    }
+
+    /// Nothing is advised, but the change that ends the problem is named with what it loses.
+    fn told_of_a_loss(&self, changes: &[usize], lost: u64, tried: u64) -> Advice {
+        let changes: Vec<&str> = changes.iter().map(|index| self.candidates[*index].label.as_str()).collect();
+        let (more, losses) = match self.was_read {
+            true => (" more", format!("rose from {} to {}", format::count(self.lost), format::count(lost))),
+            false => (
+                "",
+                format!(
+                    "was {}; as it is, not all can be read at the end, so they may be gone all the same",
+                    format::count(lost)
+                ),
+            ),
+        };
+        let sentence = format!(
+            "Against {}{}: nothing helped without losing{more} records. With {} {} in {}, but the number of acknowledged records that were lost {losses} ({} tried).",
+            self.problem.name,
+            verdict::with(&self.plan.label),
+            changes.join(" and "),
+            self.problem.solved,
+            format::plural(self.seeds.len() as u64, "run"),
+            format::plural(tried, "change"),
+        );
+        Advice {
+            variant: self.plan.label.clone(),
+            solved: self.problem.solved.to_owned(),
+            changes: Vec::new(),
+            sentence,
+        }
+    }
+
+    fn told(
+        &self,
+        before: &Tried,
+        helped: Option<(Vec<usize>, Tried)>,
+        others: &[usize],
+        tried: u64,
+    ) -> Advice {
+        let runs = format::plural(self.seeds.len() as u64, "run");
+        let budget = format!("{} tried", format::plural(tried, "change"));
+        let label = self.plan.label.clone();
+        let against = format!("Against {}{}", self.problem.name, verdict::with(&label));
+        let solved = match &helped {
+            Some((_, after)) if self.problem.kind == Kind::ReadersWait => format!(
+                "records waited for a reader for {} at most, not for {}",
+                format::duration(after.read_wait),
+                format::duration(before.read_wait)
+            ),
+            Some((_, after)) if self.problem.kind == Kind::WritersWait => format!(
+                "writes to a partition stopped for {} at most, not for {}",
+                format::duration(after.outage),
+                format::duration(before.outage)
+            ),
+            _ => self.problem.solved.to_owned(),
+        };
+        let advice = |changes: Vec<String>, sentence: String| Advice {
+            variant: label.clone(),
+            solved: solved.clone(),
+            changes,
+            sentence,
+        };
+        let Some((changes, after)) = helped else {
+            let sentence = if self.problem.kind == Kind::Overload {
+                let largest = self
+                    .candidates
+                    .last()
+                    .map_or_else(String::new, |one| format!(" {} did not help ({budget}).", one.label));
+                format!(
+                    "{against}: do less work for each record, or spread the records over more keys.{largest}"
+                )
+            } else if tried == 0 {
+                format!("{against}: no setting that could help is left to change.")
+            } else {
+                let names: Vec<&str> = self.candidates.iter().map(|one| one.label.as_str()).collect();
+                format!(
+                    "{against}: none of these helped, alone or together: {} ({budget}).",
+                    names.join(", ")
+                )
+            };
+            return advice(Vec::new(), sentence);
+        };
+        let settings = self.settings(&changes);
+        let changes: Vec<String> =
+            changes.iter().map(|index| self.candidates[*index].label.clone()).collect();
+        let default = if settings.iter().all(is_default) { " (Kafka's default)" } else { "" };
+        let topics_get = |name: &str, is: fn(&str) -> bool| {
+            settings
+                .iter()
+                .any(|change| matches!(change, Change::Topic(one, value) if *one == name && is(value)))
+        };
+        let sets = |name: &str| topics_get(name, |value| value != "1");
+        let mut notes = String::new();
+        for other in others {
+            notes.push_str(&format!(" {} alone did it, too.", self.candidates[*other].label));
+        }
+        if self.problem.about.contains(&Guarantee::NoAckedRecordLost) {
+            notes.extend(self.plan.with(&settings).as_ref().and_then(risks_left));
+        }
+        if topics_get("min.insync.replicas", |value| value == "1") {
+            notes.push_str(
+                " It gives up durability: an acknowledged record may be on one broker only, and is lost with it.",
+            );
+        }
+        if topics_get("min.insync.replicas", |value| value == "2")
+            && self.plan.topics.iter().any(|topic| topic.config.min_insync_replicas > 2)
+        {
+            notes.push_str(" It gives up a copy: an acknowledged record may be on two brokers only.");
+        }
+        let resets = |index: &usize| {
+            let changes = self.candidates[*index].changes.iter();
+            changes
+                .into_iter()
+                .any(|change| matches!(change, Change::Consumer("auto.offset.reset", "earliest")))
+        };
+        if settings.contains(&Change::Consumer("auto.offset.reset", "earliest")) || others.iter().any(resets)
+        {
+            notes.push_str(
+                " With auto.offset.reset=earliest a group without a committed offset begins with the oldest record that is kept: what it had processed before it processes again.",
+            );
+        }
+        if settings.iter().any(|change| matches!(change, Change::Producer("request.timeout.ms", _))) {
+            notes.push_str(
+                " With enable.idempotence=true (the default with acks=all) what is sent again because its answer is late is stored once.",
+            );
+        }
+        if settings.iter().any(|change| matches!(change, Change::Broker("replica.lag.time.max.ms", "10000")))
+        {
+            notes.push_str(" A follower that is slower than that leaves the ISR.");
+        }
+        if sets("min.insync.replicas") && !self.is_a_variant(&settings) {
+            notes.push_str(&format!(" {}", tribunal_reports::ELIGIBLE_REPLICAS));
+        }
+        if sets("retention.ms") || sets("retention.bytes") {
+            notes.push_str(" It takes disk space for all that is kept longer.");
+        }
+        for change in &settings {
+            if let Change::Producer(name, "10000")
+            | Change::Consumer(name, "10000")
+            | Change::Broker(name, "10000") = change
+            {
+                notes.extend(tribunal_reports::price_of_shorter(name).map(|risk| format!(" {risk}")));
+            }
+        }
+        if self.problem.kind == Kind::Overload
+            && self.plan.with(&settings).is_some_and(|plan| plan.topics != self.plan.topics)
+        {
+            notes.push_str(" More partitions for an existing topic move keys to other partitions.");
+        }
+        let (late, acked) = after.late;
+        if tribunal_reports::heaped_up(late, acked) {
+            notes.push_str(&format!(
+                " With it {} of the records were still waiting for their answer when the load ended: try a longer load before you rely on it.",
+                format::share(late, acked)
+            ));
+        }
+        if after.is_behind() {
+            let is_limited =
+                self.plan.consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
+            let quota = if is_limited { "a higher quota, " } else { "" };
+            notes.push_str(&format!(
+                " A group is still too slow for what is written: it fell {} behind. It needs {quota}more members (and partitions for them), or less work for each record.",
+                format::plural(after.unread.0, "record")
+            ));
+        }
+        let sentence = format!(
+            "{against}: {}{default}. Checked: {runs} in which that happened {} repeated with it, and {}{} ({budget}).{notes}",
+            changes.join(" and "),
+            if self.seeds.len() == 1 { "was" } else { "were" },
+            solved,
+            if self.is_a_variant(&settings) { String::new() } else { self.price(before, &after) },
+        );
+        advice(changes, sentence)
+    }
+
+    /// Whether another variant of the scenario has these settings: its price is in the comparison.
+    fn is_a_variant(&self, changes: &[Change]) -> bool {
+        let Some(changed) = self.plan.with(changes) else { return false };
+        self.scenario.variants.iter().any(|variant| {
+            let producers = |plan: &Plan| -> Vec<ProducerConfig> {
+                plan.producers.iter().map(|producer| producer.config.clone()).collect()
+            };
+            producers(variant) == producers(&changed)
+                && variant.consumers == changed.consumers
+                && variant.topics == changed.topics
+                && variant.cluster.config == changed.cluster.config
+        })
+    }
+
+    /// What the change costs.
+    fn price(&self, before: &Tried, after: &Tried) -> String {
+        // Who waits instead of giving up waits during faults.
+        let of = |tried: &Tried| {
+            let latency = &tried.latency;
+            let all = self.problem.costs_during_faults;
+            if all { latency.all.clone() } else { latency.outside_faults.clone() }
+        };
+        let (then, now) = (of(before), of(after));
+        let known = then.samples() > 0 && now.samples() > 0;
+        let at = |hundredths| (now.nanos_at(hundredths), then.nanos_at(hundredths));
+        let latency = known.then(|| [at(5_000), at(9_900)]);
+        let during = if self.problem.costs_during_faults { ", faults included" } else { "" };
+        tribunal_reports::price_of(latency, (after.outage, before.outage))
+            .map_or_else(String::new, |price| format!("; price: {price}{during}"))
+    }
+}
+
+/// What is still missing for a promise: the change that was tried helps against the faults that ran, and no others.
+fn risks_left(changed: &Plan) -> Option<String> {
+    let (settings, safe): (Vec<String>, Vec<&str>) =
+        risks(changed).into_iter().map(|risk| (risk.setting, risk.safe)).unzip();
+    (!safe.is_empty()).then(|| {
+        format!(
+            " With {} other faults can still lose records: also set {}.",
+            settings.join(" and "),
+            safe.join(" and ")
+        )
+    })
+}
+
+/// Whether a change only takes back what somebody has set.
+fn is_default(change: &Change) -> bool {
+    let (scope, name, value) = match change {
+        Change::Broker(name, value) => (Scope::Broker, name, value),
+        Change::Topic(name, value) => (Scope::Topic, name, value),
+        Change::Producer(name, value) => (Scope::Producer, name, value),
+        Change::Consumer(name, value) => (Scope::Consumer, name, value),
+        Change::Replication(_) | Change::Brokers(_) | Change::Commit(_) | Change::Members { .. } => {
+            return false;
+        }
+    };
+    key(scope, name).is_some_and(|key| key.default == *value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample::scenario;
+
+    #[test]
+    fn advice_against_lost_records_names_every_setting_that_still_allows_them() {
+        let with = |least, unclean| {
+            let changes = [
+                Change::Producer("acks", "all"),
+                Change::Topic("min.insync.replicas", least),
+                Change::Topic("unclean.leader.election.enable", unclean),
+            ];
+            risks_left(&scenario("").variants[0].with(&changes).expect("legal settings"))
+        };
+        let left = with("1", "true").expect("two are left");
+        assert!(
+            left.ends_with("set min.insync.replicas=2 and unclean.leader.election.enable=false."),
+            "{left}"
+        );
+        assert_eq!(with("2", "false"), None);
+    }
+}
