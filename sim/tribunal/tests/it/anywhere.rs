@@ -200,7 +200,7 @@ fn settings_that_people_have_go_on_trial_and_their_secrets_are_nowhere() {
 fn new_replaces_no_file_and_names_one_that_is_not_there() {
     let folder = folder("new");
     good(&folder, &["new", "mine"]);
-    good(&folder, &["run", "mine.toml", "--seeds", "1..1", "--no-report"]);
+    good(&folder, &["run", "mine.toml", "--seeds", "1..1", "--no-report", "--no-advice"]);
     assert!(refused(&folder, &["new", "mine"]).contains("mine.toml is there already"));
     assert!(refused(&folder, &["new", "other", "--producer", "p.properties"]).contains("p.properties"));
     assert!(!folder.join("other.toml").exists());

@@ -72,7 +72,8 @@ fn the_job_of_the_manual_runs_every_shard() {
     let tasks = job.split("--array=1-").nth(1).and_then(|rest| rest.lines().next()).expect("an array");
     // The scheduler's part is played by its variables, with a campaign of some seconds.
     let folder = folder("job");
-    done(&folder, "new payments");
+    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    fs::write(folder.join("payments.toml"), text).expect("written");
     fs::write(folder.join("shards.sh"), job.replace("1..1000", &format!("1..{tasks}"))).expect("written");
     let binary = Path::new(env!("CARGO_BIN_EXE_tribunal")).parent().expect("a folder").to_owned();
     let path = std::env::var_os("PATH").unwrap_or_default();
