@@ -37,7 +37,7 @@ const EVENTS_MAX: u64 = 60_000_000;
 /// Pieces of advice that are given.
 const ADVICE_MAX: usize = 2;
 
-/// Runs that write more are not tried if the run that was judged wrote little.
+/// Runs that write more are not tried if the run that was judged wrote little. Nor may runs that are done ahead write more together.
 const BYTES_MAX: u64 = 2 << 30;
 
 /// What the producers of a plan want to write, on all replicas.
@@ -65,7 +65,7 @@ pub fn advise(
     if campaign.partial || campaign.failures().next().is_some() {
         return Vec::new();
     }
-    let runs = &Runs { scenario, runner, jobs, stop, progress, done: RefCell::default() };
+    let runs = &Runs { scenario, runner, jobs: jobs.max(1), stop, progress, done: RefCell::default() };
     let found = PROBLEMS.iter().filter_map(|problem| Some((problem, worth_it(scenario, campaign, problem)?)));
     let tried = found.filter_map(|(problem, result)| {
         let plan = &scenario.variants[result.variant];
@@ -95,19 +95,8 @@ pub fn advise(
         // Runs that are done ahead need memory, and are waited for. Larger groups are larger runs.
         let is_small = affordable >= SEEDS_MAX && bytes_to_write(plan).saturating_mul(tries) <= BYTES_MAX;
         let may_run_ahead = is_small && problem.kind != Kind::Overload;
-        let trial = Trial {
-            scenario,
-            variant,
-            plan,
-            problem,
-            candidates,
-            seeds,
-            lost,
-            was_read,
-            unsent,
-            runs,
-            may_run_ahead,
-        };
+        let trial =
+            Trial { variant, problem, candidates, seeds, lost, was_read, unsent, runs, may_run_ahead };
         trial.advice(trial.search()?)
     });
     let mut advice: Vec<Advice> = Vec::new();
@@ -343,7 +332,7 @@ mod tests {
 
     #[test]
     fn advice_does_not_depend_on_the_number_of_threads() {
-        for jobs in [2, 3, 8] {
+        for jobs in [0, 2, 3, 8] {
             assert_eq!(advice(1, flushes), advice(jobs, flushes));
         }
     }

@@ -25,7 +25,6 @@ pub(super) struct Setup {
 pub(super) struct Run {
     pub(super) summary: RunSummary,
     pub(super) latency: ProduceLatency,
-    pub(super) outage: u64,
     pub(super) read_wait: Duration,
     pub(super) standstill: Duration,
     pub(super) unread: u64,
@@ -35,7 +34,6 @@ pub(super) struct Run {
 impl Run {
     pub(super) fn of(scenario: &Scenario, plan: &Plan, outcome: &RunOutcome) -> Run {
         let (measured, _, summary) = summary::judge(scenario, plan, outcome);
-        let outage = u64::try_from(summary.outage.as_nanos()).unwrap_or(u64::MAX);
         let groups = measured.groups.values();
         let standstill = groups.filter_map(|group| group.longest_standstill).max().unwrap_or_default();
         // Lag counts from what is committed.
@@ -51,22 +49,15 @@ impl Run {
         let takeovers = measured.groups.values().filter_map(|group| group.takeovers.max());
         let alone = measured.longest_read_outage().map(|(_, span)| span.length());
         let read_wait = takeovers.chain(alone).fold(standstill, Duration::max);
-        Run {
-            summary,
-            latency: measured.latency,
-            outage,
-            read_wait,
-            standstill,
-            unread,
-            late: measured.counts.late,
-        }
+        Run { summary, latency: measured.latency, read_wait, standstill, unread, late: measured.counts.late }
     }
 }
 
+/// The runs that were done, and what it takes to do more.
 pub(super) struct Runs<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) runner: &'a Runner<'a>,
-    /// How many are done at a time.
+    /// How many are done at a time: one or more.
     pub(super) jobs: usize,
     pub(super) stop: &'a AtomicBool,
     pub(super) progress: &'a (dyn Fn(usize) + Sync),

@@ -38,14 +38,14 @@ impl Trial<'_> {
         let sentence = format!(
             "Against {}{}: nothing helped without losing{more} records. With {} {} in {}, but the number of acknowledged records that were lost {losses} ({} tried).",
             self.problem.name,
-            verdict::with(&self.plan.label),
+            verdict::with(&self.plan().label),
             changes.join(" and "),
             self.problem.solved,
             format::plural(self.seeds.len() as u64, "run"),
             format::plural(tried, "change"),
         );
         Advice {
-            variant: self.plan.label.clone(),
+            variant: self.plan().label.clone(),
             solved: self.problem.solved.to_owned(),
             changes: Vec::new(),
             sentence,
@@ -61,7 +61,7 @@ impl Trial<'_> {
     ) -> Advice {
         let runs = format::plural(self.seeds.len() as u64, "run");
         let budget = format!("{} tried", format::plural(tried, "change"));
-        let label = self.plan.label.clone();
+        let label = self.plan().label.clone();
         let against = format!("Against {}{}", self.problem.name, verdict::with(&label));
         let solved = match &helped {
             Some((_, after)) if self.problem.kind == Kind::ReadersWait => format!(
@@ -117,7 +117,7 @@ impl Trial<'_> {
             notes.push_str(&format!(" {} alone did it, too.", self.candidates[*other].label));
         }
         if self.problem.about.contains(&Guarantee::NoAckedRecordLost) {
-            notes.extend(self.plan.with(&settings).as_ref().and_then(risks_left));
+            notes.extend(self.plan().with(&settings).as_ref().and_then(risks_left));
         }
         if topics_get("min.insync.replicas", |value| value == "1") {
             notes.push_str(
@@ -125,7 +125,7 @@ impl Trial<'_> {
             );
         }
         if topics_get("min.insync.replicas", |value| value == "2")
-            && self.plan.topics.iter().any(|topic| topic.config.min_insync_replicas > 2)
+            && self.plan().topics.iter().any(|topic| topic.config.min_insync_replicas > 2)
         {
             notes.push_str(" It gives up a copy: an acknowledged record may be on two brokers only.");
         }
@@ -165,7 +165,7 @@ impl Trial<'_> {
             }
         }
         if self.problem.kind == Kind::Overload
-            && self.plan.with(&settings).is_some_and(|plan| plan.topics != self.plan.topics)
+            && self.plan().with(&settings).is_some_and(|plan| plan.topics != self.plan().topics)
         {
             notes.push_str(" More partitions for an existing topic move keys to other partitions.");
         }
@@ -178,7 +178,7 @@ impl Trial<'_> {
         }
         if after.is_behind() {
             let is_limited =
-                self.plan.consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
+                self.plan().consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
             let quota = if is_limited { "a higher quota, " } else { "" };
             notes.push_str(&format!(
                 " A group is still too slow for what is written: it fell {} behind. It needs {quota}more members (and partitions for them), or less work for each record.",
@@ -197,8 +197,8 @@ impl Trial<'_> {
 
     /// Whether another variant of the scenario has these settings: its price is in the comparison.
     fn is_a_variant(&self, changes: &[Change]) -> bool {
-        let Some(changed) = self.plan.with(changes) else { return false };
-        self.scenario.variants.iter().any(|variant| {
+        let Some(changed) = self.plan().with(changes) else { return false };
+        self.runs.scenario.variants.iter().any(|variant| {
             let producers = |plan: &Plan| -> Vec<ProducerConfig> {
                 plan.producers.iter().map(|producer| producer.config.clone()).collect()
             };

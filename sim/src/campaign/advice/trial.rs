@@ -1,6 +1,7 @@
 //! The search for the changes that help against one problem.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::candidate::Candidate;
 use super::problem::{Case, Kind, MOVES_ITS_LIMIT, Problem};
@@ -8,7 +9,7 @@ use super::runs::{Run, Runs, Setup};
 use crate::judge::measure::ProduceLatency;
 use crate::judge::promise::Verdict;
 use crate::scenario::plan::Change;
-use crate::scenario::{Guarantee, Plan, Scenario};
+use crate::scenario::{Guarantee, Plan};
 
 /// What came of the same seeds with some settings changed; of only the first seeds, if the change has failed in them.
 pub(super) struct Tried {
@@ -41,10 +42,8 @@ impl Tried {
 }
 
 pub(super) struct Trial<'a> {
-    pub(super) scenario: &'a Scenario,
-    /// Which variant of it, and its plan.
+    /// Which variant of the scenario.
     pub(super) variant: usize,
-    pub(super) plan: &'a Plan,
     pub(super) problem: &'a Problem,
     /// What is tried, in this order.
     pub(super) candidates: Vec<Candidate>,
@@ -74,6 +73,11 @@ pub(super) struct Found {
 }
 
 impl Trial<'_> {
+    /// The plan as it was.
+    pub(super) fn plan(&self) -> &Plan {
+        &self.runs.scenario.variants[self.variant]
+    }
+
     /// Nothing if the campaign was stopped, a run panicked, or nothing can be tried against what may be normal.
     pub(super) fn search(&self) -> Option<Found> {
         let possible: Vec<usize> = (0..self.candidates.len()).collect();
@@ -213,11 +217,10 @@ impl Trial<'_> {
         let mut latency = ProduceLatency::default();
         runs.iter().for_each(|run| latency.add(&run.latency));
         let lost: u64 = runs.iter().map(|run| run.summary.lost).sum();
-        let outage = runs.iter().map(|run| run.outage).max().unwrap_or(0);
-        let standstill = runs.iter().map(|run| run.standstill).max().unwrap_or_default();
-        let standstill = u64::try_from(standstill.as_nanos()).unwrap_or(u64::MAX);
-        let read_wait = runs.iter().map(|run| run.read_wait).max().unwrap_or_default();
-        let read_wait = u64::try_from(read_wait.as_nanos()).unwrap_or(u64::MAX);
+        let longest = |of: fn(&Run) -> Duration| {
+            let longest = runs.iter().map(|run| of(run)).max().unwrap_or_default();
+            u64::try_from(longest.as_nanos()).unwrap_or(u64::MAX)
+        };
         let unread = runs.iter().map(|run| (run.unread, run.summary.acked)).max().unwrap_or_default();
         let late = (runs.iter().map(|run| run.late).sum(), runs.iter().map(|run| run.summary.acked).sum());
         let unsent: u64 = runs.iter().map(|run| run.summary.unsent).sum();
@@ -243,9 +246,9 @@ impl Trial<'_> {
             lost_instead,
             is_sound,
             latency,
-            outage,
-            read_wait,
-            standstill,
+            outage: longest(|run| run.summary.outage),
+            read_wait: longest(|run| run.read_wait),
+            standstill: longest(|run| run.standstill),
             unread,
             late,
         }
@@ -256,7 +259,6 @@ impl Trial<'_> {
 mod tests {
     use std::cell::RefCell;
     use std::sync::atomic::AtomicBool;
-    use std::time::Duration;
 
     use super::super::problem::PROBLEMS;
     use super::*;
@@ -268,7 +270,7 @@ mod tests {
         let (plan, changes) = (&scenario.variants[0], vec![Change::Producer("request.timeout.ms", "10000")]);
         let known = |changes: &[Change], seed, seconds: u64| {
             let mut run = Run::of(scenario, plan, &outcome(seed));
-            (run.summary.outage, run.outage) = (Duration::from_secs(seconds), seconds * 1_000_000_000);
+            run.summary.outage = Duration::from_secs(seconds);
             (run.summary.acked, run.summary.unsent) = (1, 0);
             run.summary.judged.clear();
             (Setup { variant: 0, changes: changes.to_vec(), seed }, Some(Rc::new(run)))
@@ -278,9 +280,7 @@ mod tests {
         let (runner, done) =
             (&|_: &Plan, _| unreachable!("all runs are known"), RefCell::new(done.collect()));
         let trial = Trial {
-            scenario,
             variant: 0,
-            plan,
             problem: PROBLEMS.iter().find(|problem| problem.kind == Kind::WritersWait).expect("it is known"),
             candidates: vec![Candidate { label: String::new(), changes, is_named: false }],
             seeds: vec![1, 2, 3],
