@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use super::batch::{Batch, Content, Promise};
 use super::queues::{Place, Queue, Queues};
-use super::sequences::{Identity, Sequences, Settled, UNDER_WAY_MAX};
+use super::sequences::{Identity, Sequences, UNDER_WAY_MAX};
 use super::shrinking::Estimates;
 use crate::config::ProducerConfig;
 use crate::id::{PartitionIndex, TopicName, TopicPartition};
@@ -343,7 +343,7 @@ impl Accumulator {
         for partition in std::mem::take(&mut self.to_settle) {
             let Some(queue) = self.queues.get_mut(&partition) else { continue };
             let retries = queue.batches.iter().any(|batch| batch.number.is_some());
-            if queue.under_way() > 0 || queue.sequences.settle(retries) != Some(Settled::NewEpoch) {
+            if queue.under_way() > 0 || !queue.sequences.settle(retries) {
                 continue;
             }
             self.identity = self.identity.and_then(Identity::bumped);
@@ -556,6 +556,40 @@ mod tests {
         append(&mut accumulator, 0, 10);
         assert_eq!(accumulator.take_expired(at(1009)).len(), 0);
         assert_eq!(accumulator.take_expired(at(1010)).len(), 1);
+    }
+
+    /// Begins a batch in this partition of `orders`.
+    fn begin(accumulator: &mut Accumulator, index: i32, number: u64, millis: u64) {
+        let (partition, when) = (TopicPartition::new("orders", index), (at(millis), Timestamp(0)));
+        let appended = accumulator.append(&partition, &record(), number, when, oneshot::channel().0);
+        assert!(appended.is_ok_and(|appended| appended.is_new));
+    }
+
+    #[test]
+    fn batches_that_expire_together_come_in_the_order_of_their_partitions() {
+        let mut accumulator = accumulator(&[("batch.size", "0")]);
+        for (number, index) in (0..).zip([2, 0, 2, 1, 0, 3]) {
+            begin(&mut accumulator, index, number, number);
+        }
+        let expired = accumulator.take_expired(at(120_003));
+        assert_eq!(expired.iter().map(|(_, batch)| batch.first_record).collect::<Vec<_>>(), [1, 3, 0, 2]);
+    }
+
+    #[test]
+    fn after_the_last_epoch_every_partition_waits_for_a_new_identity() {
+        let mut accumulator = accumulator(&[]);
+        accumulator.identify(Identity { id: ProducerId(7), epoch: i16::MAX });
+        begin(&mut accumulator, 0, 0, 0);
+        begin(&mut accumulator, 1, 1, 0);
+        let refused = accumulator.take(&partition()).expect("a batch");
+        accumulator.landed(&partition(), &refused);
+        accumulator.gave_up(&partition(), &refused, false);
+        while accumulator.take_touched().is_some() {}
+        assert!(accumulator.front(1).is_some_and(|front| front.ready.is_some()));
+
+        assert!(accumulator.settle().is_empty() && accumulator.lacks_identity());
+        assert!(std::iter::from_fn(|| accumulator.take_touched()).any(|place| place == 1));
+        assert!(accumulator.front(1).is_some_and(|front| front.ready.is_none()));
     }
 
     /// Two batches are under way after one that was acknowledged. The first of them is given up in doubt.

@@ -51,15 +51,6 @@ enum Trouble {
     Gap,
 }
 
-/// What a partition has to do once nothing of it is under way.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Settled {
-    /// Go on.
-    GoOn,
-    /// Begin again in a new epoch.
-    NewEpoch,
-}
-
 /// The numbers of one partition. Batches are named by the number of their first record among all of the producer's.
 #[derive(Debug, Default)]
 pub(super) struct Sequences {
@@ -125,20 +116,20 @@ impl Sequences {
         }
     }
 
-    /// Nothing of the partition is under way. `retries` says whether batches with numbers wait to be sent again.
-    /// None while that has to be awaited.
-    pub(super) fn settle(&mut self, retries: bool) -> Option<Settled> {
+    /// Nothing of the partition is under way. `retries` says whether batches with numbers wait to be sent again: their
+    /// answers may still end a doubt. True if the partition has to begin again in a new epoch.
+    pub(super) fn settle(&mut self, retries: bool) -> bool {
         match self.trouble {
-            Some(Trouble::Unresolved) if retries => None,
+            Some(Trouble::Unresolved) if retries => false,
             Some(Trouble::Unresolved) if self.acknowledged >= self.last => {
                 self.trouble = None;
-                Some(Settled::GoOn)
+                false
             }
             Some(Trouble::Unresolved | Trouble::Gap) => {
                 *self = Sequences::default();
-                Some(Settled::NewEpoch)
+                true
             }
-            None => Some(Settled::GoOn),
+            None => false,
         }
     }
 }
@@ -192,9 +183,9 @@ mod tests {
         sequences.number(CURRENT, 4, 1);
         sequences.gave_up(true);
         assert!(!sequences.may_number(CURRENT, 0));
-        assert_eq!(sequences.settle(true), None);
+        assert!(!sequences.settle(true) && sequences.is_troubled());
         sequences.acknowledged(4);
-        assert_eq!(sequences.settle(false), Some(Settled::GoOn));
+        assert!(!sequences.settle(false) && !sequences.is_troubled());
         assert_eq!(sequences.number(CURRENT, 5, 1).sequence, 5);
     }
 
@@ -203,7 +194,7 @@ mod tests {
         let mut sequences = proven();
         sequences.number(CURRENT, 3, 1);
         sequences.gave_up(true);
-        assert_eq!(sequences.settle(false), Some(Settled::NewEpoch));
+        assert!(sequences.settle(false));
         assert!(sequences.may_number(CURRENT, 0));
     }
 
@@ -214,7 +205,7 @@ mod tests {
         sequences.gave_up(true);
         sequences.gave_up(false);
         assert!(!sequences.may_retry());
-        assert_eq!(sequences.settle(true), Some(Settled::NewEpoch));
+        assert!(sequences.settle(true));
     }
 
     #[test]
