@@ -12,6 +12,7 @@
 //! for their turn while the client gets answers, as they do in a client that is slower than its load.
 
 use std::cell::LazyCell;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -53,8 +54,8 @@ struct Observed {
     /// From when to when somebody wanted something, if nothing came.
     wanted: Vec<Span>,
     acked: Vec<Instant>,
-    /// When the sends that failed had their answer, by the start of their wish.
-    failed: BTreeMap<Instant, Instant>,
+    /// The sends that failed: the start of their wish, and when they had their answer. Of those that began together the last counts.
+    failed: Vec<(Instant, Reverse<Instant>)>,
     /// When all that was sent under load had its answer; the end of the run if some never had.
     last_answer: Option<Instant>,
     /// When the last fault was over; `None` if none struck.
@@ -71,22 +72,32 @@ impl Observed {
             }
             self.wanted.push(*span);
             if let Some(failed) = failed.filter(|_| *span == lasting(span.start)) {
-                self.note_failure(span.start, failed);
+                self.failed.push((span.start, Reverse(failed)));
             }
         }
     }
 
-    fn note_failure(&mut self, wanted: Instant, failed: Instant) {
-        let last = self.failed.entry(wanted).or_insert(failed);
-        *last = failed.max(*last);
+    /// Every partition gets the sends that had none. They are in order already, and a stable sort makes use of that.
+    fn sort(&mut self) {
+        self.wanted.sort();
+        self.failed.sort();
+        self.acked.sort_unstable();
     }
 
     /// Adds the sends that failed before they had a partition. They may be many, and each partition of their topic gets them.
     fn add_homeless(&mut self, homeless: &Observed) {
         self.last_answer = self.last_answer.max(homeless.last_answer);
         self.wanted.extend(&homeless.wanted);
-        for (wanted, failed) in std::mem::replace(&mut self.failed, homeless.failed.clone()) {
-            self.note_failure(wanted, failed);
+        self.failed.extend(&homeless.failed);
+    }
+
+    /// What has failed for want of a leader would have failed until there was one, however long its client rests.
+    fn add_leaderless(&mut self, gaps: &[Span]) {
+        self.failed.sort();
+        for gap in gaps {
+            let first = self.failed.get(self.failed.partition_point(|(start, _)| *start < gap.start));
+            let first = first.filter(|(start, _)| *start < gap.end);
+            self.wanted.extend(first.map(|(start, _)| Span { start: *start, end: gap.end }));
         }
     }
 
@@ -100,11 +111,10 @@ impl Observed {
     }
 
     fn availability(mut self, load: Span) -> Availability {
-        // Every partition gets the sends that had none. They are in order already, and this sort makes use of that.
-        self.wanted.sort();
-        self.acked.sort_unstable();
+        self.sort();
         let mut found = Availability::default();
         let mut wanted = self.wanted.into_iter().peekable();
+        let mut failures = self.failed.into_iter().peekable();
         let within = self.acked.into_iter().take_while(|ack| *ack <= load.end);
         for (next, is_answer) in within.map(|ack| (ack, true)).chain([(load.end, false)]) {
             let mut waited: Option<Span> = None;
@@ -113,14 +123,15 @@ impl Observed {
             // What is wanted from an answer on waits for the next.
             while let Some(one) = wanted.next_if(|one| one.start < next) {
                 let own = Span { start: one.start, end: one.end.min(next) };
+                while failures.next_if(|(start, _)| *start < one.start).is_some() {}
                 // A wish with an end of its own may begin with a send that fails, and is not that send.
-                let failed = self.failed.get(&own.start).filter(|_| one == lasting(one.start));
+                let failed = failures.peek().filter(|(start, _)| one == lasting(*start)).map(|(_, at)| at.0);
                 let rest = own.start.since(unanswered);
                 let gets_through = failed.is_none() && is_answer && next.since(own.start) < rest;
                 if let Some(known) = waited.as_mut().filter(|_| gets_through && rest >= REST_MIN) {
                     known.end = known.end.min(unanswered.max(known.start));
                 }
-                unanswered = unanswered.max(failed.map_or(own.end, |failed| own.end.min(*failed)));
+                unanswered = unanswered.max(failed.map_or(own.end, |failed| own.end.min(failed)));
                 match &mut waited {
                     Some(known) if own.start <= known.end => known.end = known.end.max(own.end),
                     // Before this one nobody waited for a while.
@@ -349,7 +360,7 @@ pub(super) fn measure(
         }
     }
     free.values_mut().for_each(|times| times.sort_unstable());
-    homeless.values_mut().for_each(|sends| sends.wanted.sort_unstable());
+    homeless.values_mut().for_each(Observed::sort);
     let healed =
         run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
     let of = |found: Observed| Observed { healed, ..found }.until_answered(load);
@@ -365,11 +376,7 @@ pub(super) fn measure(
         if let Some(homeless) = homeless.get(&partition.topic) {
             observed.add_homeless(homeless);
         }
-        // What has failed for want of a leader would have failed until there was one, however long its client rests.
-        for gap in gaps {
-            let first = observed.failed.range(gap.start..).next().filter(|(start, _)| **start < gap.end);
-            observed.wanted.extend(first.map(|(start, _)| Span { start: *start, end: gap.end }));
-        }
+        observed.add_leaderless(gaps);
         (partition, of(observed))
     };
     let partitions = partitions.into_iter().map(of_partition).collect();
@@ -435,6 +442,34 @@ mod tests {
         assert_eq!(longest(&[0, 9_500], &[1, 18_000], 19_000), Some(8_500));
         assert_eq!(longest(&[0, 9_500], &[1], 14_500), Some(5_000), "it fails in the end");
         assert_eq!(longest(&[0, 11_000], &[1, 18_000], 1), Some(1), "that one was wanted after the load");
+    }
+
+    #[test]
+    fn before_a_rest_an_outage_ends_with_the_last_failure() {
+        let failing = |wanted: u64, failed: u64| {
+            let times = millis(&[wanted, failed]);
+            Observed {
+                wanted: vec![lasting(times[0])],
+                failed: vec![(times[0], Reverse(times[1]))],
+                ..Observed::default()
+            }
+        };
+        let longest = |homeless: [Observed; 2], leaderless: &[Span]| {
+            let at = millis(&[9_000, 9_002, 10_000]);
+            let mut all =
+                Observed { wanted: vec![lasting(at[0])], acked: vec![at[1]], ..Observed::default() };
+            homeless.iter().for_each(|one| all.add_homeless(one));
+            all.add_leaderless(leaderless);
+            all.availability(Span { start: Instant::START, end: at[2] })
+                .longest
+                .map(|it| it.length().as_millis())
+        };
+        assert_eq!(longest([failing(500, 900), failing(100, 200)], &[]), Some(800));
+        assert_eq!(longest([failing(100, 200), failing(100, 700)], &[]), Some(600));
+        assert_eq!(longest([failing(100, 700), failing(100, 200)], &[]), Some(600));
+        let gap = millis(&[400, 3_000]);
+        let leaderless = [Span { start: gap[0], end: gap[1] }];
+        assert_eq!(longest([failing(500, 900), failing(100, 200)], &leaderless), Some(2_900));
     }
 
     #[test]
