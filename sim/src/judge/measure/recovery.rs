@@ -12,6 +12,7 @@
 //! send waited where it led, one may have waited for it as a follower: that counts then. A fault on producers or on their links hits
 //! the partitions of their topics. Any other fault hits every partition.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -19,9 +20,9 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
-use super::in_sync::steps;
+use super::in_sync::{Step, steps};
 use super::pauses::Pauses;
-use super::sends::{Back, Sends};
+use super::sends::Sends;
 use super::strikes::{
     brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process, topics_reached,
 };
@@ -101,36 +102,6 @@ pub fn leaders_at(view: &ClusterView, at: Instant) -> BTreeMap<&TopicPartition, 
     leaders
 }
 
-/// `topics` are those to which it is limited, if it is.
-fn hit(
-    run: &RunOutcome,
-    fault: &FaultRecord,
-    topics: Option<&[&TopicName]>,
-    began: Instant,
-) -> Vec<TopicPartition> {
-    if let Some(topics) = topics {
-        return run.view.partitions.keys().filter(|name| topics.contains(&&name.topic)).cloned().collect();
-    }
-    let brokers = brokers(fault);
-    let all = || run.view.partitions.keys().cloned().collect::<Vec<_>>();
-    if brokers.is_empty() || fault.targets.len() > brokers.len() {
-        return all();
-    }
-    let before = Instant::from_nanos(began.as_nanos().saturating_sub(1));
-    let leaders = leaders_at(&run.view, before);
-    let led = leaders.iter().filter(|(_, leader)| leader.is_some_and(|leader| brokers.contains(&leader)));
-    let led: Vec<TopicPartition> = led.map(|(partition, _)| (*partition).clone()).collect();
-    if !led.is_empty() {
-        return led;
-    }
-    let replicated = run
-        .view
-        .partitions
-        .iter()
-        .filter(|(_, partition)| partition.replicas.keys().any(|replica| brokers.contains(replica)));
-    replicated.map(|(partition, _)| partition.clone()).collect()
-}
-
 /// The most that an acknowledgement takes when nothing is in its way: twice what the fastest tenth take, and a little.
 pub(super) fn usual(run: &RunOutcome) -> Duration {
     const A_LITTLE: Duration = Duration::from_millis(100);
@@ -149,15 +120,18 @@ pub(super) fn measure<'a>(
     (end, usual): (Instant, Duration),
     (pauses, outages): (&Pauses, &BTreeMap<TopicPartition, Availability>),
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
-    let (lost, changes) = (lost(plan, run), Changes::of(run));
+    let lost = lost(plan, run);
+    let aftermath = LazyCell::new(|| Aftermath {
+        plan,
+        run,
+        usual,
+        outages,
+        steps: steps(&run.view, |name| !name.topic.is_internal()),
+    });
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
-    fired
-        .map(|(fault, began)| {
-            (fault, of_fault(plan, run, fault, began, (usual, &sends[&began]), (outages, &changes)))
-        })
-        .unzip()
+    fired.map(|(fault, began)| (fault, aftermath.of_fault(fault, began, &sends[&began]))).unzip()
 }
 
 /// Acknowledged records that faults took. With acks=0 a record counts as acknowledged when it leaves the client, and a leader
@@ -206,155 +180,189 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
     violations.filter(|violation| !was_deleted(violation)).filter_map(|violation| violation.record).collect()
 }
 
-fn of_fault(
-    plan: &Plan,
-    run: &RunOutcome,
-    fault: &FaultRecord,
-    began: Instant,
-    (usual, sends): (Duration, &Sends<'_>),
-    (outages, changes): (&BTreeMap<TopicPartition, Availability>, &Changes<'_>),
-) -> FaultRecovery {
-    let topics = topics_reached(plan, run, fault);
-    let partitions = hit(run, fault, topics.as_deref(), began);
-    let gone = gone(plan, run, fault, began);
-    // What happens when it is gone and another one has begun is not its work.
-    let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
-    let mut first: BTreeMap<&TopicPartition, Option<Back>> =
-        partitions.iter().map(|partition| (partition, sends.back.get(partition).copied())).collect();
-    // A partition that records without a key avoid to the end was wanted all the same.
-    let (_, load_end) = run.load();
-    let mut last = partitions.iter().filter_map(|name| outages.get(name)?.outages.last());
-    let is_reached = |table: &str| {
-        topics
-            .as_ref()
-            .is_none_or(|topics| plan.writers().any(|one| one.name == table && topics.contains(&one.topic)))
-    };
-    let wanted = last.any(|outage| outage.start <= until && outage.end >= load_end)
-        || sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table));
-    for (partition, back) in &mut first {
-        // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
-        let own = outages.get(*partition).into_iter().flat_map(|found| &found.outages);
-        let own_until = own.filter(|it| it.start <= until).map(|it| it.end).fold(until, Instant::max);
-        back.take_if(|back| back.wanted > own_until && (back.acked.is_none() || back.has_waited(usual)));
-    }
-    // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
-    let back = || first.iter().filter_map(|(name, back)| Some((*name, (*back)?.acked?, (*back)?.wanted)));
-    let brokers = set_apart(run, fault);
-    let detected = during(run, began, until).find_map(|happening| match &happening.what {
-        What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
-        _ => None,
-    });
-    let changed = first_elections(run, &partitions, Span { start: began, end: until });
-    let new_leader = changed.values().max().copied();
-    let action = fault.planned(plan).map(|(_, strike)| &strike.action);
-    let only_slows = action.is_some_and(Action::only_slows);
-    let has_waited = |name| sends.back.get(name).is_some_and(|back| back.has_waited(usual));
-    let held_up = back().filter(|(name, ..)| has_waited(*name)).map(|(name, acked, wanted)| {
-        // Earlier sends may have been given up.
-        let earlier = Span { start: began, end: wanted };
-        let mut own = outages.get(name).into_iter().flat_map(|found| &found.outages);
-        let was_out = own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
-        let is_late = (only_slows && !was_out || changed.get(name).is_some_and(|elected| *elected < wanted))
-            && !changes.any_within(name, Span { start: wanted, end: acked });
-        (acked, if is_late { wanted } else { began })
-    });
-    let last_held_up = held_up
-        .max_by_key(|(acked, from)| acked.since(*from))
-        .or_else(|| Some((held_up_by_a_follower(run, &brokers, (began, until), (usual, sends))?, began)));
-    let first_ack = last_held_up.or_else(|| {
-        let touches_until = if only_slows { gone } else { began.after(AT_ONCE) };
-        let firsts = || back().map(|(_, acked, wanted)| (acked, wanted));
-        let touched = firsts().filter(|(_, wanted)| *wanted <= touches_until);
-        touched.max_by_key(|(acked, wanted)| acked.since(*wanted)).or_else(|| firsts().min())
-    });
-    // A fault of clients takes no replica out of sync, and what others take out later is theirs.
-    let of_clients = of_clients(fault);
-    let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
-    let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
-    FaultRecovery {
-        fault: fault.name.clone(),
-        firing: fault.firing,
-        label: fault.label(),
-        began,
-        later_turns: later_turns(plan, run, fault),
-        gone,
-        only_slows,
-        only_stops_clients: of_clients && action.is_some_and(stops_process),
-        singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {
-            Vec::new()
-        } else {
-            brokers
-        },
-        partitions,
-        detected,
-        new_leader,
-        first_ack: first_ack.map(|(acked, _)| acked),
-        counts_from: first_ack.map_or(began, |(_, from)| from),
-        stopped: last_held_up.is_some() || (first_ack.is_none() && wanted),
-        isr_full,
-        wanted,
-    }
-}
-
-/// When each of these sorted partitions first got a leader within a time.
-fn first_elections<'a>(
+/// What is known of a run, for all its faults.
+struct Aftermath<'a> {
+    plan: &'a Plan,
     run: &'a RunOutcome,
-    partitions: &[TopicPartition],
+    /// See [`usual`].
+    usual: Duration,
+    outages: &'a BTreeMap<TopicPartition, Availability>,
+    /// Of the partitions of the scenario.
+    steps: BTreeMap<&'a TopicPartition, Vec<Step<'a>>>,
+}
+
+/// One firing of a fault, while its recovery is looked for.
+struct Firing<'a> {
+    /// From its start for as long as what happens is its work.
     time: Span,
-) -> BTreeMap<&'a TopicPartition, Instant> {
-    let mut elected = BTreeMap::new();
-    for happening in during(run, time.start, time.end) {
-        if let What::Event(Event::LeaderElected { partition, leader: Some(_), .. }) = &happening.what
-            && partitions.binary_search(partition).is_ok()
-        {
-            elected.entry(partition).or_insert(happening.at);
-        }
-    }
-    elected
+    only_slows: bool,
+    /// What was wanted after it began.
+    sends: &'a Sends<'a>,
 }
 
-/// When each partition got another leader or ISR.
-struct Changes<'a>(BTreeMap<&'a TopicPartition, Vec<Instant>>);
-
-impl Changes<'_> {
-    fn of(run: &RunOutcome) -> Changes<'_> {
-        let mut all: BTreeMap<_, Vec<Instant>> = BTreeMap::new();
-        for happening in &run.view.happenings {
-            if let What::Event(Event::LeaderElected { partition, .. } | Event::IsrChanged { partition, .. }) =
-                &happening.what
-            {
-                all.entry(partition).or_default().push(happening.at);
-            }
-        }
-        Changes(all)
-    }
-
-    fn any_within(&self, name: &TopicPartition, time: Span) -> bool {
-        self.0.get(name).is_some_and(|all| all.iter().any(|at| (time.start..=time.end).contains(at)))
-    }
+/// The first send that a partition acknowledged of those that were wanted after a fault began.
+struct Answered<'a> {
+    partition: &'a TopicPartition,
+    wanted: Instant,
+    acked: Instant,
 }
 
-/// The last of the first acknowledgements that had to wait until one of these brokers had left an ISR, between the two.
-fn held_up_by_a_follower(
-    run: &RunOutcome,
-    brokers: &[NodeId],
-    (began, until): (Instant, Instant),
-    (usual, sends): (Duration, &Sends<'_>),
-) -> Option<Instant> {
-    let waited = sends.back.iter().filter_map(|(name, back)| {
-        Some((*name, Span { start: back.wanted, end: back.acked? })).filter(|_| back.has_waited(usual))
-    });
-    let waited: BTreeMap<&TopicPartition, Span> = waited.collect();
-    if waited.is_empty() {
-        return None;
+impl Aftermath<'_> {
+    fn of_fault(&self, fault: &FaultRecord, began: Instant, sends: &Sends<'_>) -> FaultRecovery {
+        let Aftermath { plan, run, .. } = *self;
+        let topics = topics_reached(plan, run, fault);
+        let partitions = self.hit(fault, topics.as_deref(), began);
+        let gone = gone(plan, run, fault, began);
+        // What happens when it is gone and another one has begun is not its work.
+        let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
+        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+        let only_slows = action.is_some_and(Action::only_slows);
+        let firing = &Firing { time: Span { start: began, end: until }, only_slows, sends };
+        let brokers = set_apart(run, fault);
+        let detected = during(run, began, until).find_map(|happening| match &happening.what {
+            What::Event(Event::BrokerFenced { broker }) if brokers.contains(broker) => Some(happening.at),
+            _ => None,
+        });
+        let wanted = self.was_wanted(firing, &partitions, topics.as_deref());
+        // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
+        let answered: Vec<Answered<'_>> =
+            partitions.iter().filter_map(|name| self.answered(firing, name)).collect();
+        let held_up = answered.iter().filter_map(|one| Some((one.acked, self.waited_since(firing, one)?)));
+        let last_held_up = held_up
+            .max_by_key(|(acked, from)| acked.since(*from))
+            .or_else(|| Some((self.held_up_by_a_follower(firing, &brokers)?, began)));
+        let first_ack = last_held_up.or_else(|| {
+            let touches_until = if only_slows { gone } else { began.after(AT_ONCE) };
+            let firsts = || answered.iter().map(|one| (one.acked, one.wanted));
+            let touched = firsts().filter(|(_, wanted)| *wanted <= touches_until);
+            touched.max_by_key(|(acked, wanted)| acked.since(*wanted)).or_else(|| firsts().min())
+        });
+        // A fault of clients takes no replica out of sync, and what others take out later is theirs.
+        let of_clients = of_clients(fault);
+        let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
+        let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
+        FaultRecovery {
+            fault: fault.name.clone(),
+            firing: fault.firing,
+            label: fault.label(),
+            began,
+            later_turns: later_turns(plan, run, fault),
+            gone,
+            only_slows,
+            only_stops_clients: of_clients && action.is_some_and(stops_process),
+            singled_out: if only_slows && brokers.len() >= plan.cluster.broker_ids().count() {
+                Vec::new()
+            } else {
+                brokers
+            },
+            new_leader: partitions.iter().filter_map(|name| self.first_election(name, firing.time)).max(),
+            partitions,
+            detected,
+            first_ack: first_ack.map(|(acked, _)| acked),
+            counts_from: first_ack.map_or(began, |(_, from)| from),
+            stopped: last_held_up.is_some() || (first_ack.is_none() && wanted),
+            isr_full,
+            wanted,
+        }
     }
-    let ended = steps(&run.view, |name| waited.contains_key(name)).into_iter().filter_map(|(name, steps)| {
-        let wait = waited.get(name)?;
-        let mut within =
-            steps.iter().filter(|step| (began.max(wait.start)..=until.min(wait.end)).contains(&step.at));
-        within.any(|step| step.gone.iter().any(|(broker, _)| brokers.contains(broker))).then_some(wait.end)
-    });
-    ended.max()
+
+    /// The partitions that a fault hit. `topics` are those to which it is limited, if it is.
+    fn hit(&self, fault: &FaultRecord, topics: Option<&[&TopicName]>, began: Instant) -> Vec<TopicPartition> {
+        let all = &self.run.view.partitions;
+        if let Some(topics) = topics {
+            return all.keys().filter(|name| topics.contains(&&name.topic)).cloned().collect();
+        }
+        let brokers = brokers(fault);
+        if brokers.is_empty() || fault.targets.len() > brokers.len() {
+            return all.keys().cloned().collect();
+        }
+        let was_led = |steps: &[Step<'_>]| {
+            let before = steps[..steps.partition_point(|step| step.at < began)].last();
+            before.and_then(|step| step.leader).is_some_and(|leader| brokers.contains(&leader))
+        };
+        let led = self.steps.iter().filter(|(_, steps)| was_led(steps));
+        let led: Vec<TopicPartition> = led.map(|(name, _)| (*name).clone()).collect();
+        if !led.is_empty() {
+            return led;
+        }
+        let replicated =
+            all.iter().filter(|(_, state)| state.replicas.keys().any(|one| brokers.contains(one)));
+        replicated.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// See [`FaultRecovery::wanted`].
+    fn was_wanted(
+        &self,
+        firing: &Firing<'_>,
+        partitions: &[TopicPartition],
+        topics: Option<&[&TopicName]>,
+    ) -> bool {
+        let (until, (_, load_end)) = (firing.time.end, self.run.load());
+        let is_reached = |table: &str| {
+            topics.is_none_or(|topics| {
+                self.plan.writers().any(|one| one.name == table && topics.contains(&one.topic))
+            })
+        };
+        // A partition that records without a key avoid to the end was wanted all the same.
+        let mut last = partitions.iter().filter_map(|name| self.outages_of(name).last());
+        last.any(|outage| outage.start <= until && outage.end >= load_end)
+            || firing.sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table))
+    }
+
+    /// Nothing if there is none, or if it waited for a later fault.
+    fn answered<'p>(&self, firing: &Firing<'_>, partition: &'p TopicPartition) -> Option<Answered<'p>> {
+        let (back, until) = (firing.sends.back.get(partition)?, firing.time.end);
+        // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
+        let own = self.outages_of(partition).iter().filter(|it| it.start <= until);
+        let own_until = own.map(|it| it.end).fold(until, Instant::max);
+        let is_of_a_later_fault = back.wanted > own_until && back.has_waited(self.usual);
+        (!is_of_a_later_fault).then_some(Answered { partition, wanted: back.wanted, acked: back.acked? })
+    }
+
+    /// From when the wait of this send counts; nothing if it did not have to wait.
+    fn waited_since(&self, firing: &Firing<'_>, answered: &Answered<'_>) -> Option<Instant> {
+        let Answered { partition, wanted, acked } = *answered;
+        firing.sends.back.get(partition).filter(|back| back.has_waited(self.usual))?;
+        // Earlier sends may have been given up.
+        let earlier = Span { start: firing.time.start, end: wanted };
+        let mut own = self.outages_of(partition).iter();
+        let was_out = own.any(|outage| outage.overlaps(&earlier) && outage.length() > acked.since(wanted));
+        let was_led_anew =
+            self.first_election(partition, firing.time).is_some_and(|elected| elected < wanted);
+        let is_late = (firing.only_slows && !was_out || was_led_anew)
+            && self.steps_within(partition, Span { start: wanted, end: acked }).next().is_none();
+        Some(if is_late { wanted } else { firing.time.start })
+    }
+
+    /// The last of the first acknowledgements that had to wait until one of these brokers had left an ISR.
+    fn held_up_by_a_follower(&self, firing: &Firing<'_>, brokers: &[NodeId]) -> Option<Instant> {
+        let waited = firing.sends.back.iter().filter(|(_, back)| back.has_waited(self.usual));
+        let ended = waited.filter_map(|(name, back)| {
+            let acked = back.acked?;
+            let time = Span { start: firing.time.start.max(back.wanted), end: firing.time.end.min(acked) };
+            let mut gone = self.steps_within(name, time).flat_map(|step| &step.gone);
+            gone.any(|(broker, _)| brokers.contains(broker)).then_some(acked)
+        });
+        ended.max()
+    }
+
+    /// When a partition first got a leader within a time.
+    fn first_election(&self, partition: &TopicPartition, time: Span) -> Option<Instant> {
+        let mut within = self.steps_within(partition, time);
+        within.find(|step| step.is_election && step.leader.is_some()).map(|step| step.at)
+    }
+
+    /// The changes of a partition's leader or ISR within a time, both ends included.
+    fn steps_within(&self, partition: &TopicPartition, time: Span) -> impl Iterator<Item = &Step<'_>> {
+        let all = self.steps.get(partition).map_or(&[][..], Vec::as_slice);
+        all[all.partition_point(|step| step.at < time.start)..]
+            .iter()
+            .take_while(move |step| step.at <= time.end)
+    }
+
+    fn outages_of(&self, partition: &TopicPartition) -> &[Span] {
+        self.outages.get(partition).map_or(&[], |found| &found.outages)
+    }
 }
 
 /// When these sorted partitions had their whole ISR back, having lost a part of it between the two for the last time. What they
