@@ -37,7 +37,8 @@ const EVENTS_MAX: u64 = 60_000_000;
 /// Pieces of advice that are given.
 const ADVICE_MAX: usize = 2;
 
-/// Runs that write more are not tried if the run that was judged wrote little. Nor may runs that are done ahead write more together.
+/// Runs that write more are not tried if the run that was judged wrote little. And changes are run ahead only if one run of
+/// each writes no more than this in all.
 const BYTES_MAX: u64 = 2 << 30;
 
 /// What the producers of a plan want to write, on all replicas.

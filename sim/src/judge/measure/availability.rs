@@ -54,7 +54,8 @@ struct Observed {
     /// From when to when somebody wanted something, if nothing came.
     wanted: Vec<Span>,
     acked: Vec<Instant>,
-    /// The sends that failed: the start of their wish, and when they had their answer. Of those that began together the last counts.
+    /// The sends that failed: the start of their wish, and when they had their answer. Of those that began together, the one that
+    /// failed last counts: `Reverse` sorts it first.
     failed: Vec<(Instant, Reverse<Instant>)>,
     /// When all that was sent under load had its answer; the end of the run if some never had.
     last_answer: Option<Instant>,
@@ -77,7 +78,7 @@ impl Observed {
         }
     }
 
-    /// Every partition gets the sends that had none. They are in order already, and a stable sort makes use of that.
+    /// The sends that had no partition are added to every partition in order. A stable sort makes use of that.
     fn sort(&mut self) {
         self.wanted.sort();
         self.failed.sort();
@@ -93,6 +94,9 @@ impl Observed {
 
     /// What has failed for want of a leader would have failed until there was one, however long its client rests.
     fn add_leaderless(&mut self, gaps: &[Span]) {
+        if gaps.is_empty() {
+            return;
+        }
         self.failed.sort();
         for gap in gaps {
             let first = self.failed.get(self.failed.partition_point(|(start, _)| *start < gap.start));

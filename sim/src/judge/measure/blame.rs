@@ -11,7 +11,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
-use super::in_sync::{Step, steps};
+use super::in_sync::{Step, Steps};
 use super::strikes::{barrier, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
 use crate::run::{FaultRecord, RunOutcome};
@@ -79,10 +79,9 @@ pub(super) fn behind<'a>(
 pub(super) fn in_the_way(
     plan: &Plan,
     run: &RunOutcome,
-    partition: &TopicPartition,
+    (partition, steps): (&TopicPartition, &[Step<'_>]),
     outage: Span,
 ) -> Vec<String> {
-    let steps = steps(&run.view, |other| other == partition).remove(partition).unwrap_or_default();
     let writers = writers(plan, run, &partition.topic);
     let mut tables = plan.writers().filter(|it| *it.topic == partition.topic);
     let all_wait = tables.all(|it| it.config.acks == Acks::All);
@@ -102,14 +101,8 @@ pub(super) fn in_the_way(
     run.faults.iter().filter(|fault| is_in_the_way(fault) == Some(true)).map(FaultRecord::label).collect()
 }
 
-/// Who left the ISR of a partition in one of its outages.
-pub(super) fn left(run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Vec<NodeId> {
-    let steps = steps(&run.view, |other| other == partition);
-    left_in(steps.get(partition).map_or(&[], Vec::as_slice), outage)
-}
-
 /// Who left the ISR in an outage, or left the partition without a leader before it: clients may hear of that late.
-fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
+pub(super) fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
     let (before, since) =
         steps.split_at(steps.partition_point(|step| step.at.after(UNDER_WAY) < outage.start));
     let leaderless = before.iter().rev().take_while(|step| step.leader.is_none());
@@ -122,17 +115,16 @@ pub(super) fn with_late_outages(
     plan: &Plan,
     run: &RunOutcome,
     (faults, all): (Vec<&FaultRecord>, Vec<FaultRecovery>),
-    outages: &BTreeMap<TopicPartition, Availability>,
+    (outages, steps): (&BTreeMap<TopicPartition, Availability>, &Steps<'_>),
     usual: Duration,
 ) -> Vec<FaultRecovery> {
-    let steps = steps(&run.view, |partition| outages.contains_key(partition));
     faults
         .into_iter()
         .zip(all.iter().cloned())
         .map(|(fault, mut recovery)| {
             let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
             if let Some((partition, later)) =
-                stopped_later(fault, &recovery, &all, (outages, &steps), longer_than)
+                stopped_later(fault, &recovery, &all, (outages, steps), longer_than)
                 && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
             {
                 recovery.counts_from = later.start.max(recovery.began);
@@ -161,7 +153,7 @@ fn stopped_later<'a>(
     fault: &FaultRecord,
     recovery: &FaultRecovery,
     all: &[FaultRecovery],
-    (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &BTreeMap<&TopicPartition, Vec<Step<'_>>>),
+    (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &Steps<'_>),
     longer_than: Duration,
 ) -> Option<(&'a TopicPartition, Span)> {
     let is_own = |name: &TopicPartition, outage: Span| {

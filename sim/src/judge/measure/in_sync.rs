@@ -36,11 +36,11 @@ pub(crate) struct Step<'a> {
     pub(crate) gone: Vec<(NodeId, Gone)>,
 }
 
+/// The steps of each partition, by time.
+pub(crate) type Steps<'a> = BTreeMap<&'a TopicPartition, Vec<Step<'a>>>;
+
 /// Every change of leader or ISR of the partitions that are wanted, those of the brokers' own topics among them.
-pub(crate) fn steps(
-    view: &ClusterView,
-    is_wanted: impl Fn(&TopicPartition) -> bool,
-) -> BTreeMap<&TopicPartition, Vec<Step<'_>>> {
+pub(crate) fn steps(view: &ClusterView, is_wanted: impl Fn(&TopicPartition) -> bool) -> Steps<'_> {
     let left = |happening: &Happening| match &happening.what {
         What::Event(Event::BrokerFenced { broker }) => Some((happening.at, *broker, true)),
         What::Event(Event::BrokerShuttingDown { broker }) => Some((happening.at, *broker, false)),
@@ -54,7 +54,7 @@ pub(crate) fn steps(
         _ => None,
     });
     let removed: BTreeMap<(&TopicPartition, NodeId), Instant> = removed.collect();
-    let mut found: BTreeMap<&TopicPartition, Vec<Step<'_>>> = BTreeMap::new();
+    let mut found = Steps::new();
     for happening in view.happenings.iter().chain(&view.internal_moves) {
         let (partition, elected, isr) = match &happening.what {
             What::Event(Event::LeaderElected { partition, leader, isr, .. }) => {

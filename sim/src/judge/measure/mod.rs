@@ -267,8 +267,9 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let started = started(plan, run);
     let (partitions, clients) = availability::measure(plan, run, load, &pauses, &started);
     let usual = recovery::usual(run);
-    let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions));
-    let recoveries = blame::with_late_outages(plan, run, at_once, &partitions, usual);
+    let steps = in_sync::steps(&run.view, |partition| !partition.topic.is_internal());
+    let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions, &steps));
+    let recoveries = blame::with_late_outages(plan, run, at_once, (&partitions, &steps), usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
     let (end_to_end, missed) = end_to_end::measure(plan, run, &started, end);
     let mut measured = Measured {
@@ -293,10 +294,11 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost_window: losses.map(loss::window),
     };
     if let Some((partition, span)) = measured.longest_outage() {
+        let steps = steps.get(partition).map_or(&[][..], Vec::as_slice);
         (measured.outage_setting, measured.left_in_outage, measured.in_the_way_in_outage) = (
-            outage_setting::of(plan, run, partition, span),
-            blame::left(run, partition, span),
-            blame::in_the_way(plan, run, partition, span),
+            outage_setting::of(plan, run, (partition, steps), span),
+            blame::left_in(steps, span),
+            blame::in_the_way(plan, run, (partition, steps), span),
         );
     }
     measured

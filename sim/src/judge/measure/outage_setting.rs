@@ -41,7 +41,12 @@ const REJOINS_WITHIN: Duration = Duration::from_secs(4);
 const GIVES_UP_WITHIN: Duration = Duration::from_millis(500);
 
 /// The setting behind an outage of a partition; `None` if none is seen to decide it.
-pub(super) fn of(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
+pub(super) fn of(
+    plan: &Plan,
+    run: &RunOutcome,
+    partition: (&TopicPartition, &[Step<'_>]),
+    outage: Span,
+) -> Option<String> {
     let setting = behind(plan, run, partition, outage)?;
     let is_takeover = |one: &&Happening| {
         matches!(one.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
@@ -59,7 +64,12 @@ fn session_setting(plan: &Plan) -> String {
     format!("broker.session.timeout.ms={}", plan.cluster.config.broker_session_timeout.as_millis())
 }
 
-fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
+fn behind(
+    plan: &Plan,
+    run: &RunOutcome,
+    (partition, steps): (&TopicPartition, &[Step<'_>]),
+    outage: Span,
+) -> Option<String> {
     let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
     let writers = || plan.writers().filter(|writer| *writer.topic == partition.topic);
     let awaited = Awaited {
@@ -68,23 +78,22 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
         least: ("min.insync.replicas", topic.config.min_insync_replicas),
         waits_for_all: writers().any(|writer| writer.config.acks == Acks::All),
     };
-    let steps = steps(&run.view, |one| one == partition).remove(partition).unwrap_or_default();
     let session = plan.cluster.config.broker_session_timeout;
-    if stays_without_leader(run, partition, &steps, outage, session) {
+    if stays_without_leader(run, partition, steps, outage, session) {
         return Some("the partition never got a leader again".to_owned());
     }
-    if let Some(leader) = stalled_leader(plan, run, &steps, outage) {
+    if let Some(leader) = stalled_leader(plan, run, steps, outage) {
         return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
     }
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
-    let was_refused = is_one_session && waited_to_register(run, &steps, outage, awaited.least.1);
+    let was_refused = is_one_session && waited_to_register(run, steps, outage, awaited.least.1);
     if was_refused || kept_out(&run.view, partition, outage, session) {
         return Some(session_setting(plan));
     }
-    if let Some(machines) = machines(plan, run, &awaited, &steps, outage) {
+    if let Some(machines) = machines(plan, run, &awaited, steps, outage) {
         return Some(machines);
     }
-    if let Some(waited) = silent_controller(run, &steps, outage).filter(|_| awaited.waits_for_all) {
+    if let Some(waited) = silent_controller(run, steps, outage).filter(|_| awaited.waits_for_all) {
         let timeout = plan.cluster.config.controller_socket_timeout;
         let setting = format!("controller.socket.timeout.ms={}", timeout.as_millis());
         return Some(match waited + GIVES_UP_WITHIN >= timeout {
@@ -93,21 +102,21 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
         });
     }
     let request = writers().next()?.config.request_timeout;
-    let silent = silent_leader(plan, run, &partition.topic, &steps, outage);
+    let silent = silent_leader(plan, run, &partition.topic, steps, outage);
     // The moment at which clients gave up one request after another machine led.
     let gave_up = request <= outage.length() && outage.length() <= request + GIVES_UP_WITHIN;
     if silent.is_some() && gave_up {
         return Some(format!("request.timeout.ms={}", request.as_millis()));
     }
     let backoff = plan.cluster.config.replica_fetch_backoff;
-    if awaited.waits_for_all && silent.is_none() && followers_rested(&steps, outage, backoff) {
+    if awaited.waits_for_all && silent.is_none() && followers_rested(steps, outage, backoff) {
         return Some(format!("replica.fetch.backoff.ms={}", backoff.as_millis()));
     }
-    let ended_by = awaited.ended_by(plan, &steps, outage);
-    let wait = Wait { plan, run, topic, partition, steps: &steps, outage };
+    let ended_by = awaited.ended_by(plan, steps, outage);
+    let wait = Wait { plan, run, topic, partition, steps, outage };
     let throttled = || awaited.waits_for_all.then(|| wait.throttle())?;
     if ended_by.as_ref().is_some_and(|setting| setting.starts_with(awaited.least.0)) {
-        return throttled().or_else(|| left_without_a_fault(plan, run, &steps, outage)).or(ended_by);
+        return throttled().or_else(|| left_without_a_fault(plan, run, steps, outage)).or(ended_by);
     }
     if ended_by.is_some() {
         // The only copy was back long before: the controller takes no broker while it believes that it still runs.
@@ -128,7 +137,7 @@ fn behind(plan: &Plan, run: &RunOutcome, partition: &TopicPartition, outage: Spa
     let lag = plan.cluster.config.replica_lag_time_max;
     // A leader looks at its followers twice in that time. What lasts much longer has another reason.
     let fits = outage.length() <= lag * 2 + HEARD_WITHIN;
-    if awaited.waits_for_all && fits && silent_follower(plan, run, &partition.topic, &steps, outage) {
+    if awaited.waits_for_all && fits && silent_follower(plan, run, &partition.topic, steps, outage) {
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
         return Some(format!(

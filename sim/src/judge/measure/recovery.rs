@@ -12,7 +12,6 @@
 //! send waited where it led, one may have waited for it as a follower: that counts then. A fault on producers or on their links hits
 //! the partitions of their topics. Any other fault hits every partition.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
-use super::in_sync::{Step, steps};
+use super::in_sync::{Step, Steps};
 use super::pauses::Pauses;
 use super::sends::Sends;
 use super::strikes::{
@@ -118,20 +117,14 @@ pub(super) fn measure<'a>(
     plan: &Plan,
     run: &'a RunOutcome,
     (end, usual): (Instant, Duration),
-    (pauses, outages): (&Pauses, &BTreeMap<TopicPartition, Availability>),
+    (pauses, outages, steps): (&Pauses, &BTreeMap<TopicPartition, Availability>, &Steps<'_>),
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
     let lost = lost(plan, run);
-    let aftermath = LazyCell::new(|| Aftermath {
-        plan,
-        run,
-        usual,
-        outages,
-        steps: steps(&run.view, |name| !name.topic.is_internal()),
-    });
+    let known = Known { plan, run, usual, outages, steps };
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
-    fired.map(|(fault, began)| (fault, aftermath.of_fault(fault, began, &sends[&began]))).unzip()
+    fired.map(|(fault, began)| (fault, known.of_fault(fault, began, &sends[&began]))).unzip()
 }
 
 /// Acknowledged records that faults took. With acks=0 a record counts as acknowledged when it leaves the client, and a leader
@@ -181,14 +174,14 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
 }
 
 /// What is known of a run, for all its faults.
-struct Aftermath<'a> {
+struct Known<'a> {
     plan: &'a Plan,
     run: &'a RunOutcome,
     /// See [`usual`].
     usual: Duration,
     outages: &'a BTreeMap<TopicPartition, Availability>,
     /// Of the partitions of the scenario.
-    steps: BTreeMap<&'a TopicPartition, Vec<Step<'a>>>,
+    steps: &'a Steps<'a>,
 }
 
 /// One firing of a fault, while its recovery is looked for.
@@ -200,16 +193,17 @@ struct Firing<'a> {
     sends: &'a Sends<'a>,
 }
 
-/// The first send that a partition acknowledged of those that were wanted after a fault began.
+/// Of the sends that were wanted after a fault began and that a partition took: the first wish, and the first acknowledgement.
 struct Answered<'a> {
     partition: &'a TopicPartition,
     wanted: Instant,
     acked: Instant,
+    has_waited: bool,
 }
 
-impl Aftermath<'_> {
+impl Known<'_> {
     fn of_fault(&self, fault: &FaultRecord, began: Instant, sends: &Sends<'_>) -> FaultRecovery {
-        let Aftermath { plan, run, .. } = *self;
+        let Known { plan, run, .. } = *self;
         let topics = topics_reached(plan, run, fault);
         let partitions = self.hit(fault, topics.as_deref(), began);
         let gone = gone(plan, run, fault, began);
@@ -227,8 +221,9 @@ impl Aftermath<'_> {
         // A partition nobody writes to again cannot show that it recovered; it does not hold the others back.
         let answered: Vec<Answered<'_>> =
             partitions.iter().filter_map(|name| self.answered(firing, name)).collect();
-        let held_up = answered.iter().filter_map(|one| Some((one.acked, self.waited_since(firing, one)?)));
+        let held_up = answered.iter().filter(|one| one.has_waited);
         let last_held_up = held_up
+            .map(|one| (one.acked, self.waited_since(firing, one)))
             .max_by_key(|(acked, from)| acked.since(*from))
             .or_else(|| Some((self.held_up_by_a_follower(firing, &brokers)?, began)));
         let first_ack = last_held_up.or_else(|| {
@@ -309,20 +304,19 @@ impl Aftermath<'_> {
             || firing.sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table))
     }
 
-    /// Nothing if there is none, or if it waited for a later fault.
+    /// When a partition took sends again; nothing if it never did, or if they waited for a later fault.
     fn answered<'p>(&self, firing: &Firing<'_>, partition: &'p TopicPartition) -> Option<Answered<'p>> {
         let (back, until) = (firing.sends.back.get(partition)?, firing.time.end);
         // Sends that were given up are not in `back`: its outage may have gone on until this one was wanted.
         let own = self.outages_of(partition).iter().filter(|it| it.start <= until);
         let own_until = own.map(|it| it.end).fold(until, Instant::max);
-        let is_of_a_later_fault = back.wanted > own_until && back.has_waited(self.usual);
-        (!is_of_a_later_fault).then_some(Answered { partition, wanted: back.wanted, acked: back.acked? })
+        let (wanted, acked, has_waited) = (back.wanted, back.acked?, back.has_waited(self.usual));
+        (wanted <= own_until || !has_waited).then_some(Answered { partition, wanted, acked, has_waited })
     }
 
-    /// From when the wait of this send counts; nothing if it did not have to wait.
-    fn waited_since(&self, firing: &Firing<'_>, answered: &Answered<'_>) -> Option<Instant> {
-        let Answered { partition, wanted, acked } = *answered;
-        firing.sends.back.get(partition).filter(|back| back.has_waited(self.usual))?;
+    /// From when the wait for a partition counts.
+    fn waited_since(&self, firing: &Firing<'_>, answered: &Answered<'_>) -> Instant {
+        let Answered { partition, wanted, acked, .. } = *answered;
         // Earlier sends may have been given up.
         let earlier = Span { start: firing.time.start, end: wanted };
         let mut own = self.outages_of(partition).iter();
@@ -331,7 +325,7 @@ impl Aftermath<'_> {
             self.first_election(partition, firing.time).is_some_and(|elected| elected < wanted);
         let is_late = (firing.only_slows && !was_out || was_led_anew)
             && self.steps_within(partition, Span { start: wanted, end: acked }).next().is_none();
-        Some(if is_late { wanted } else { firing.time.start })
+        if is_late { wanted } else { firing.time.start }
     }
 
     /// The last of the first acknowledgements that had to wait until one of these brokers had left an ISR.
