@@ -167,7 +167,8 @@ codes! {
     BROKERS_REFUSE = "T111" whole "clients that brokers refuse":
         "Each setting is right for itself, and the brokers refuse what the client sends: a record without a key in a compacted \
          topic (INVALID_RECORD), one that is too large (MESSAGE_TOO_LARGE), a session that is too short or too long \
-         (INVALID_SESSION_TIMEOUT), or a group while the topic of committed offsets cannot be created. Such a scenario tests nothing.";
+         (INVALID_SESSION_TIMEOUT), a group while the topic of committed offsets cannot be created, or a topic whose name is taken. \
+         Such a scenario tests nothing.";
     NEVER_FLUSHED = "T112" whole "a time to sync logs that no broker looks at":
         "flush.ms and log.flush.interval.ms say after what time a log is synced to its disk. Brokers look for such logs every \
          log.flush.scheduler.interval.ms, and by default that is never, in Kafka too. flush.messages needs no look.";

@@ -4,6 +4,7 @@
 //! has `acks=all`.
 
 use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::id::TopicName;
 use tribunal_engine::message::Acks;
 use tribunal_engine::record::Compression;
 use tribunal_engine::time::Duration;
@@ -21,6 +22,7 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
     }
     for (plan, marks) in variants {
         for topic in &plan.topics {
+            name_taken(sink, topic, marks);
             unused(sink, variants, topic, marks);
             min_insync(sink, variants, plan, topic, marks);
         }
@@ -163,6 +165,20 @@ fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
             TextProblem::new(codes::BROKERS_REFUSE, 0..0, message)
                 .label("sends what is too large")
                 .help(help),
+        );
+    }
+}
+
+/// A run waits for such a topic in vain.
+fn name_taken(sink: &mut Sink<'_>, TopicPlan { name, .. }: &TopicPlan, marks: &Marks) {
+    if name.is_internal() || name.as_str() == TopicName::CLUSTER_METADATA {
+        let span = marks.get(&format!("topic.{name}")).copied().unwrap_or_default();
+        let message = format!("`{name}` is one of Kafka's own topics");
+        let help =
+            "choose another name; Kafka's own topics get their settings from the brokers', in [cluster]";
+        sink.push(
+            span,
+            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("this name is taken").help(help),
         );
     }
 }
