@@ -1,6 +1,6 @@
 //! What everything in a simulation shares, and the event loop.
 //!
-//! The loop: while a task is ready, poll one that the seed picks. When none is, let the socket stacks send. When
+//! The loop: while a task is ready, poll one that the seed picks. When none is, let the sockets send. When
 //! they have nothing to send, jump to the next timer or packet. Time stands still while tasks run.
 
 use std::cell::{Cell, RefCell};
@@ -74,7 +74,7 @@ impl Runtime {
         assert!(hosts.iter().all(|host| &*host.name != name), "two hosts named {name}");
         let id = HostId::from_index(hosts.len());
         let name: Arc<str> = Arc::from(name);
-        self.network.add_host(id, settings.send_bytes_per_second);
+        self.network.add_host(settings.send_bytes_per_second);
         self.trace.borrow_mut().add_host(Arc::clone(&name));
         hosts.push(Host {
             disk: Rc::new(RefCell::new(DiskState::new(
@@ -132,7 +132,7 @@ impl Runtime {
         true
     }
 
-    /// One event at most: a poll, or the stacks send, or time jumps to what comes next up to `deadline`. False if
+    /// One event at most: a poll, or the sockets send, or time jumps to what comes next up to `deadline`. False if
     /// there was nothing to do.
     pub(super) fn step(&self, deadline: u64) -> bool {
         if self.poll_one() {
@@ -170,7 +170,7 @@ impl Runtime {
         true
     }
 
-    /// Whether a task waits to be polled or a stack to send.
+    /// Whether a task waits to be polled or a socket to send.
     pub(super) fn is_busy(&self) -> bool {
         self.tasks.borrow().any_ready() || self.network.is_busy()
     }
@@ -200,6 +200,6 @@ impl Runtime {
     pub(super) fn close(&self) {
         self.closing.set(true);
         self.kill_tasks(None);
-        self.network.stop();
+        self.network.stacks.stop();
     }
 }

@@ -1,6 +1,6 @@
 //! A flow: one direction of one connection.
 //!
-//! Keeps what the socket stack leaves to the network: the bytes themselves, at the sender and at the receiver, the
+//! Keeps the bytes themselves, at the sender and at the receiver, the
 //! order of messages, how many bytes are on the way or unread, and whether somebody still reads at the far end.
 //! Does not know when a message arrives; `network` does.
 
@@ -16,8 +16,13 @@ use tribunal_engine::wire::make_room;
 use super::host::HostId;
 use super::link::FaultId;
 
-/// One end of a connection.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// Room in a sender's socket.
+pub(super) const SEND_BUFFER_BYTES: usize = 1 << 20;
+/// Largest payload of a packet: the window of TCP's headers, without scaling.
+pub(super) const PAYLOAD_MAX: u32 = 65_535;
+
+/// A port of a host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Socket {
     pub(super) host: HostId,
     pub(super) port: u16,
@@ -104,18 +109,18 @@ pub(super) struct Flow {
     /// Bytes on the way or unread.
     outstanding: Cell<u64>,
     /// When the last message arrives: none may overtake it.
-    pub(super) last_arrival: Cell<u64>,
-    /// Until then every packet waits: an earlier one is being retransmitted.
+    last_arrival: Cell<u64>,
+    /// Until then every packet waits: an earlier one was held.
     pub(super) barrier: Cell<u64>,
     /// The fault that holds all its packets, if one does.
     pub(super) stalled: Cell<Option<FaultId>>,
-    /// Whether the third message of the handshake has passed.
+    /// Whether its sender has sent its last packet of the handshake.
     pub(super) established: Cell<bool>,
     /// Whether the sender has closed its direction.
     pub(super) finished: Cell<bool>,
-    /// Whether a FIN or a reset has arrived: the receiver's stack knows what a read is to answer.
+    /// Whether a FIN or a reset has arrived: the receiver's end knows what a read is to answer.
     pub(super) ended: Cell<bool>,
-    /// Whether a packet of it went with its sender's power: the receiver's stack may wait for it for ever.
+    /// Whether a packet of it went with its sender's power: what was sent after it lies behind a gap.
     pub(super) cut_short: Cell<bool>,
     /// Whether the receiver's socket is gone for good.
     gone: Cell<bool>,
@@ -215,15 +220,21 @@ impl Flow {
         Some(message)
     }
 
-    /// A message reached the receiver's socket. Gives it back if nobody will ever read it.
-    pub(super) fn arrived(&self, message: BytesMut) -> Option<BytesMut> {
+    /// When a packet arrives that could be there at `arrival` and overtakes none. It is the last one from then on.
+    pub(super) fn arrives_last(&self, arrival: u64) -> u64 {
+        self.last_arrival.update(|last| last.max(arrival));
+        self.last_arrival.get()
+    }
+
+    /// A message reached the receiver's socket. False if nobody will ever read it.
+    pub(super) fn arrived(&self, message: BytesMut) -> bool {
         let incoming = &mut *self.incoming.borrow_mut();
         if incoming.closed || self.ended.get() || self.gone.get() {
-            return Some(message);
+            return false;
         }
         incoming.messages.push_back(message);
         incoming.wake_reader();
-        None
+        true
     }
 
     /// Copies what has arrived into `buffer`; waits if there is nothing.
@@ -314,7 +325,7 @@ impl Flow {
         resumes
     }
 
-    /// The receiver closes its socket: what has arrived is thrown away, what will arrive comes back.
+    /// The receiver closes its socket: what has arrived is thrown away, what will arrive is refused.
     pub(super) fn close_reader(&self) {
         let incoming = &mut *self.incoming.borrow_mut();
         incoming.closed = true;
@@ -393,9 +404,8 @@ impl Flows {
         back
     }
 
-    /// Ends the sockets of `host`; answers with the flows that led to them. `orphaned` if the machine lives.
-    pub(super) fn close_all_of(&mut self, host: HostId, orphaned: bool) -> Vec<Rc<Flow>> {
-        let mut led_here = Vec::new();
+    /// Notes that the sockets of `host` are gone. `orphaned` if the machine lives.
+    pub(super) fn close_all_of(&mut self, host: HostId, orphaned: bool) {
         for flow in self.flows.values() {
             if flow.from.host == host {
                 flow.abandoned.borrow().set(true);
@@ -403,7 +413,6 @@ impl Flows {
             if flow.to.host == host {
                 flow.gone.set(true);
                 flow.orphaned.set(orphaned);
-                led_here.push(Rc::clone(flow));
             }
         }
         // Each end of a process looks at all flows, so they must not heap up.
@@ -412,17 +421,15 @@ impl Flows {
         for key in forgotten {
             self.flows.remove(&key);
         }
-        led_here
     }
 
     /// Whether nothing more can come of a connection: it was reset, or both sides have closed it and neither a socket nor a packet
     /// holds on to it.
     fn is_over(&self, flow: &Rc<Flow>) -> bool {
-        let back = self.flows.get(&key(flow.to, flow.from));
-        let is_done =
-            |flow: &Rc<Flow>| flow.finished.get() && !flow.cut_short.get() && Rc::strong_count(flow) == 1;
-        flow.gone.get() && back.is_none_or(|back| back.gone.get())
-            || is_done(flow) && back.is_some_and(is_done)
+        let back = || self.flows.get(&key(flow.to, flow.from));
+        let is_done = |flow: &Rc<Flow>| flow.finished.get() && Rc::strong_count(flow) == 1;
+        flow.gone.get() && back().is_none_or(|back| back.gone.get())
+            || is_done(flow) && back().is_some_and(is_done)
     }
 }
 
@@ -450,9 +457,6 @@ mod tests {
         on_its_way.finished.set(true);
         assert_eq!(left(&mut flows), 2, "its last packet has not arrived");
         drop(on_its_way);
-        flows.get(server, client).cut_short.set(true);
-        assert_eq!(left(&mut flows), 2, "it never will, and the client's stack still has a socket");
-        flows.get(server, client).cut_short.set(false);
         assert_eq!(left(&mut flows), 0);
     }
 }

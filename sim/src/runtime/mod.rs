@@ -12,7 +12,10 @@
 //! | `timer`      | deadlines in true time                                                      |
 //! | `clock`      | monotonic and wall clocks with offset and drift                             |
 //! | `cpu`        | the cost of work, as a queue                                                |
-//! | `network`    | when and whether packets arrive; turmoil-net's stacks open and close        |
+//! | `network`    | when and whether packets arrive                                             |
+//! | `stack`      | turmoil-net's stacks: listeners, and connections of a host with itself      |
+//! | `ends`       | ports, and how far connections between hosts are opened or closed           |
+//! | `signal`     | the packets that open and close a connection                                |
 //! | `flow`       | order and window of one direction of a connection                           |
 //! | `link`       | latency, bandwidth, loss, partitions between two hosts                      |
 //! | `stream`     | sockets                                                                     |
@@ -27,6 +30,7 @@ mod clock;
 mod core;
 mod cpu;
 mod disk;
+mod ends;
 mod executor;
 mod flow;
 mod host;
@@ -35,7 +39,9 @@ mod link;
 mod network;
 mod platform;
 mod program;
+mod signal;
 mod simulation;
+mod stack;
 #[cfg(feature = "stock")]
 pub mod stock;
 mod stream;

@@ -1,57 +1,41 @@
-//! The network: carries what the socket stacks send, when and if it may.
+//! The network: carries what hosts send to each other, when and if it may.
 //!
-//! The stacks are turmoil-net's and know no time. They keep ports and connections: handshakes, refusals, FIN, RST.
-//! The bytes of a connection between two hosts go past them, through its flows: a stack copies every byte several
-//! times and looks at every socket whenever anything is sent. This module decides when a packet arrives:
+//! Bytes come from the flows of connections; signals, which open and close them, from `ends` and `stack`. None of these knows the time.
+//! This module decides when a packet arrives:
 //! - In one connection packets arrive in the order they were sent, whatever latency was drawn.
-//! - Nothing is ever lost for good: a lost packet is late, a partition holds packets until it heals and the running
-//!   retransmission timeout is over.
+//! - Between living machines nothing is lost for good: a lost packet is late, a partition holds packets until it heals
+//!   and the running retransmission timeout is over.
 //! - Acknowledgements do not travel, but for the end of a handshake and that of a FIN. A sender knows at once how
 //!   much is on the way or unread, and stops when that fills the connection's window.
 //! - A dead machine hears and says nothing. Of what was sent to it the newest packet of each connection is kept and
-//!   delivered after the reboot, as a retransmission would be; the fresh stack answers with a reset.
-//!
-//! A host's connections to itself stay within its stack: no latency, no faults. Hosts are added before the first
-//! event. The stack's retransmission counts passes, not time, and is switched off.
+//!   delivered after the reboot, as a retransmission would be; the fresh stack answers with a reset. What a partition
+//!   held of its own packets is lost, and with it the rest of those connections.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::hint::cold_path;
-use std::net::{IpAddr, Ipv4Addr};
+use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use tokio::io::ReadBuf;
 use tribunal_engine::rng::Rng;
-use turmoil_net::{EnterGuard, KernelConfig, Net, Packet, TcpFlags, TcpSegment, Transport};
 
 use super::core::Runtime;
-use super::flow::{Flow, Flows, Socket, Spares};
+use super::ends::{Ends, Pair};
+use super::flow::{Flow, Flows, PAYLOAD_MAX, SEND_BUFFER_BYTES, Spares};
 use super::host::{HostId, HostStatus};
 use super::link::{FaultId, Links, NetworkSettings};
+use super::signal::{Kind, Signal};
+use super::stack::Stacks;
 use super::trace::{Digest, TraceKind};
-
-/// Room in a sender's socket.
-const SEND_BUFFER_BYTES: usize = 1 << 20;
-/// Room in a receiver's socket, within a host.
-pub(super) const RECEIVE_BUFFER_BYTES: usize = 64 * 1024;
-/// Largest payload of a packet: the window of the stack's headers, which have no scaling.
-const PAYLOAD_MAX: u32 = 65_535;
-const IP_AND_TCP_HEADER_BYTES: u32 = 40;
-/// Connections waiting for their `accept`. No listener is to refuse for this reason.
-const BACKLOG: usize = 1 << 16;
-
-thread_local! {
-    /// Whether a simulation has its stacks on this thread. turmoil-net refuses a second one, too, but does not say what to do.
-    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
-}
 
 /// What travels.
 enum Load {
-    /// What the stacks say to each other.
-    Stack(Box<Packet>),
+    /// Opens or closes a connection.
+    Signal(Kind),
     /// Bytes of a connection.
     Bytes(BytesMut),
 }
@@ -85,41 +69,21 @@ struct Transit {
 
 /// The network of one simulation.
 pub(super) struct Network {
-    net: RefCell<Option<Net>>,
-    guard: RefCell<Option<EnterGuard>>,
-    stacks: RefCell<Vec<turmoil_net::HostId>>,
-    current: Cell<Option<HostId>>,
-    /// Whether a stack may have something to send.
-    pub(super) dirty: Cell<bool>,
+    pub(super) stacks: Stacks,
+    ends: RefCell<Ends>,
     /// Flows with bytes to send, in the order in which they were written to.
     written: RefCell<Vec<Rc<Flow>>>,
-    /// Whether the simulation is over; sockets that outlive it are not closed.
-    over: Cell<bool>,
     pub(super) links: RefCell<Links>,
     transit: RefCell<Transit>,
-    outbox: RefCell<Vec<Packet>>,
     spares: Spares,
-    /// What the stacks read into. They clear all the room they are given unless it was written before, even if nothing has arrived.
-    pub(super) cleared: RefCell<Vec<u8>>,
 }
 
 impl Network {
     pub(super) fn new(settings: NetworkSettings, rng: Rng) -> Self {
-        let config = KernelConfig::default()
-            .mtu(PAYLOAD_MAX + IP_AND_TCP_HEADER_BYTES)
-            .loopback_mtu(PAYLOAD_MAX + IP_AND_TCP_HEADER_BYTES)
-            .send_buf_cap(SEND_BUFFER_BYTES)
-            .recv_buf_cap(RECEIVE_BUFFER_BYTES)
-            .default_backlog(BACKLOG)
-            .retx_threshold(u32::MAX);
         Network {
-            net: RefCell::new(Some(Net::with_config(config))),
-            guard: RefCell::new(None),
-            stacks: RefCell::default(),
-            current: Cell::new(None),
-            dirty: Cell::new(false),
+            stacks: Stacks::default(),
+            ends: RefCell::default(),
             written: RefCell::default(),
-            over: Cell::new(false),
             links: RefCell::new(Links::new(settings)),
             transit: RefCell::new(Transit {
                 flows: Flows::default(),
@@ -133,51 +97,25 @@ impl Network {
                 unanswered: BTreeMap::new(),
                 connecting: Vec::new(),
             }),
-            outbox: RefCell::default(),
             spares: Spares::default(),
-            cleared: RefCell::default(),
         }
     }
 
-    pub(super) fn add_host(&self, host: HostId, send_bytes_per_second: Option<u64>) {
-        let mut net = self.net.borrow_mut();
-        let net = net.as_mut().expect("hosts are added before the first event of the simulation");
-        self.stacks.borrow_mut().push(net.add_host(address(host)));
+    /// Adds the host that comes next in number.
+    pub(super) fn add_host(&self, send_bytes_per_second: Option<u64>) {
+        self.stacks.add_host();
         self.links.borrow_mut().add_host(send_bytes_per_second);
         self.transit.borrow_mut().connecting.push(VecDeque::new());
     }
 
-    /// Puts the stacks in place on this thread. After this no host can be added.
-    pub(super) fn start(&self) {
-        if let Some(net) = self.net.borrow_mut().take() {
-            assert!(
-                !IS_RUNNING.replace(true),
-                "a thread runs one `Simulation` at a time: drop the other one first"
-            );
-            *self.guard.borrow_mut() = Some(net.enter());
+    /// The ends of connections. Fails if the simulation is over.
+    pub(super) fn ends(&self) -> io::Result<RefMut<'_, Ends>> {
+        self.stacks.start();
+        if self.stacks.is_over() {
+            Err(io::ErrorKind::NotConnected.into())
+        } else {
+            Ok(self.ends.borrow_mut())
         }
-    }
-
-    /// Takes the stacks away. Sockets that are left are dead.
-    pub(super) fn stop(&self) {
-        self.over.set(true);
-        let guard = self.guard.borrow_mut().take();
-        if guard.is_some() {
-            IS_RUNNING.set(false);
-        }
-    }
-
-    /// Makes `host` the one whose sockets are meant; false if the simulation is over or has not begun.
-    pub(super) fn enter(&self, host: HostId) -> bool {
-        if self.over.get() {
-            return false;
-        }
-        if self.current.get() != Some(host) {
-            self.start();
-            turmoil_net::set_current(self.stacks.borrow()[host.index()]);
-            self.current.set(Some(host));
-        }
-        true
     }
 
     /// The earliest arrival.
@@ -185,16 +123,16 @@ impl Network {
         self.transit.borrow().heap.peek().map(|Reverse((at, _, _))| *at)
     }
 
-    /// Announces a connect whose first packet is about to leave. The flag tells that its process gave up.
-    pub(super) fn connecting(&self, host: HostId) -> Rc<Cell<bool>> {
+    /// Begins a handshake. The flag tells that its process gave up.
+    pub(super) fn connect(&self, pair @ (own, _): Pair) -> io::Result<Rc<Cell<bool>>> {
+        self.ends()?.connect(pair);
         let abandoned = Rc::new(Cell::new(false));
-        self.transit.borrow_mut().connecting[host.index()].push_back(Rc::clone(&abandoned));
-        self.dirty.set(true);
-        abandoned
+        self.transit.borrow_mut().connecting[own.host.index()].push_back(Rc::clone(&abandoned));
+        Ok(abandoned)
     }
 
     /// Both directions of a standing connection: what its owner sends, and what it receives.
-    pub(super) fn flows(&self, own: Socket, peer: Socket) -> (Rc<Flow>, Rc<Flow>) {
+    pub(super) fn flows(&self, (own, peer): Pair) -> (Rc<Flow>, Rc<Flow>) {
         let flows = &mut self.transit.borrow_mut().flows;
         (flows.get(own, peer), flows.get(peer, own))
     }
@@ -223,11 +161,14 @@ impl Network {
 
     /// Whether something waits to be sent.
     pub(super) fn is_busy(&self) -> bool {
-        self.dirty.get() || !self.written.borrow().is_empty()
+        self.has_signals() || !self.written.borrow().is_empty()
     }
 
-    /// Sends what was written and what the stacks want to say, until they want no more. Bytes go first: a FIN comes
-    /// after what was written before it.
+    fn has_signals(&self) -> bool {
+        self.stacks.has_news() || self.ends.borrow().has_news()
+    }
+
+    /// Sends what was written, and then the signals: a FIN comes after what was written before it.
     pub(super) fn flush(&self, runtime: &Runtime) {
         let window = self.links.borrow().window_bytes();
         let mut written = self.written.take();
@@ -235,28 +176,22 @@ impl Network {
             self.send_written(runtime, &flow, window);
         }
         self.written.replace(written);
-        if self.dirty.get() {
-            self.flush_stacks(runtime);
+        if self.has_signals() {
+            self.send_signals(runtime);
         }
     }
 
     #[cold]
-    fn flush_stacks(&self, runtime: &Runtime) {
-        while self.dirty.replace(false) {
-            let mut outbox = self.outbox.take();
-            if let Some(guard) = self.guard.borrow().as_ref() {
-                guard.egress_all(&mut outbox);
-            }
-            for packet in outbox.drain(..) {
-                self.send(runtime, packet);
-            }
-            self.outbox.replace(outbox);
+    fn send_signals(&self, runtime: &Runtime) {
+        self.ask_stacks();
+        let signals = self.ends.borrow_mut().take_news();
+        for signal in signals {
+            self.send(runtime, signal);
         }
     }
 
-    /// Sends all that was written to a flow whose sender closes its socket, whatever the window says.
-    pub(super) fn send_rest(&self, runtime: &Runtime, flow: &Rc<Flow>) {
-        self.send_written(runtime, flow, u64::MAX);
+    fn ask_stacks(&self) {
+        self.stacks.take_news().for_each(|signal| self.ends.borrow_mut().pass_on(signal));
     }
 
     fn send_written(&self, runtime: &Runtime, flow: &Rc<Flow>, window: u64) {
@@ -265,32 +200,30 @@ impl Network {
         }
     }
 
-    fn send(&self, runtime: &Runtime, packet: Packet) {
-        let Some((from, to, segment)) = ends(&packet) else { return };
-        let flags = segment.flags;
-        let flow = {
-            let transit = &mut *self.transit.borrow_mut();
-            let opening = flags.syn && !flags.ack;
-            if runtime.status(from.host) == HostStatus::Dark {
-                return;
-            }
-            let flow = if opening { transit.flows.open(from, to) } else { transit.flows.get(from, to) };
-            if opening {
+    fn send(&self, runtime: &Runtime, Signal { from, to, kind }: Signal) {
+        if runtime.status(from.host) == HostStatus::Dark {
+            return;
+        }
+        let mut transit = self.transit.borrow_mut();
+        let flow = if kind == Kind::Syn { transit.flows.open(from, to) } else { transit.flows.get(from, to) };
+        match kind {
+            Kind::Syn => {
                 if let Some(abandoned) = transit.connecting[from.host.index()].pop_front() {
                     *flow.abandoned.borrow_mut() = abandoned;
                 }
-            } else if flags.syn {
-                flow.established.set(true);
-            } else if !flags.fin && !flags.rst {
+            }
+            Kind::SynAck(_) => flow.established.set(true),
+            Kind::Ack(_) | Kind::FinAck => {
                 let closing = transit.flows.get(to, from).finished.get();
                 if flow.established.replace(true) && !closing {
                     return;
                 }
             }
-            flow.finished.set(flow.finished.get() || flags.fin);
-            flow
-        };
-        self.launch(runtime, &flow, Load::Stack(Box::new(packet)));
+            Kind::Fin { .. } => flow.finished.set(true),
+            Kind::Reset | Kind::Stray => {}
+        }
+        drop(transit);
+        self.launch(runtime, &flow, Load::Signal(kind));
     }
 
     fn launch(&self, runtime: &Runtime, flow: &Rc<Flow>, load: Load) {
@@ -337,35 +270,47 @@ impl Network {
         }
     }
 
-    /// Ends a connection whose owner closes it with bytes unread, as Linux does: what the window keeps back is given up.
-    pub(super) fn abort(&self, runtime: &Runtime, outgoing: &Rc<Flow>, incoming: &Flow) {
-        let window = self.links.borrow().window_bytes();
-        self.send_written(runtime, outgoing, window);
-        outgoing.give_up();
-        self.reset(runtime, incoming);
+    /// A process closes its socket. All that it wrote is sent, whatever the window says. But with bytes unread the connection is reset,
+    /// as Linux does, and what the window keeps back is given up.
+    pub(super) fn close(&self, runtime: &Runtime, outgoing: &Rc<Flow>, incoming: &Flow) {
+        if self.stacks.is_over() {
+            return;
+        }
+        if incoming.is_unread() && !incoming.is_gone() {
+            let window = self.links.borrow().window_bytes();
+            self.send_written(runtime, outgoing, window);
+            outgoing.give_up();
+            self.reset(runtime, incoming);
+        } else {
+            self.send_written(runtime, outgoing, u64::MAX);
+        }
+        incoming.close_reader();
+        self.ends.borrow_mut().close((outgoing.from, outgoing.to));
     }
 
     /// Tells both ends of a connection that it is over; the far one learns it when the packet arrives.
     fn reset(&self, runtime: &Runtime, incoming: &Flow) {
-        let flags = TcpFlags { rst: true, ..TcpFlags::default() };
-        self.hand_over(made_up(incoming.from, incoming.to, flags, Bytes::new()));
-        self.send(runtime, made_up(incoming.to, incoming.from, flags, Bytes::new()));
+        let reset = Signal::along(incoming, Kind::Reset);
+        self.hand_over(reset);
+        self.send(runtime, reset.answer(Kind::Reset));
     }
 
-    /// Tells a sender on the reader's own host that all was read.
-    pub(super) fn open_window(&self, reader: Socket, sender: Socket) {
-        let mut packet = made_up(reader, sender, TcpFlags { ack: true, ..TcpFlags::default() }, Bytes::new());
-        if let Transport::Tcp(segment) = &mut packet.payload {
-            segment.window = u16::MAX;
+    /// Gives a signal to its end, or else to the stack of its host.
+    fn hand_over(&self, signal: Signal) {
+        if self.ends.borrow_mut().hear(signal) {
+            return;
         }
-        self.hand_over(packet);
-        self.dirty.set(true);
-    }
-
-    fn hand_over(&self, packet: Packet) {
-        if let Some(guard) = self.guard.borrow().as_ref() {
-            guard.deliver(packet);
+        if signal.kind == Kind::Reset {
+            // A stack that is reset in the middle of a handshake would keep the port for ever.
+            if let Some(kind) = self.ends.borrow().ack_for((signal.to, signal.from)) {
+                self.stacks.hear(Signal { kind, ..signal });
+            }
+            return self.stacks.hear(signal);
         }
+        self.stacks.hear(signal);
+        // Asked at once, a stack answers in turn with the ends.
+        self.stacks.note_news();
+        self.ask_stacks();
     }
 
     /// Delivers one packet that is due at `now`; false if none is.
@@ -380,8 +325,7 @@ impl Network {
             let (from, to) = (in_flight.flow.from.host, in_flight.flow.to.host);
             if in_flight.flow.barrier.get() > now {
                 cold_path();
-                let barrier = in_flight.flow.barrier.get();
-                transit.schedule(barrier, in_flight);
+                transit.put(in_flight.flow.barrier.get(), in_flight);
                 return true;
             }
             if let Some(fault) = in_flight.flow.stalled.get()
@@ -408,84 +352,68 @@ impl Network {
     }
 
     fn arrive(&self, runtime: &Runtime, now: u64, InFlight { load, flow, .. }: InFlight) {
+        // TCP hands nothing over that lies behind a gap. A reset needs no place in the order: it may come from the next boot.
+        if flow.cut_short.get() && !matches!(load, Load::Signal(Kind::Reset)) {
+            return;
+        }
         let mut digest = Digest(flow.key());
         load.digest(&mut digest);
         let line = Line { flow: &flow, load: &load };
         runtime.trace.borrow_mut().event(now, flow.to.host, TraceKind::Packet, digest.finish(), line);
         match load {
             Load::Bytes(bytes) => {
-                if let Some(unwanted) = flow.arrived(bytes) {
-                    self.refuse(runtime, &flow, unwanted.freeze());
+                if !flow.arrived(bytes) {
+                    self.refuse(runtime, &flow);
                 }
             }
-            Load::Stack(packet) => self.arrive_at_stack(runtime, *packet, &flow),
+            Load::Signal(kind) => self.signal_arrives(runtime, &flow, kind),
         }
     }
 
     /// Answers bytes that nobody will read with a reset, so that their sender does not go on for ever.
     #[cold]
-    fn refuse(&self, runtime: &Runtime, flow: &Rc<Flow>, unwanted: Bytes) {
+    fn refuse(&self, runtime: &Runtime, flow: &Rc<Flow>) {
         let closing = flow.is_closed() && !flow.is_gone() && self.transit.borrow().flows.is_current(flow);
         if closing {
-            // The stack waits for the other side to close, too, and would take no notice.
+            // The end waits for the other side to close, too, and would take no notice.
             self.reset(runtime, flow);
         } else {
             // The stack resets a connection it does not know.
-            self.hand_over(made_up(flow.from, flow.to, TcpFlags::default(), unwanted));
+            self.hand_over(Signal::along(flow, Kind::Stray));
         }
-        self.dirty.set(true);
     }
 
     #[cold]
-    fn arrive_at_stack(&self, runtime: &Runtime, packet: Packet, flow: &Rc<Flow>) {
-        let Transport::Tcp(segment) = &packet.payload else { return };
-        let flags = segment.flags;
-        if flags.syn && self.answer_for_the_absent(runtime, &packet, flow) {
-            return;
-        }
-        if flow.orphaned.get() && !flags.syn {
-            return self.answer_for_the_orphan(runtime, &packet, segment);
-        }
-        let back = flags.rst.then(|| self.transit.borrow_mut().flows.close(flow));
-        self.dirty.set(true);
-        self.hand_over(packet);
-        if flags.fin || flags.rst {
-            flow.end();
-        }
-        if let Some(back) = back {
-            back.give_up();
-        }
-    }
-
-    /// A connect whose process gave up is not retransmitted; if its listener has already answered, the connection
-    /// is completed and reset. (A stack that is reset in mid-handshake would keep the port for ever.)
-    fn answer_for_the_absent(&self, runtime: &Runtime, packet: &Packet, flow: &Rc<Flow>) -> bool {
-        let Some((from, to, segment)) = ends(packet) else { return false };
-        if !segment.flags.ack {
-            let abandoned = flow.abandoned.borrow().get();
-            if !abandoned {
+    fn signal_arrives(&self, runtime: &Runtime, flow: &Rc<Flow>, kind: Kind) {
+        let signal = Signal::along(flow, kind);
+        let back = || self.transit.borrow_mut().flows.get(flow.to, flow.from);
+        match kind {
+            // A connect whose process gave up is not retransmitted.
+            Kind::Syn if flow.abandoned.borrow().get() => {}
+            Kind::Syn => {
                 self.transit.borrow_mut().flows.begin(flow);
+                self.hand_over(signal);
             }
-            return abandoned;
-        }
-        let opener = self.transit.borrow_mut().flows.get(to, from);
-        if !opener.abandoned.borrow().get() {
-            return false;
-        }
-        let completion = acknowledge(packet, segment);
-        let mut reset = completion.clone();
-        if let Transport::Tcp(segment) = &mut reset.payload {
-            segment.flags.rst = true;
-        }
-        self.send(runtime, completion);
-        self.send(runtime, reset);
-        true
-    }
-
-    /// A socket whose process is gone takes acknowledgements and a FIN quietly; only data make it reset.
-    fn answer_for_the_orphan(&self, runtime: &Runtime, packet: &Packet, segment: &TcpSegment) {
-        if segment.flags.fin {
-            self.send(runtime, acknowledge(packet, segment));
+            // If the listener has answered before the caller gave up, the connection is completed and reset.
+            Kind::SynAck(first) if back().abandoned.borrow().get() => {
+                self.send(runtime, signal.answer(Kind::Ack(first)));
+                self.send(runtime, signal.answer(Kind::Reset));
+            }
+            Kind::SynAck(_) => self.hand_over(signal),
+            // A socket whose process is gone takes acknowledgements and a FIN quietly; only data make it reset.
+            Kind::Fin { .. } if flow.orphaned.get() => self.send(runtime, signal.answer(Kind::FinAck)),
+            _ if flow.orphaned.get() => {}
+            Kind::Fin { .. } => {
+                self.hand_over(signal);
+                flow.end();
+            }
+            Kind::Reset => {
+                let back = self.transit.borrow_mut().flows.close(flow);
+                self.hand_over(signal);
+                flow.end();
+                back.give_up();
+            }
+            Kind::Ack(_) | Kind::FinAck | Kind::Stray => self.hand_over(signal),
         }
     }
 
@@ -503,13 +431,13 @@ impl Network {
         fault
     }
 
-    /// What a fault held on connections arrives now, in order.
+    /// What a fault held on connections arrives in order: now, or together with the last packet that is still on its way.
     pub(super) fn unstall(&self, runtime: &Runtime, fault: FaultId) {
         let transit = &mut *self.transit.borrow_mut();
         let Some((flows, held)) = transit.stalls.remove(&fault) else { return };
         flows.iter().for_each(|flow| flow.stalled.set(None));
         for in_flight in held {
-            transit.schedule(runtime.now_nanos(), in_flight);
+            transit.catch_up(runtime.now_nanos(), in_flight, |_| runtime.now_nanos());
         }
     }
 
@@ -530,35 +458,27 @@ impl Network {
             return;
         }
         let now = runtime.now_nanos();
-        let mut arrival = flow.barrier.get();
-        if arrival <= now {
+        let (sent, pair) = (in_flight.sent, (flow.from.host, flow.to.host));
+        transit.catch_up(now, in_flight, |rng| {
             let mut links = self.links.borrow_mut();
-            let again = links.next_retransmission(in_flight.sent, now, opening);
-            let pair = (flow.from.host, flow.to.host);
-            arrival =
-                links.arrival_of_retransmission(again, pair, &mut transit.rng).max(flow.last_arrival.get());
-            flow.barrier.set(arrival);
-        }
-        transit.schedule(arrival, in_flight);
+            let again = links.next_retransmission(sent, now, opening);
+            links.arrival_of_retransmission(again, pair, rng)
+        });
     }
 
-    /// Ends every connection of a host whose process is gone, without a word to its peers: what its stack had to
-    /// say it has said. A stack that kept half-closed sockets would not give the port to the next boot.
+    /// Ends every connection of a host whose process is gone, without a word to its peers: what its sockets had to
+    /// say they have said. Half-closed ones would keep the port from the next boot.
     pub(super) fn purge(&self, runtime: &Runtime, host: HostId) {
-        let flows = {
-            let transit = &mut *self.transit.borrow_mut();
-            if runtime.status(host) == HostStatus::Dark {
-                // What a partition holds is what the machine would send again, and it will not.
-                let lost = transit.held.extract_if(.., |(from, _), _| *from == host);
-                lost.flat_map(|(_, packets)| packets).for_each(|packet| packet.flow.cut_short.set(true));
-            }
-            transit.flows.close_all_of(host, runtime.status(host) == HostStatus::Crashed)
-        };
-        for flow in flows {
-            let flags = TcpFlags { rst: true, ..TcpFlags::default() };
-            self.hand_over(made_up(flow.from, flow.to, flags, Bytes::new()));
+        let mut transit = self.transit.borrow_mut();
+        if runtime.status(host) == HostStatus::Dark {
+            // What a partition holds is what the machine would send again, and it will not.
+            let lost = transit.held.extract_if(.., |(from, _), _| *from == host);
+            lost.flat_map(|(_, packets)| packets).for_each(|packet| packet.flow.cut_short.set(true));
         }
-        self.dirty.set(true);
+        transit.flows.close_all_of(host, runtime.status(host) == HostStatus::Crashed);
+        drop(transit);
+        self.ends.borrow_mut().reset_all_of(host);
+        self.stacks.reset_all_of(host);
         self.flush(runtime);
         self.transit.borrow_mut().connecting[host.index()].clear();
     }
@@ -573,9 +493,22 @@ impl Network {
 }
 
 impl Transit {
+    /// A new packet arrives at `arrival`, or with the last one of its flow.
     fn schedule(&mut self, arrival: u64, in_flight: InFlight) {
-        let at = arrival.max(in_flight.flow.last_arrival.get());
-        in_flight.flow.last_arrival.set(at);
+        self.put(in_flight.flow.arrives_last(arrival), in_flight);
+    }
+
+    /// A packet that was held arrives at the barrier of its flow, where those that were sent after it wait for it. If there is none,
+    /// it is set to `arrival`.
+    fn catch_up(&mut self, now: u64, in_flight: InFlight, arrival: impl FnOnce(&mut Rng) -> u64) {
+        let flow = &in_flight.flow;
+        if flow.barrier.get() <= now {
+            flow.barrier.set(flow.arrives_last(arrival(&mut self.rng)));
+        }
+        self.put(flow.barrier.get(), in_flight);
+    }
+
+    fn put(&mut self, at: u64, in_flight: InFlight) {
         let sequence = in_flight.sequence;
         let slot = if let Some(slot) = self.free.pop() {
             self.slots[slot as usize] = Some(in_flight);
@@ -597,28 +530,18 @@ impl Transit {
 impl Load {
     fn bytes(&self) -> u64 {
         match self {
-            Load::Stack(_) => 0,
+            Load::Signal(_) => 0,
             Load::Bytes(bytes) => bytes.len() as u64,
         }
     }
 
-    fn flags(&self) -> TcpFlags {
-        match self {
-            Load::Stack(packet) if let Transport::Tcp(segment) = &packet.payload => segment.flags,
-            _ => TcpFlags::default(),
-        }
-    }
-
     fn is_opening(&self) -> bool {
-        self.flags().syn
+        matches!(self, Load::Signal(kind) if kind.is_opening())
     }
 
     fn digest(&self, digest: &mut Digest) {
         match self {
-            Load::Stack(_) => {
-                let flags = self.flags();
-                digest.add(u64::from(flags.syn) | u64::from(flags.fin) << 1 | u64::from(flags.rst) << 2);
-            }
+            Load::Signal(kind) => digest.add(kind.flag().0),
             Load::Bytes(bytes) => digest.add_ends(bytes),
         }
     }
@@ -634,65 +557,11 @@ impl std::fmt::Display for Line<'_> {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Flow { from, to, .. } = self.flow;
         write!(formatter, "{}:{} -> {}:{}", from.host, from.port, to.host, to.port)?;
-        let flags = self.load.flags();
-        for (set, name) in [(flags.syn, "SYN"), (flags.fin, "FIN"), (flags.rst, "RST")] {
-            if set {
-                write!(formatter, " {name}")?;
-            }
-        }
         let mut digest = Digest(0);
-        if let Load::Bytes(bytes) = self.load {
-            digest.add_bytes(bytes);
+        match self.load {
+            Load::Signal(kind) => formatter.write_str(kind.flag().1)?,
+            Load::Bytes(bytes) => digest.add_bytes(bytes),
         }
         write!(formatter, " {}B {:016x}", self.load.bytes(), digest.finish())
     }
-}
-
-/// The address of a host: 10.x.y.z, numbered from 1.
-pub(super) fn address(host: HostId) -> IpAddr {
-    let number = u32::try_from(host.index() + 1).expect("at most 65536 hosts");
-    IpAddr::V4(Ipv4Addr::from_bits(Ipv4Addr::new(10, 0, 0, 0).to_bits() + number))
-}
-
-/// The host at an address.
-pub(super) fn host_at(address: IpAddr) -> Option<HostId> {
-    let IpAddr::V4(address) = address else { return None };
-    let number = address.to_bits().checked_sub(Ipv4Addr::new(10, 0, 0, 1).to_bits())?;
-    Some(HostId::from_index(usize::try_from(number).ok().filter(|index| *index < 1 << 16)?))
-}
-
-fn ends(packet: &Packet) -> Option<(Socket, Socket, &TcpSegment)> {
-    let Transport::Tcp(segment) = &packet.payload else { return None };
-    let from = Socket { host: host_at(packet.src)?, port: segment.src_port };
-    let to = Socket { host: host_at(packet.dst)?, port: segment.dst_port };
-    Some((from, to, segment))
-}
-
-/// What the receiver of `packet` answers to say that it has it.
-fn acknowledge(packet: &Packet, segment: &TcpSegment) -> Packet {
-    let length = u32::try_from(segment.payload.len()).expect("a payload fits a packet");
-    let acknowledged =
-        segment.seq.wrapping_add(length).wrapping_add(u32::from(segment.flags.syn || segment.flags.fin));
-    let flags = TcpFlags { ack: true, ..TcpFlags::default() };
-    Packet {
-        src: packet.dst,
-        dst: packet.src,
-        ttl: packet.ttl,
-        payload: Transport::Tcp(TcpSegment {
-            src_port: segment.dst_port,
-            dst_port: segment.src_port,
-            seq: segment.ack,
-            ack: acknowledged,
-            flags,
-            window: u16::MAX,
-            payload: Bytes::new(),
-        }),
-    }
-}
-
-/// What a stack is told that nobody sent.
-fn made_up(from: Socket, to: Socket, flags: TcpFlags, payload: Bytes) -> Packet {
-    let (src_port, dst_port) = (from.port, to.port);
-    let segment = TcpSegment { src_port, dst_port, seq: 0, ack: 0, flags, window: 0, payload };
-    Packet { src: address(from.host), dst: address(to.host), ttl: 64, payload: Transport::Tcp(segment) }
 }

@@ -2,7 +2,6 @@
 
 use std::future::Future;
 use std::io;
-use std::net::SocketAddr;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
@@ -13,10 +12,10 @@ use tribunal_engine::id::Endpoint;
 use super::clock::SimClock;
 use super::core::Runtime;
 use super::disk::SimDisk;
+use super::flow::Socket;
 use super::host::HostId;
-use super::network::address;
 use super::simulation::SimHandle;
-use super::stream::{Connecting, SimListener, SimStream};
+use super::stream::{SimListener, SimStream};
 
 /// Sockets, disk, clocks and tasks of one boot of one host.
 #[derive(Clone)]
@@ -105,8 +104,7 @@ impl Network for SimNetwork {
                 format!("{endpoint} is not an address of this host"),
             ));
         }
-        let at = SocketAddr::new(address(self.host), endpoint.port);
-        SimListener::bind(Rc::clone(&self.runtime), self.host, at).await
+        SimListener::bind(&self.runtime, Socket { host: self.host, port: endpoint.port }).await
     }
 
     fn accept(&self, listener: &SimListener) -> impl Future<Output = io::Result<SimStream>> {
@@ -120,8 +118,7 @@ impl Network for SimNetwork {
                 format!("no host of the name {}", endpoint.host),
             ));
         };
-        let target = SocketAddr::new(address(target), endpoint.port);
-        Connecting::new(Rc::clone(&self.runtime), self.host, target).await
+        SimStream::connect(&self.runtime, self.host, Socket { host: target, port: endpoint.port }).await
     }
 
     fn poll_receive(

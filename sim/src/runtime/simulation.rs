@@ -99,7 +99,7 @@ impl Simulation {
     /// Runs until `deadline` or until attention is asked for.
     pub fn run_until(&mut self, deadline: Instant) -> Paused {
         let end = deadline.as_nanos();
-        self.runtime.network.start();
+        self.runtime.network.stacks.start();
         while self.runtime.step(end) {
             if self.runtime.attention.replace(false) {
                 return Paused::Attention;
@@ -109,10 +109,10 @@ impl Simulation {
         Paused::Deadline
     }
 
-    /// Does one thing: polls a task, or lets the stacks send, or jumps to the next time something happens. False
+    /// Does one thing: polls a task, or lets the sockets send, or jumps to the next time something happens. False
     /// if nothing will ever happen.
     pub fn step(&mut self) -> bool {
-        self.runtime.network.start();
+        self.runtime.network.stacks.start();
         self.runtime.step(u64::MAX)
     }
 
@@ -154,7 +154,7 @@ impl Simulation {
 
     fn end_process(&mut self, host: HostId, status: HostStatus) {
         let runtime = &self.runtime;
-        runtime.network.start();
+        runtime.network.stacks.start();
         // What was written before the end has left the process.
         runtime.network.flush(runtime);
         {
@@ -166,7 +166,6 @@ impl Simulation {
             host.cpu.reset();
         }
         runtime.kill_tasks(Some(host));
-        runtime.network.dirty.set(true);
         runtime.network.flush(runtime);
         runtime.network.purge(runtime, host);
     }

@@ -1,18 +1,16 @@
-//! Sockets of the simulation: turmoil-net's, each bound to its host.
+//! Sockets of the simulation, each bound to its host.
 //!
-//! Every call first makes the host current, so a socket works and closes rightly wherever it is polled or dropped.
-//! A socket that outlives its simulation does nothing when dropped.
+//! A socket works and closes rightly wherever it is polled or dropped. One that outlives its simulation does nothing when dropped.
 //!
 //! A closed socket answers what still comes for it with a reset, so its peer fails at the next write after that.
 //!
-//! Between two hosts the stack opens and closes connections; bytes go through the connection's flows. The stack is
-//! asked when a flow has ended: it knows whether that was a FIN or a reset.
+//! Between two hosts bytes go through the connection's flows. Its end is asked when a flow has ended: it knows whether that was a FIN or a
+//! reset. Listeners, and connections of a host with itself, are turmoil-net's.
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};
 use std::hint::cold_path;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
@@ -23,53 +21,99 @@ use tribunal_engine::wire::make_room;
 use turmoil_net::shim::tokio::net::{TcpListener, TcpStream};
 
 use super::core::Runtime;
+use super::ends::Pair;
 use super::flow::{Flow, Socket};
 use super::host::HostId;
-use super::network::{RECEIVE_BUFFER_BYTES, host_at};
+use super::stack::{address, far_socket};
+
+/// A socket of a stack, which may be used or dropped only while its host is the current one.
+struct InStack<T> {
+    socket: Option<T>,
+    runtime: Rc<Runtime>,
+    host: HostId,
+}
+
+impl<T> InStack<T> {
+    fn new(runtime: &Rc<Runtime>, host: HostId, socket: T) -> Self {
+        InStack { socket: Some(socket), runtime: Rc::clone(runtime), host }
+    }
+
+    fn get(&self) -> io::Result<&T> {
+        self.runtime.network.stacks.enter(self.host)?;
+        Ok(self.socket.as_ref().expect("it has its socket until it is dropped"))
+    }
+
+    fn get_mut(&mut self) -> io::Result<&mut T> {
+        self.runtime.network.stacks.enter(self.host)?;
+        Ok(self.socket.as_mut().expect("it has its socket until it is dropped"))
+    }
+}
+
+impl<T> Drop for InStack<T> {
+    fn drop(&mut self) {
+        self.runtime.network.stacks.close(self.host, self.socket.take());
+    }
+}
 
 /// A connected socket.
 pub struct SimStream {
-    inner: Option<TcpStream>,
     runtime: Rc<Runtime>,
-    host: HostId,
-    /// What it sends and what it receives; `None` for a connection of a host with itself.
-    flows: Option<(Rc<Flow>, Rc<Flow>)>,
-    /// Whether its own direction is closed.
-    shut: bool,
-    /// Bytes that were read from the stack since it had none.
-    taken: usize,
+    way: Way,
+}
+
+enum Way {
+    /// To another host.
+    Far {
+        pair: Pair,
+        outgoing: Rc<Flow>,
+        incoming: Rc<Flow>,
+        /// Whether its own direction is closed.
+        is_shut: bool,
+    },
+    /// From a host to itself.
+    Within {
+        stream: InStack<TcpStream>,
+        /// Bytes that were read since a read last had to wait.
+        taken: usize,
+    },
 }
 
 impl SimStream {
-    fn new(runtime: Rc<Runtime>, host: HostId, inner: TcpStream) -> io::Result<Self> {
-        let (own, peer) = (inner.local_addr()?, inner.peer_addr()?);
-        let flows = match host_at(peer.ip()) {
-            Some(far) if far != host => {
-                let own = Socket { host, port: own.port() };
-                Some(runtime.network.flows(own, Socket { host: far, port: peer.port() }))
-            }
-            _ => None,
-        };
-        Ok(SimStream { inner: Some(inner), runtime, host, flows, shut: false, taken: 0 })
-    }
-
-    fn socket(&mut self) -> io::Result<Pin<&mut TcpStream>> {
-        if !self.runtime.network.enter(self.host) {
-            return Err(io::ErrorKind::NotConnected.into());
+    /// Connects `host` to `target`.
+    pub(super) async fn connect(runtime: &Rc<Runtime>, host: HostId, target: Socket) -> io::Result<Self> {
+        // A connection within the host uses up a port, too.
+        let pair = (runtime.network.ends()?.next_port(host)?, target);
+        if target.host == host {
+            let connect = InStack::new(runtime, host, Box::pin(TcpStream::connect(address(target))));
+            let mut call = CallWithin { connect, is_done: false };
+            let stream = poll_fn(|context| call.poll(context)).await?;
+            return Ok(SimStream::within(runtime, host, stream));
         }
-        Ok(Pin::new(self.inner.as_mut().expect("a stream has its socket until it is dropped")))
+        let mut call = Call { runtime, pair, abandoned: Some(runtime.network.connect(pair)?) };
+        poll_fn(|context| call.poll(context)).await?;
+        Ok(SimStream::far(runtime, pair))
     }
 
-    /// The flow to read from, unless it is the stack that knows what a read is to answer.
+    fn far(runtime: &Rc<Runtime>, pair: Pair) -> Self {
+        let (outgoing, incoming) = runtime.network.flows(pair);
+        SimStream { runtime: Rc::clone(runtime), way: Way::Far { pair, outgoing, incoming, is_shut: false } }
+    }
+
+    fn within(runtime: &Rc<Runtime>, host: HostId, stream: TcpStream) -> Self {
+        let way = Way::Within { stream: InStack::new(runtime, host, stream), taken: 0 };
+        SimStream { runtime: Rc::clone(runtime), way }
+    }
+
+    /// The flow to read from, unless it is the end or the stack that knows what a read is to answer.
     fn incoming(&self) -> Option<&Rc<Flow>> {
-        let (_, incoming) = self.flows.as_ref()?;
+        let Way::Far { incoming, .. } = &self.way else { return None };
         (!incoming.ended.get() || incoming.is_unread()).then_some(incoming)
     }
 
     /// The same for writes.
     fn outgoing(&self) -> Option<&Rc<Flow>> {
-        let (outgoing, incoming) = self.flows.as_ref()?;
-        (!self.shut && !incoming.is_gone()).then_some(outgoing)
+        let Way::Far { outgoing, incoming, is_shut: false, .. } = &self.way else { return None };
+        (!incoming.is_gone()).then_some(outgoing)
     }
 
     /// A read that gets the sender's own buffer if it can.
@@ -101,61 +145,40 @@ impl SimStream {
         buffer.advance(sent);
         Poll::Ready(Ok(sent))
     }
-
-    fn read_from_stack(
-        &mut self,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        let runtime = Rc::clone(&self.runtime);
-        let mut cleared = runtime.network.cleared.borrow_mut();
-        if cleared.len() < buffer.remaining() {
-            cleared.resize(buffer.remaining(), 0);
-        }
-        let mut read = ReadBuf::new(&mut cleared[..buffer.remaining()]);
-        if self.socket()?.poll_read(context, &mut read)?.is_pending() {
-            // After small reads the stack tells nobody of new room, and a sender that had filled the buffer would wait for ever.
-            if std::mem::take(&mut self.taken) >= RECEIVE_BUFFER_BYTES {
-                let (host, socket) = (self.host, self.socket()?);
-                let at = |address: SocketAddr| Socket { host, port: address.port() };
-                runtime.network.open_window(at(socket.local_addr()?), at(socket.peer_addr()?));
-            }
-            return Poll::Pending;
-        }
-        // Only after so large a read does the stack have something to send.
-        if read.filled().len() >= RECEIVE_BUFFER_BYTES / 2 {
-            runtime.network.dirty.set(true);
-        }
-        self.taken += read.filled().len();
-        buffer.put_slice(read.filled());
-        Poll::Ready(Ok(()))
-    }
 }
 
 impl AsyncRead for SimStream {
     fn poll_read(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if let Some(incoming) = self.incoming() {
             return self.runtime.network.read(incoming, context, buffer).map(Ok);
         }
-        self.read_from_stack(context, buffer)
+        let SimStream { runtime, way } = self.get_mut();
+        match way {
+            Way::Far { pair, .. } => runtime.network.ends()?.poll_closed(*pair, context),
+            Way::Within { stream, taken } => {
+                runtime.network.stacks.read(stream.get_mut()?, taken, context, buffer)
+            }
+        }
     }
 }
 
 impl AsyncWrite for SimStream {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         if let Some(outgoing) = self.outgoing() {
             return self.runtime.network.write(outgoing, context, bytes).map(Ok);
         }
-        self.runtime.network.dirty.set(true);
-        self.socket()?.poll_write(context, bytes)
+        let SimStream { runtime, way } = self.get_mut();
+        match way {
+            Way::Far { pair, .. } => Poll::Ready(Err(runtime.network.ends()?.why_no_write(*pair))),
+            Way::Within { stream, .. } => {
+                runtime.network.stacks.note_news();
+                Pin::new(stream.get_mut()?).poll_write(context, bytes)
+            }
+        }
     }
 
     fn poll_write_vectored(
@@ -188,137 +211,119 @@ impl AsyncWrite for SimStream {
         Poll::Ready(Ok(()))
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let Some((outgoing, _)) = &self.flows {
-            ready!(outgoing.drained(context));
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let SimStream { runtime, way } = self.get_mut();
+        match way {
+            Way::Far { pair, outgoing, is_shut, .. } => {
+                ready!(outgoing.drained(context));
+                *is_shut = true;
+                Poll::Ready(runtime.network.ends()?.shut(*pair))
+            }
+            Way::Within { stream, .. } => {
+                runtime.network.stacks.note_news();
+                Pin::new(stream.get_mut()?).poll_shutdown(context)
+            }
         }
-        self.shut = true;
-        self.runtime.network.dirty.set(true);
-        self.socket()?.poll_shutdown(context)
     }
 }
 
 impl Drop for SimStream {
     fn drop(&mut self) {
-        if let Some((outgoing, incoming)) = &self.flows
-            && self.runtime.network.enter(self.host)
-        {
-            if incoming.is_unread() && !incoming.is_gone() {
-                self.runtime.network.abort(&self.runtime, outgoing, incoming);
-            } else {
-                self.runtime.network.send_rest(&self.runtime, outgoing);
-            }
-            incoming.close_reader();
+        if let Way::Far { outgoing, incoming, .. } = &self.way {
+            self.runtime.network.close(&self.runtime, outgoing, incoming);
         }
-        close(&self.runtime, self.host, self.inner.take());
+    }
+}
+
+/// A connection to another host that is being made.
+struct Call<'a> {
+    runtime: &'a Runtime,
+    pair: Pair,
+    /// Tells the network that the process gave up. `None` once the handshake is over.
+    abandoned: Option<Rc<Cell<bool>>>,
+}
+
+impl Call<'_> {
+    fn poll(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        let mut ends = self.runtime.network.ends()?;
+        let outcome = ready!(ends.poll_open(self.pair, context));
+        self.abandoned = None;
+        Poll::Ready(outcome.inspect_err(|_| ends.close(self.pair)))
+    }
+}
+
+impl Drop for Call<'_> {
+    fn drop(&mut self) {
+        if let Some(abandoned) = &self.abandoned
+            && let Ok(mut ends) = self.runtime.network.ends()
+        {
+            abandoned.set(true);
+            ends.close(self.pair);
+        }
+    }
+}
+
+/// A connection of a host with itself that is being made.
+struct CallWithin<F> {
+    connect: InStack<Pin<Box<F>>>,
+    is_done: bool,
+}
+
+impl<F: Future<Output = io::Result<TcpStream>>> CallWithin<F> {
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<F::Output> {
+        let outcome = self.connect.get_mut()?.as_mut().poll(context);
+        self.is_done = outcome.is_ready();
+        self.connect.runtime.network.stacks.note_news();
+        outcome
+    }
+}
+
+impl<F> Drop for CallWithin<F> {
+    fn drop(&mut self) {
+        if !self.is_done {
+            // The handshake is brought to its end first: a stack that is reset in the middle of it would keep the port for ever.
+            self.connect.runtime.network.flush(&self.connect.runtime);
+        }
     }
 }
 
 /// A listening socket.
 pub struct SimListener {
-    inner: Option<TcpListener>,
-    runtime: Rc<Runtime>,
-    host: HostId,
+    listener: InStack<TcpListener>,
+    at: Socket,
 }
 
 impl SimListener {
-    /// Listens on `at`, an address of `host`.
-    pub(super) async fn bind(runtime: Rc<Runtime>, host: HostId, at: SocketAddr) -> io::Result<Self> {
-        enter(&runtime, host)?;
+    /// Listens on `at`.
+    pub(super) async fn bind(runtime: &Rc<Runtime>, at: Socket) -> io::Result<Self> {
+        let at = if at.port == 0 { runtime.network.ends()?.next_port(at.host)? } else { at };
+        if runtime.network.ends()?.is_taken(at) {
+            return Err(io::ErrorKind::AddrInUse.into());
+        }
+        runtime.network.stacks.enter(at.host)?;
         // Ready at its first poll, so the current host is still the right one.
-        let inner = TcpListener::bind(at).await?;
-        Ok(SimListener { inner: Some(inner), runtime, host })
+        let listener = InStack::new(runtime, at.host, TcpListener::bind(address(at)).await?);
+        runtime.network.ends()?.add_listener(at);
+        Ok(SimListener { listener, at })
     }
 
     /// The next connection.
     pub(super) async fn accept(&self) -> io::Result<SimStream> {
-        let inner = self.inner.as_ref().expect("a listener has its socket until it is dropped");
-        let accepted = poll_fn(|context| {
-            enter(&self.runtime, self.host)?;
-            inner.poll_accept(context)
-        });
-        let (stream, _) = accepted.await?;
-        SimStream::new(Rc::clone(&self.runtime), self.host, stream)
+        let (stream, peer) = poll_fn(|context| self.listener.get()?.poll_accept(context)).await?;
+        let runtime = &self.listener.runtime;
+        let Some(peer) = far_socket(peer) else {
+            return Ok(SimStream::within(runtime, self.at.host, stream));
+        };
+        let heard = runtime.network.stacks.take_out(stream, self.at, peer);
+        runtime.network.ends()?.accept((self.at, peer), heard);
+        Ok(SimStream::far(runtime, (self.at, peer)))
     }
 }
 
 impl Drop for SimListener {
     fn drop(&mut self) {
-        close(&self.runtime, self.host, self.inner.take());
-    }
-}
-
-type TcpConnect = Pin<Box<dyn Future<Output = io::Result<TcpStream>>>>;
-
-/// A connection that is being made.
-pub(super) struct Connecting {
-    inner: Option<TcpConnect>,
-    runtime: Rc<Runtime>,
-    host: HostId,
-    /// Whether the target is another host.
-    travels: bool,
-    /// Set once the first packet is in the stack.
-    abandoned: Option<Rc<Cell<bool>>>,
-}
-
-impl Connecting {
-    pub(super) fn new(runtime: Rc<Runtime>, host: HostId, target: SocketAddr) -> Self {
-        let travels = host_at(target.ip()) != Some(host);
-        Connecting {
-            inner: Some(Box::pin(TcpStream::connect(target))),
-            runtime,
-            host,
-            travels,
-            abandoned: None,
+        if let Ok(mut ends) = self.listener.runtime.network.ends() {
+            ends.remove_listener(self.at);
         }
-    }
-}
-
-impl Future for Connecting {
-    type Output = io::Result<SimStream>;
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        enter(&self.runtime, self.host)?;
-        let connect = self.inner.as_mut().expect("polled after it was ready");
-        let Poll::Ready(outcome) = connect.as_mut().poll(context) else {
-            if !self.travels {
-                self.runtime.network.dirty.set(true);
-            } else if self.abandoned.is_none() {
-                self.abandoned = Some(self.runtime.network.connecting(self.host));
-            }
-            return Poll::Pending;
-        };
-        self.abandoned = None;
-        self.inner = None;
-        Poll::Ready(outcome.and_then(|stream| SimStream::new(Rc::clone(&self.runtime), self.host, stream)))
-    }
-}
-
-impl Drop for Connecting {
-    fn drop(&mut self) {
-        if let Some(abandoned) = &self.abandoned {
-            abandoned.set(true);
-        }
-        if !self.travels && self.inner.is_some() {
-            // Within a machine the handshake is brought to its end first: a stack that is reset in the middle of it would
-            // keep the port for ever.
-            self.runtime.network.flush(&self.runtime);
-        }
-        close(&self.runtime, self.host, self.inner.take());
-    }
-}
-
-fn enter(runtime: &Runtime, host: HostId) -> io::Result<()> {
-    if runtime.network.enter(host) { Ok(()) } else { Err(io::ErrorKind::NotConnected.into()) }
-}
-
-/// Drops a socket of `host` under that host.
-fn close<T>(runtime: &Runtime, host: HostId, socket: Option<T>) {
-    if runtime.network.enter(host) {
-        runtime.network.dirty.set(true);
-        drop(socket);
-    } else {
-        // The stack is gone, and with it the socket that this handle named.
-        std::mem::forget(socket);
     }
 }

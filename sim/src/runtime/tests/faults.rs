@@ -225,6 +225,93 @@ fn a_connection_that_stands_still_says_all_when_it_goes_on() {
     assert_eq!(times, [4000, 48_000, 60_000]);
 }
 
+/// A client that sends a letter every 400 µs from 2 ms on, so that some are always on their way, and what its server reads.
+fn letters() -> (Simulation, HostId, Seen) {
+    let seen = Seen::default();
+    let told = Rc::clone(&seen);
+    let (simulation, client) = one_connection(one_millisecond(), async move |platform, mut stream| {
+        while let Ok(letter) = stream.read_u8().await {
+            see(&told, &platform, char::from(letter));
+        }
+    });
+    let host = client.host();
+    simulation.spawn(host, "letters", async move {
+        let mut stream = connect(&client).await.expect("the server listens");
+        for letter in b'a'..=b'z' {
+            stream.write_u8(letter).await.expect("the connection stands");
+            client.clock().sleep(Duration::from_micros(400)).await;
+        }
+    });
+    (simulation, host, seen)
+}
+
+#[test]
+fn what_is_on_its_way_does_not_overtake_what_stood_still() {
+    let (mut simulation, client, seen) = letters();
+    simulation.run_until(millis(4));
+    let fault = simulation.stall_connections(&[HostId::FIRST], &[client]);
+    simulation.run_until(millis(6));
+    simulation.heal(fault);
+    simulation.run_until(millis(100));
+    assert_eq!(words(&seen).concat(), "abcdefghijklmnopqrstuvwxyz");
+}
+
+#[test]
+fn nothing_arrives_behind_what_went_with_the_power_of_its_sender() {
+    let (mut simulation, client, seen) = letters();
+    simulation.run_until(millis(4));
+    let fault = simulation.partition(&[client], &[HostId::FIRST], Direction::Full);
+    simulation.run_until(millis(6));
+    simulation.power_loss(client, PowerLoss::KeepAll);
+    simulation.run_until(millis(10));
+    simulation.heal(fault);
+    simulation.run_until(millis(10_000));
+    assert_eq!(words(&seen).concat(), "abc");
+}
+
+#[test]
+fn a_reset_in_the_middle_of_a_handshake_leaves_the_port_to_the_next_boot() {
+    let mut simulation = Simulation::new(1, one_millisecond());
+    let server = simulation.add_host("server", HostSettings::default());
+    // A packet without data takes 10 ms to leave.
+    let slow = HostSettings { send_bytes_per_second: Some(6_600), ..HostSettings::default() };
+    let client = simulation.add_host("client", slow);
+    serve(&simulation, server);
+    silent_client(&simulation, client);
+    simulation.run_until(millis(11));
+    simulation.crash(client);
+    // The machine ends the handshake for its process, which is lost at 23 ms, and resets it, which arrives at 33 ms.
+    let fault = simulation.partition(&[client], &[server], Direction::OneWay);
+    simulation.run_until(millis(25));
+    simulation.power_loss(client, PowerLoss::KeepAll);
+    simulation.heal(fault);
+    simulation.run_until(millis(40));
+    simulation.crash(server);
+    simulation.boot(server);
+    serve(&simulation, server);
+    simulation.boot(client);
+    let seen = chatty_client(&simulation, client);
+    simulation.run_until(millis(80));
+    assert_eq!(words(&seen), ["hello"]);
+}
+
+#[test]
+fn a_connection_within_a_machine_that_nobody_reads_leaves_the_port_to_the_next_boot() {
+    let (mut simulation, client) = one_connection(one_millisecond(), async |platform, mut stream| {
+        platform.clock().sleep(Duration::from_millis(1)).await;
+        stream.write_all(&vec![0; 200_000]).await.expect("the socket has room");
+    });
+    let (server, platform) = (HostId::FIRST, simulation.platform(HostId::FIRST));
+    simulation.spawn(server, "hasty", async move { drop(connect(&platform).await.expect("it listens")) });
+    simulation.run_until(millis(10));
+    simulation.crash(server);
+    simulation.boot(server);
+    serve(&simulation, server);
+    let seen = chatty_client(&simulation, client.host());
+    simulation.run_until(millis(20));
+    assert_eq!(words(&seen), ["hello"]);
+}
+
 #[test]
 fn timers_and_tasks_of_an_old_boot_never_run() {
     let (mut simulation, server, _) = echo_pair(1, one_millisecond());

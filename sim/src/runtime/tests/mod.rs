@@ -3,7 +3,9 @@
 mod buffers;
 mod closing;
 mod determinism;
+mod drawn;
 mod faults;
+mod many_hosts;
 mod time;
 
 use std::cell::RefCell;
@@ -47,6 +49,11 @@ fn echo_pair(seed: u64, settings: RuntimeSettings) -> (Simulation, HostId, HostI
     let client = simulation.add_host("client", HostSettings::default());
     serve(&simulation, server);
     (simulation, server, client)
+}
+
+/// So many hosts without tasks.
+fn add_hosts(simulation: &mut Simulation, count: usize) -> Vec<HostId> {
+    (0..count).map(|index| simulation.add_host(&format!("host-{index}"), HostSettings::default())).collect()
 }
 
 /// A server of one connection, which `serve` looks after.
