@@ -94,7 +94,8 @@ pub(super) struct Ends {
     ends: BTreeMap<Pair, End>,
     unaccepted: BTreeMap<Pair, Unaccepted>,
     last_number: u64,
-    listeners: BTreeSet<Socket>,
+    /// The ports of listeners, and of connections within a host.
+    reserved: BTreeSet<Socket>,
     last_ports: BTreeMap<HostId, u16>,
     /// What is to be sent, but for FINs.
     said: Vec<Signal>,
@@ -103,9 +104,9 @@ pub(super) struct Ends {
 }
 
 impl Ends {
-    /// Whether a listener or an end has the port.
+    /// Whether the port is reserved, or an end has it.
     pub(super) fn is_taken(&self, socket: Socket) -> bool {
-        self.listeners.contains(&socket)
+        self.reserved.contains(&socket)
             || self.pairs_from(socket).next().is_some_and(|(own, _)| own == socket)
     }
 
@@ -114,13 +115,13 @@ impl Ends {
         self.ends.range((first, Socket { host: HostId::FIRST, port: 0 })..).map(|(pair, _)| *pair)
     }
 
-    /// Keeps callers off the port of a listener.
-    pub(super) fn add_listener(&mut self, socket: Socket) {
-        self.listeners.insert(socket);
+    /// Keeps callers off the port of a socket that is in a stack.
+    pub(super) fn reserve(&mut self, socket: Socket) {
+        self.reserved.insert(socket);
     }
 
-    pub(super) fn remove_listener(&mut self, socket: Socket) {
-        self.listeners.remove(&socket);
+    pub(super) fn release(&mut self, socket: Socket) {
+        self.reserved.remove(&socket);
     }
 
     /// The next free port of a host.
@@ -284,7 +285,7 @@ mod tests {
     #[test]
     fn ports_come_round_and_leave_out_those_of_listeners_and_connections() {
         let mut ends = Ends::default();
-        ends.add_listener(Socket { host: HostId::FIRST, port: 49_153 });
+        ends.reserve(Socket { host: HostId::FIRST, port: 49_153 });
         let pairs: Vec<Pair> = std::iter::from_fn(|| call(&mut ends).ok()).collect();
         assert_eq!((pairs.len(), pairs[0].0.port, pairs[1].0.port), (PORTS.len() - 1, 49_152, 49_154));
         ends.close(pairs[7]);

@@ -5,7 +5,7 @@
 //! Does not know when a message arrives; `network` does.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
@@ -367,10 +367,13 @@ impl Flows {
         Rc::clone(flow)
     }
 
-    /// Both directions of every connection that stands between two hosts.
-    pub(super) fn between(&self, one: HostId, other: HostId) -> Vec<Rc<Flow>> {
-        let ends = [(one, other), (other, one)];
-        let stands = |flow: &&Rc<Flow>| ends.contains(&(flow.from.host, flow.to.host)) && !flow.gone.get();
+    /// Both directions of every connection that stands between two sides.
+    pub(super) fn between(&self, one: &[HostId], other: &[HostId]) -> Vec<Rc<Flow>> {
+        let [one, other] = [one, other].map(BTreeSet::from_iter);
+        let crosses = |from: Socket, to: Socket| one.contains(&from.host) && other.contains(&to.host);
+        let stands = |flow: &&Rc<Flow>| {
+            (crosses(flow.from, flow.to) || crosses(flow.to, flow.from)) && !flow.gone.get()
+        };
         self.flows.values().filter(stands).cloned().collect()
     }
 
@@ -449,7 +452,7 @@ mod tests {
         let mut flows = Flows::default();
         let left = |flows: &mut Flows| {
             flows.close_all_of(other.host, true);
-            flows.between(client.host, server.host).len()
+            flows.between(&[client.host], &[server.host]).len()
         };
         flows.open(client, server).finished.set(true);
         assert_eq!(left(&mut flows), 2, "the server has not closed it");

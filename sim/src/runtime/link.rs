@@ -5,7 +5,7 @@
 //! retransmission timeout later, two more if that is lost too, and so on. A link knows nothing of connections;
 //! their order is kept by `flow`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Duration;
@@ -87,18 +87,26 @@ pub struct LinkTraffic {
 #[derive(Clone, Default)]
 struct Link {
     latency: Option<Latency>,
-    blocked: u32,
     slow: Vec<(FaultId, SlowLink)>,
     busy_until: u64,
     packets: u64,
     bytes: u64,
 }
 
-enum Fault {
-    Partition(Vec<(HostId, HostId)>),
-    Slow(Vec<(HostId, HostId)>),
-    /// The connections are the network's business.
-    Stall,
+/// Kept by its sides and not in its links: a thousand clients on each side have a million, and use none of them.
+struct Partition {
+    id: FaultId,
+    from: BTreeSet<HostId>,
+    to: BTreeSet<HostId>,
+    direction: Direction,
+}
+
+impl Partition {
+    #[cold]
+    fn blocks(&self, from: HostId, to: HostId) -> bool {
+        let crosses = |from, to| self.from.contains(&from) && self.to.contains(&to);
+        crosses(from, to) || self.direction == Direction::Full && crosses(to, from)
+    }
 }
 
 /// All links of a simulation.
@@ -108,13 +116,22 @@ pub(super) struct Links {
     links: Vec<Vec<Link>>,
     /// Until when each host's network card is sending.
     cards: Vec<(Option<u64>, u64)>,
-    faults: BTreeMap<FaultId, Fault>,
+    partitions: Vec<Partition>,
+    /// The links that each fault slows.
+    slowed: BTreeMap<FaultId, BTreeSet<(HostId, HostId)>>,
     last_fault: u64,
 }
 
 impl Links {
     pub(super) fn new(settings: NetworkSettings) -> Self {
-        Links { settings, links: Vec::new(), cards: Vec::new(), faults: BTreeMap::new(), last_fault: 0 }
+        Links {
+            settings,
+            links: Vec::new(),
+            cards: Vec::new(),
+            partitions: Vec::new(),
+            slowed: BTreeMap::new(),
+            last_fault: 0,
+        }
     }
 
     /// Adds the host that comes next in number. All hosts are added before anything is sent.
@@ -211,7 +228,7 @@ impl Links {
     }
 
     pub(super) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
-        self.links[from.index()].get(to.index()).is_some_and(|link| link.blocked > 0)
+        self.partitions.iter().any(|partition| partition.blocks(from, to))
     }
 
     pub(super) fn window_bytes(&self) -> u64 {
@@ -220,52 +237,34 @@ impl Links {
 
     /// Blocks the links from one side to the other.
     pub(super) fn partition(&mut self, from: &[HostId], to: &[HostId], direction: Direction) -> FaultId {
-        let pairs = pairs(from, to, direction);
-        for (from, to) in &pairs {
-            self.link(*from, *to).blocked += 1;
-        }
-        self.add_fault(Fault::Partition(pairs))
+        let id = self.new_fault();
+        let [from, to] = [from, to].map(|side| side.iter().copied().collect());
+        self.partitions.push(Partition { id, from, to, direction });
+        id
     }
 
     /// Makes the links from one side to the other slow.
     pub(super) fn slow(&mut self, from: &[HostId], to: &[HostId], slow: SlowLink) -> FaultId {
-        let pairs = pairs(from, to, Direction::OneWay);
-        let id = self.add_fault(Fault::Slow(pairs.clone()));
-        for (from, to) in pairs {
-            self.link(from, to).slow.push((id, slow));
+        let id = self.new_fault();
+        let pairs: BTreeSet<_> = from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).collect();
+        for (from, to) in &pairs {
+            self.link(*from, *to).slow.push((id, slow));
         }
+        self.slowed.insert(id, pairs);
         id
     }
 
-    /// Names a fault that holds connections.
-    pub(super) fn stall(&mut self) -> FaultId {
-        self.add_fault(Fault::Stall)
-    }
-
-    fn add_fault(&mut self, fault: Fault) -> FaultId {
+    /// Names a fault. One that holds connections needs no more: they are the network's business.
+    pub(super) fn new_fault(&mut self) -> FaultId {
         self.last_fault += 1;
-        self.faults.insert(FaultId(self.last_fault), fault);
         FaultId(self.last_fault)
     }
 
-    /// Ends a fault; answers with the links it opened. Nothing happens if it has ended.
-    pub(super) fn heal(&mut self, fault: FaultId) -> Vec<(HostId, HostId)> {
-        match self.faults.remove(&fault) {
-            None | Some(Fault::Stall) => Vec::new(),
-            Some(Fault::Slow(pairs)) => {
-                for (from, to) in pairs {
-                    self.link(from, to).slow.retain(|(id, _)| *id != fault);
-                }
-                Vec::new()
-            }
-            Some(Fault::Partition(mut pairs)) => {
-                pairs.retain(|(from, to)| {
-                    let link = self.link(*from, *to);
-                    link.blocked -= 1;
-                    link.blocked == 0
-                });
-                pairs
-            }
+    /// Ends a fault. Nothing happens if it has ended.
+    pub(super) fn heal(&mut self, fault: FaultId) {
+        self.partitions.retain(|partition| partition.id != fault);
+        for (from, to) in self.slowed.remove(&fault).unwrap_or_default() {
+            self.link(from, to).slow.retain(|(id, _)| *id != fault);
         }
     }
 
@@ -291,22 +290,6 @@ fn link_of(links: &mut [Vec<Link>], from: HostId, to: HostId) -> &mut Link {
         row.resize_with(to.index() + 1, Link::default);
     }
     &mut row[to.index()]
-}
-
-/// Every pair of different hosts from one side to the other, each once.
-fn pairs(from: &[HostId], to: &[HostId], direction: Direction) -> Vec<(HostId, HostId)> {
-    let mut pairs: Vec<(HostId, HostId)> = Vec::new();
-    for (from, to) in from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to))) {
-        if from != to {
-            pairs.push((from, to));
-            if direction == Direction::Full {
-                pairs.push((to, from));
-            }
-        }
-    }
-    pairs.sort_unstable();
-    pairs.dedup();
-    pairs
 }
 
 #[cfg(test)]
@@ -359,10 +342,11 @@ mod tests {
         let (mut links, b) = links(fixed(0), None);
         let first = links.partition(&[A], &[b], Direction::Full);
         let second = links.partition(&[A], &[b], Direction::OneWay);
-        assert_eq!(links.heal(first), vec![(b, A)]);
-        assert!(links.is_blocked(A, b) && !links.is_blocked(b, A));
-        assert_eq!(links.heal(second), vec![(A, b)]);
-        assert_eq!(links.heal(second), vec![]);
+        assert!(links.is_blocked(A, b) && links.is_blocked(b, A));
+        for (fault, blocked) in [(first, true), (first, true), (second, false)] {
+            links.heal(fault);
+            assert_eq!((links.is_blocked(A, b), links.is_blocked(b, A)), (blocked, false));
+        }
     }
 
     #[test]

@@ -419,12 +419,9 @@ impl Network {
 
     /// Holds all that is, or will be, on its way over the connections that stand between the two sides now. New ones pass.
     pub(super) fn stall(&self, one: &[HostId], other: &[HostId]) -> FaultId {
-        let fault = self.links.borrow_mut().stall();
+        let fault = self.links.borrow_mut().new_fault();
         let transit = &mut *self.transit.borrow_mut();
-        let mut flows: Vec<Rc<Flow>> = Vec::new();
-        for (one, other) in one.iter().flat_map(|one| other.iter().map(move |other| (*one, *other))) {
-            flows.extend(transit.flows.between(one, other));
-        }
+        let mut flows = transit.flows.between(one, other);
         flows.retain(|flow| flow.stalled.get().is_none());
         flows.iter().for_each(|flow| flow.stalled.set(Some(fault)));
         transit.stalls.insert(fault, (flows, Vec::new()));
@@ -442,12 +439,11 @@ impl Network {
     }
 
     /// Sends on the packets that were held on links which are open again.
-    pub(super) fn release(&self, runtime: &Runtime, opened: &[(HostId, HostId)]) {
+    pub(super) fn release(&self, runtime: &Runtime) {
         let transit = &mut *self.transit.borrow_mut();
-        for pair in opened {
-            for in_flight in transit.held.remove(pair).unwrap_or_default() {
-                self.retransmit(runtime, transit, in_flight);
-            }
+        let opened = transit.held.extract_if(.., |(from, to), _| !self.links.borrow().is_blocked(*from, *to));
+        for in_flight in opened.flat_map(|(_, held)| held).collect::<Vec<_>>() {
+            self.retransmit(runtime, transit, in_flight);
         }
     }
 

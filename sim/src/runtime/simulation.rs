@@ -243,8 +243,8 @@ impl Simulation {
     /// Ends a network fault. Held packets arrive in order, once the retransmission timeout that is running is over.
     pub fn heal(&mut self, fault: FaultId) {
         self.runtime.fault(HostId::FIRST, format_args!("heal {fault:?}"));
-        let opened = self.runtime.network.links.borrow_mut().heal(fault);
-        self.runtime.network.release(&self.runtime, &opened);
+        self.runtime.network.links.borrow_mut().heal(fault);
+        self.runtime.network.release(&self.runtime);
         self.runtime.network.unstall(&self.runtime, fault);
     }
 
@@ -278,7 +278,10 @@ impl Simulation {
     /// outlives processes and power losses.
     pub fn disk_fault(&mut self, host: HostId, fault: DiskFault, scope: DiskScope) -> DiskFaultId {
         self.runtime.fault(host, format_args!("disk {fault:?} {scope:?}"));
-        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().begin_fault(fault, scope)
+        let hosts = self.runtime.hosts.borrow();
+        let mut disk = hosts[host.index()].disk.borrow_mut();
+        disk.time_is(self.runtime.now_nanos());
+        disk.begin_fault(fault, scope)
     }
 
     /// Mends a fault of a host's disk. Answers how many operations it struck.

@@ -31,11 +31,21 @@ struct InStack<T> {
     socket: Option<T>,
     runtime: Rc<Runtime>,
     host: HostId,
+    /// The port that is reserved for it.
+    port: Option<u16>,
 }
 
 impl<T> InStack<T> {
     fn new(runtime: &Rc<Runtime>, host: HostId, socket: T) -> Self {
-        InStack { socket: Some(socket), runtime: Rc::clone(runtime), host }
+        InStack { socket: Some(socket), runtime: Rc::clone(runtime), host, port: None }
+    }
+
+    /// One that keeps calls to other hosts off its port.
+    fn at(runtime: &Rc<Runtime>, own: Socket, socket: T) -> io::Result<Self> {
+        let mut it = InStack::new(runtime, own.host, socket);
+        runtime.network.ends()?.reserve(own);
+        it.port = Some(own.port);
+        Ok(it)
     }
 
     fn get(&self) -> io::Result<&T> {
@@ -52,6 +62,11 @@ impl<T> InStack<T> {
 impl<T> Drop for InStack<T> {
     fn drop(&mut self) {
         self.runtime.network.stacks.close(self.host, self.socket.take());
+        if let Some(port) = self.port
+            && let Ok(mut ends) = self.runtime.network.ends()
+        {
+            ends.release(Socket { host: self.host, port });
+        }
     }
 }
 
@@ -81,13 +96,12 @@ enum Way {
 impl SimStream {
     /// Connects `host` to `target`.
     pub(super) async fn connect(runtime: &Rc<Runtime>, host: HostId, target: Socket) -> io::Result<Self> {
-        // A connection within the host uses up a port, too.
-        let pair = (runtime.network.ends()?.next_port(host)?, target);
+        let pair @ (own, _) = (runtime.network.ends()?.next_port(host)?, target);
         if target.host == host {
             let connect = InStack::new(runtime, host, Box::pin(TcpStream::connect(address(target))));
             let mut call = CallWithin { connect, is_done: false };
             let stream = poll_fn(|context| call.poll(context)).await?;
-            return Ok(SimStream::within(runtime, host, stream));
+            return Ok(SimStream::within(InStack::at(runtime, own, stream)?));
         }
         let mut call = Call { runtime, pair, abandoned: Some(runtime.network.connect(pair)?) };
         poll_fn(|context| call.poll(context)).await?;
@@ -99,9 +113,8 @@ impl SimStream {
         SimStream { runtime: Rc::clone(runtime), way: Way::Far { pair, outgoing, incoming, is_shut: false } }
     }
 
-    fn within(runtime: &Rc<Runtime>, host: HostId, stream: TcpStream) -> Self {
-        let way = Way::Within { stream: InStack::new(runtime, host, stream), taken: 0 };
-        SimStream { runtime: Rc::clone(runtime), way }
+    fn within(stream: InStack<TcpStream>) -> Self {
+        SimStream { runtime: Rc::clone(&stream.runtime), way: Way::Within { stream, taken: 0 } }
     }
 
     /// The flow to read from, unless it is the end or the stack that knows what a read is to answer.
@@ -302,8 +315,7 @@ impl SimListener {
         }
         runtime.network.stacks.enter(at.host)?;
         // Ready at its first poll, so the current host is still the right one.
-        let listener = InStack::new(runtime, at.host, TcpListener::bind(address(at)).await?);
-        runtime.network.ends()?.add_listener(at);
+        let listener = InStack::at(runtime, at, TcpListener::bind(address(at)).await?)?;
         Ok(SimListener { listener, at })
     }
 
@@ -312,18 +324,10 @@ impl SimListener {
         let (stream, peer) = poll_fn(|context| self.listener.get()?.poll_accept(context)).await?;
         let runtime = &self.listener.runtime;
         let Some(peer) = far_socket(peer) else {
-            return Ok(SimStream::within(runtime, self.at.host, stream));
+            return Ok(SimStream::within(InStack::new(runtime, self.at.host, stream)));
         };
         let heard = runtime.network.stacks.take_out(stream, self.at, peer);
         runtime.network.ends()?.accept((self.at, peer), heard);
         Ok(SimStream::far(runtime, (self.at, peer)))
-    }
-}
-
-impl Drop for SimListener {
-    fn drop(&mut self) {
-        if let Ok(mut ends) = self.listener.runtime.network.ends() {
-            ends.remove_listener(self.at);
-        }
     }
 }

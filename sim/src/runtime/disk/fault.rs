@@ -57,6 +57,13 @@ pub enum DiskFault {
     Stall,
 }
 
+impl DiskFault {
+    /// Whether syncs may fail or lie.
+    pub(super) fn spoils_syncs(&self) -> bool {
+        matches!(self, DiskFault::SyncError { .. } | DiskFault::SyncLie { .. })
+    }
+}
+
 /// Which files of a disk a fault covers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskScope {
@@ -141,9 +148,7 @@ impl Faults {
 
     /// Whether syncs of a file may fail or lie now.
     pub(super) fn spoils_syncs(&self, file: &FileName) -> bool {
-        let spoils =
-            |fault: &DiskFault| matches!(fault, DiskFault::SyncError { .. } | DiskFault::SyncLie { .. });
-        self.active.iter().any(|active| spoils(&active.fault) && active.scope.covers(file))
+        self.active.iter().any(|active| active.fault.spoils_syncs() && active.scope.covers(file))
     }
 
     /// A number below `bound` from the stream of this disk's faults.

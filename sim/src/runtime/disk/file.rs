@@ -33,7 +33,7 @@ pub(super) struct File {
     gone: Vec<Range<u64>>,
     /// Each second with appends that are not synced: when it began, and the length of the file then.
     written: Vec<(u64, u64)>,
-    /// When a truncation last took durable bytes from the reader.
+    /// Since when `cut` has bytes.
     cut_at: u64,
 }
 
@@ -81,7 +81,7 @@ impl File {
         let young = self.written.iter().find(|(began, _)| began + SECOND > before);
         match young.map(|(_, length)| *length) {
             None => self.sync(self.length()),
-            Some(old) if old > self.synced => self.sync(old),
+            Some(old) if old > self.synced || self.cut.length() > 0 => self.sync(old),
             Some(_) => {}
         }
     }
@@ -92,8 +92,11 @@ impl File {
 
     /// Cuts the file at `now`.
     pub(super) fn truncate_at(&mut self, length: u64, now: u64) {
+        // A later truncation does not put off the writing of an earlier one.
+        if self.cut.length() == 0 {
+            self.cut_at = now;
+        }
         self.truncate(length);
-        self.cut_at = now;
     }
 
     pub(super) fn truncate(&mut self, length: u64) {
@@ -144,9 +147,10 @@ impl File {
     }
 
     /// New content that a reader sees and the platter has not: a power loss may bring back what was durable before.
-    pub(super) fn replaced(self, content: Bytes) -> Self {
+    pub(super) fn replaced(self, content: Bytes, now: u64) -> Self {
         let mut old = self;
-        old.truncate(0);
+        old.truncate_at(0, now);
+        old.is_written(now);
         old.append(content);
         old
     }

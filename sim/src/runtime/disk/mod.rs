@@ -119,6 +119,10 @@ impl DiskState {
 
     /// Something is wrong from now on.
     pub(super) fn begin_fault(&mut self, fault: DiskFault, scope: DiskScope) -> DiskFaultId {
+        if fault.spoils_syncs() {
+            // It cannot take what the kernel has written before.
+            self.write_back();
+        }
         self.faults.begin(fault, scope)
     }
 
@@ -247,7 +251,7 @@ impl DiskState {
             (DiskOp::Replace { file, content }, Fate::Lie) => {
                 let old = self.files.remove(&file).unwrap_or_default();
                 self.faults.freed(&file, old.length());
-                self.files.insert(file, old.replaced(content));
+                self.files.insert(file, old.replaced(content, self.now));
             }
             (DiskOp::Replace { file, content }, Fate::Normal) => {
                 let old = self.files.get(&file).map_or(0, File::length);
@@ -329,15 +333,20 @@ impl DiskState {
         self.now = self.now.max(now);
     }
 
-    /// Takes what was not synced, as `model` says. The device forgets its queue. What is older than [`WRITTEN_BACK_AFTER`] stays,
-    /// unless the disk fails to write it, or lies about it.
-    pub(super) fn power_loss(&mut self, model: PowerLoss) {
-        self.busy_until = 0;
+    /// Makes durable what the kernel has written by itself by now. That is worked out only when bytes may get lost.
+    fn write_back(&mut self) {
         if let Some(before) = self.now.checked_sub(WRITTEN_BACK_AFTER) {
             let faults = &self.faults;
             let sound = self.files.iter_mut().filter(|(name, _)| !faults.spoils_syncs(name));
             sound.for_each(|(_, file)| file.write_back(before));
         }
+    }
+
+    /// Takes what was not synced, as `model` says. The device forgets its queue. What is older than [`WRITTEN_BACK_AFTER`] stays,
+    /// unless the disk fails to write it, or lies about it.
+    pub(super) fn power_loss(&mut self, model: PowerLoss) {
+        self.busy_until = 0;
+        self.write_back();
         let rng = &mut self.rng;
         self.files.retain(|_, file| power_loss::strike(file, model, rng));
     }

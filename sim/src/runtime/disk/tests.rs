@@ -68,6 +68,50 @@ fn what_was_written_long_ago_survives_unless_the_disk_lies() {
     assert_eq!(after(true), None);
 }
 
+/// What a power loss leaves of the durable file `0123` after `early`, and `late` ten minutes later.
+fn left_after(early: Vec<DiskOp>, late: impl FnOnce(&mut DiskState)) -> Bytes {
+    let mut disk = disk(DiskSettings::default());
+    for op in
+        [DiskOp::Replace { file: file(), content: Bytes::from_static(b"0123") }].into_iter().chain(early)
+    {
+        disk.finish(op, 0).expect("the disk is sound");
+    }
+    disk.time_is(600_000_000_000);
+    late(&mut disk);
+    disk.power_loss(PowerLoss::LoseUnsynced);
+    disk.peek(&file()).expect("its name is durable")
+}
+
+#[test]
+fn an_old_truncation_is_not_undone_with_what_came_long_after_it() {
+    let cut = |length| DiskOp::Truncate { file: file(), length };
+    assert_eq!(left_after(vec![cut(1), append(b"abc")], |disk| drop(disk.finish(cut(3), 0))), "0ab");
+    assert_eq!(left_after(vec![cut(1)], |disk| drop(disk.finish(append(b"abc"), 0))), "0");
+}
+
+#[test]
+fn a_fault_of_syncs_does_not_take_what_was_written_long_before_it() {
+    for fault in [DiskFault::SyncError { share: 1.0 }, DiskFault::SyncLie { share: 1.0 }] {
+        let left = left_after(vec![append(b"old")], |disk| {
+            whole(fault, disk);
+            disk.finish(append(b"young"), 0).expect("an append succeeds");
+            let _ = sync(disk);
+        });
+        assert_eq!(left, "0123old");
+    }
+}
+
+#[test]
+fn a_replacement_that_lied_is_not_written_back_at_once() {
+    let left = left_after(Vec::new(), |disk| {
+        let fault = whole(DiskFault::SyncLie { share: 1.0 }, disk);
+        let replace = DiskOp::Replace { file: file(), content: Bytes::from_static(b"new") };
+        disk.finish(replace, 0).expect("it lies");
+        disk.end_fault(fault);
+    });
+    assert_eq!(left, "0123");
+}
+
 #[test]
 fn a_replaced_file_is_durable_at_once() {
     let mut disk = disk(DiskSettings::default());
