@@ -6,6 +6,7 @@ use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use super::Excuse;
+use super::late_request::decided_by_a_late_request;
 use crate::evidence::history::{Send, TransactionEnd};
 
 /// Whether compaction may have removed a record because of another loss: the later record of its key, for which it made way, is
@@ -27,12 +28,13 @@ pub(super) fn compacted_away(
     let mut later = later_of_its_key(run, send, partition, offset).peekable();
     let lost = later.peek().and_then(|_| run.compacted_copies_lost(partition, offset));
     lost.or_else(|| later.chain([send]).find_map(aborted))
-        .or_else(|| replaced_by_a_forgotten_one(run, send, partition, offset))
+        .or_else(|| replaced_by_an_unwanted_commit(run, send, partition, offset))
         .or_else(|| later_of_its_key(run, send, partition, offset).find_map(hidden))
 }
 
-/// Whether a record made way for one whose transaction was never ended, and which the next commit of its producer took along.
-fn replaced_by_a_forgotten_one(
+/// Whether a record made way for one that its producer did not commit: its transaction was never ended and the next commit took it
+/// along, or a late request to commit an earlier one did.
+fn replaced_by_an_unwanted_commit(
     run: &FinishedRun<'_>,
     send: &Send,
     partition: &TopicPartition,
@@ -43,9 +45,9 @@ fn replaced_by_a_forgotten_one(
     committed.range(offset.next()..).take_while(|(at, _)| **at < end).find_map(|(at, record)| {
         let later =
             run.history.send((*record)?).filter(|later| later.key.is_some() && later.key == send.key)?;
-        let (_, one) =
+        let (number, one) =
             run.transaction_of(later.record).filter(|(_, one)| one.end != TransactionEnd::Committed)?;
-        run.end_lost(one, partition, *at)
+        run.end_lost(one, partition, *at).or_else(|| decided_by_a_late_request(run, number))
     })
 }
 

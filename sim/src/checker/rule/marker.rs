@@ -11,8 +11,9 @@ use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
+use super::late_request::decided_by_a_late_request;
 use super::{Excuse, blame_disk};
-use crate::evidence::history::{RecordId, Transaction};
+use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
 use crate::evidence::view::{Append, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::plan::Action;
@@ -142,14 +143,15 @@ impl FinishedRun<'_> {
         self.marker_lost(self.transaction_of(record)?.1, partition, offset)
     }
 
-    /// Excuses that a record at `offset` counts as aborted: the end of its own transaction was lost, and an abort took it along.
+    /// Excuses that a record at `offset` counts as aborted: the end of its own transaction was lost and an abort took it along, or a
+    /// late request to abort an earlier one came before its commit.
     pub(super) fn aborted_instead(
         &self,
         record: RecordId,
         wanted: &TopicPartition,
         offset: Offset,
     ) -> Option<Excuse> {
-        let (_, one) = self.transaction_of(record)?;
+        let (number, one) = self.transaction_of(record)?;
         let until = self.marked(one, wanted, offset).unwrap_or(self.end);
         let mut then = self.markers_since(wanted, one.began).iter().take_while(|it| it.at <= until);
         let was_aborted = then.any(|happening| match &happening.what {
@@ -158,7 +160,9 @@ impl FinishedRun<'_> {
             }
             _ => false,
         });
-        was_aborted.then(|| self.end_lost(one, wanted, offset))?
+        let came_late =
+            || decided_by_a_late_request(self, number).filter(|_| one.end == TransactionEnd::Committed);
+        was_aborted.then(|| self.end_lost(one, wanted, offset).or_else(came_late))?
     }
 
     /// Excuses that the marker is gone which ended a transaction behind its record at `offset`.

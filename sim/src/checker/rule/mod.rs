@@ -24,6 +24,7 @@ mod copies;
 mod expiration;
 pub(super) mod group;
 mod index;
+pub(super) mod late_request;
 mod later_fault;
 mod marker;
 mod operator;

@@ -1,13 +1,12 @@
 //! The promise for transactions: records that count and should not, results that are missing or there twice.
 
-use std::time::Duration;
-
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
+use super::late_request::decided_by_a_late_request;
 use super::{Excuse, record};
 use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
@@ -17,33 +16,6 @@ use crate::evidence::history::{Send, TransactionEnd};
 use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
-
-/// Whether a request of an earlier transaction may have decided about this one: until version 2 of the protocol all transactions
-/// of a producer have one epoch, and nothing tells a late request to end one from the next (KAFKA-17754). The earlier one had to be asked
-/// for more than once.
-pub(in crate::checker) fn decided_by_a_late_request(
-    run: &FinishedRun<'_>,
-    transaction: usize,
-) -> Option<Excuse> {
-    if run.plan.protocol.transactions == TransactionProtocol::EpochEach {
-        return None;
-    }
-    let one = run.history.transactions.get(transaction)?;
-    let mut earlier =
-        run.history.transactions.iter().take(transaction).filter(|earlier| earlier.owner == one.owner);
-    let config = run.producer(one.producer)?.config;
-    let asked_again = earlier.any(|earlier| {
-        let waited =
-            earlier.ended.map_or(Duration::MAX, |ended| ended.since(earlier.asked.unwrap_or(earlier.began)));
-        waited >= config.request_timeout
-    });
-    asked_again.then(|| {
-        Excuse::new(
-            "transaction.version=1",
-            "Until version 2 all transactions of a producer have one epoch: a request that ended an earlier one, and came late, ends the next (KAFKA-17754).",
-        )
-    })
-}
 
 /// Whether a record that counts was written after its transaction was aborted, and committed with the next one.
 pub(in crate::checker) fn joined_the_next(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {

@@ -18,7 +18,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::rule::transaction;
+use super::super::rule::{late_request, transaction};
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Torn, is_seen};
 use crate::evidence::history::{RecordId, TransactionEnd};
@@ -127,7 +127,7 @@ impl Checker for NoAbortedRead {
         }
         transaction::lost_decision(run, torn)
             .or_else(|| transaction::joined_the_next(run, torn))
-            .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
+            .or_else(|| late_request::decided_by_a_late_request(run, torn.transaction))
             .or_else(|| transaction::misread(run, torn, violation.at))
     }
 

@@ -8,7 +8,7 @@
 //! other. Records that were lost from the log are no matter of transactions if a setting allows their loss.
 
 use super::super::found::Found;
-use super::super::rule::{record, transaction};
+use super::super::rule::{late_request, record, transaction};
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Torn, is_seen, written};
 use crate::evidence::history::{Transaction, TransactionEnd};
@@ -29,7 +29,9 @@ impl Checker for TransactionsAtomic {
         let seen = super::found(run);
         for (number, one) in run.history.transactions.iter().enumerate() {
             let known = written(run, one).filter_map(|(send, partition, offset)| {
-                Some((send, partition, offset, is_seen(run, partition, offset)?))
+                // Compaction may be why a record is missing, but not why one is read.
+                let is_read = seen.get(&send.record) == Some(&(partition, offset));
+                Some((send, partition, offset, is_read || is_seen(run, partition, offset)?))
             });
             let mut known: Vec<_> = known.collect();
             // Also what was not acknowledged may be there.
@@ -83,7 +85,7 @@ impl Checker for TransactionsAtomic {
                 false => record::taken_for_a_retry(run, send, partition, offset),
             })
             .or_else(|| transaction::joined_the_next(run, torn))
-            .or_else(|| transaction::decided_by_a_late_request(run, torn.transaction))
+            .or_else(|| late_request::decided_by_a_late_request(run, torn.transaction))
             .or_else(|| transaction::misread(run, torn, None))
     }
 
