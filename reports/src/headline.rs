@@ -265,9 +265,17 @@ fn too_short(artifact: &RunArtifact) -> Option<Lead> {
     Some(Lead { outcome: Outcome::NotTested, word: "UNDECIDED", sentence, cause })
 }
 
+/// Whether clients died with sends under way, while no send failed and no partition was down.
+fn only_clients_died(variant: &Variant) -> bool {
+    let figures = &variant.figures;
+    matches!(figures.refusals.as_slice(), [only] if only.why == Refusal::DIED)
+        && figures.longest_outage.as_ref().is_none_or(|outage| length(outage) < OUTAGE_MIN)
+}
+
 /// Sends that failed are no success, even if every guarantee held.
 fn unavailable(artifact: &RunArtifact) -> Option<Lead> {
-    let worst = artifact.variants.iter().max_by_key(|variant| failed_share(&variant.figures))?;
+    let variants = artifact.variants.iter().filter(|variant| !only_clients_died(variant));
+    let worst = variants.max_by_key(|variant| failed_share(&variant.figures))?;
     let figures = &worst.figures;
     if failed_share(figures) < FAILED_MIN {
         return None;
@@ -338,6 +346,20 @@ fn stopped(outage: &LongestOutage) -> String {
     format!("Nobody could write to {} for {time}{fault} (seed {}){setting}.", outage.who, outage.seed)
 }
 
+/// `7.0 % of the sends had no known result: the client died.`
+fn died_with_their_clients(artifact: &RunArtifact) -> Option<String> {
+    let variants = artifact.variants.iter().filter(|variant| only_clients_died(variant));
+    let worst = variants.max_by_key(|variant| failed_share(&variant.figures))?;
+    let (failed, all) = failed_of(&worst.figures);
+    let text = format!(
+        "{} of the sends had no known result{}: {}.",
+        format::share(failed, all),
+        with(worst),
+        Refusal::DIED
+    );
+    (failed_share(&worst.figures) >= FAILED_MIN).then_some(text)
+}
+
 /// What somebody had to wait for although everything held: a partition that could not be written, or a group that stood still, or
 /// missed a dead member, for much longer than that.
 fn waits(artifact: &RunArtifact) -> String {
@@ -374,6 +396,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(costs::slowed(artifact))
         .chain(backlog::falls_behind(artifact))
         .chain(given_up)
+        .chain(died_with_their_clients(artifact))
         .chain(uncommitted)
         .chain(slow)
         .chain(readers::deserted(artifact, least))

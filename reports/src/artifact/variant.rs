@@ -151,6 +151,8 @@ pub struct Refusal {
 impl Refusal {
     /// Why a send has no outcome if the run ends before it has one.
     pub const UNTIL_THE_END: &str = "no answer until the run ended";
+    /// The same if the process of its client ends.
+    pub const DIED: &str = "the client died";
 }
 
 /// The seed that lost most.

@@ -16,6 +16,7 @@ use super::case::{Opened, Which};
 use super::{Streams, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, CampaignOptions};
+use crate::evidence::fault::listed;
 use crate::evidence::view::{Happening, What};
 use crate::report;
 use crate::run::RunOptions;
@@ -217,7 +218,9 @@ fn line(happening: &Happening) -> String {
         What::PowerLost => "! lost power".to_owned(),
         What::Paused => "! paused".to_owned(),
         What::Resumed => "! resumed".to_owned(),
-        What::FaultBegan { fault, action, targets } => format!("! fault {fault} ({action}) hits {targets}"),
+        What::FaultBegan { fault, action, targets } => {
+            format!("! fault {fault} ({action}) hits {}", listed(targets.split(", ")))
+        }
         What::FaultEnded { fault } => format!("! fault {fault} ends"),
         What::Phase(phase) => format!("== {phase} =="),
     };

@@ -44,6 +44,17 @@ impl FaultRecord {
     }
 }
 
+/// Targets for a sentence: all of them, or the first of many and how many more there are.
+pub(crate) fn listed<'a>(targets: impl IntoIterator<Item = &'a str>) -> String {
+    const ALL_UP_TO: usize = 10;
+    const OF_MANY: usize = 3;
+    let targets: Vec<&str> = targets.into_iter().collect();
+    match targets.len() {
+        ..=ALL_UP_TO => targets.join(", "),
+        count => format!("{} and {} more", targets[..OF_MANY].join(", "), count - OF_MANY),
+    }
+}
+
 /// The part of a fault with `stagger` that fell to one target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Turn {

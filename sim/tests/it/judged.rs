@@ -1,6 +1,7 @@
 //! Situations of people who run Kafka, each with the verdict that is right.
 
 mod bounds;
+mod fleet;
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;

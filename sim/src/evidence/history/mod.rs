@@ -71,7 +71,7 @@ fn is_key(key: Option<u64>, bytes: Option<&[u8]>) -> bool {
 pub const WAITED: &str = "not sent within delivery.timeout.ms: earlier records waited";
 
 /// Why nobody knows the end of a send whose client's process ended first.
-pub const DIED: &str = "the client died";
+pub const DIED: &str = tribunal_reports::artifact::Refusal::DIED;
 
 /// Why a producer refuses a record; the value of the setting follows.
 pub(crate) const OVER_REQUEST_SIZE: &str = "larger than max.request.size";

@@ -8,6 +8,7 @@ use tribunal_reports::artifact::StepKind;
 use super::cause::brokers;
 use super::trace::{Election, Trace};
 use crate::checker::no_acked_record_lost::Lost;
+use crate::evidence::fault::listed;
 use crate::evidence::view::{Append, Cut, Deletion, Happening, LOST_AT_RESTART, Phase, What};
 use crate::run::RunOutcome;
 
@@ -159,7 +160,7 @@ fn struck(happening: &Happening) -> ChainStep {
         (What::FaultBegan { fault, action, targets }, _) => (
             format!("fault {fault}"),
             action.as_str(),
-            format!("The fault {fault} begins: {action} of {targets}."),
+            format!("The fault {fault} begins: {action} of {}.", listed(targets.split(", "))),
         ),
         (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}.", verb(what))),
         (what, None) => ("fault".to_owned(), verb(what), "A fault strikes.".to_owned()),

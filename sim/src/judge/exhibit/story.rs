@@ -12,6 +12,7 @@ use tribunal_reports::artifact::StoryStep;
 use tribunal_reports::format;
 
 use super::{group_story, isr_story, result_story, transaction_story};
+use crate::evidence::fault::listed;
 use crate::evidence::view::{Happening, Phase, What};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
@@ -142,13 +143,17 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
         Some(Trigger::At(_) | Trigger::After { .. } | Trigger::Every { .. }) | None => String::new(),
     };
     let (begins, ends) = if is_again(fault.firing) { (45, 20) } else { (100, 40) };
+    let hit: Vec<&str> = match run.view.hits.turns.get(&fault.label()).filter(|turns| !turns.is_empty()) {
+        Some(turns) => turns.iter().map(|turn| turn.target.as_str()).collect(),
+        None => fault.targets.iter().map(String::as_str).collect(),
+    };
     let before = Instant::from_nanos(at.as_nanos().saturating_sub(1));
     let leaders = leaders_at(&run.view, before);
     let led = leaders.iter().filter(|(_, leader)| {
-        leader.is_some_and(|leader| fault.targets.contains(&format!("broker {leader}")))
+        leader.is_some_and(|leader| hit.contains(&format!("broker {leader}").as_str()))
     });
     let led: Vec<&TopicPartition> = led.map(|(partition, _)| *partition).collect();
-    let who = if fault.targets.len() > 1 { "They" } else { "It" };
+    let who = if hit.len() > 1 { "They" } else { "It" };
     let led = match led.as_slice() {
         [] => String::new(),
         [only] => format!(" {who} led {only}."),
@@ -156,10 +161,14 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
             format!(" {who} led {first} and {}.", format::plural(rest.len() as u64, "more partition"))
         }
     };
-    let targets = fault.targets.join(", ");
-    let in_turns = planned.is_some_and(|(_, strike)| strike.stagger.is_some()) && fault.targets.len() > 1;
+    let spared = match fault.targets.len() - hit.len() {
+        0 => String::new(),
+        spared => format!(" The fault does not get to {spared} of its {} targets.", fault.targets.len()),
+    };
+    let targets = listed(hit.iter().copied());
+    let in_turns = planned.is_some_and(|(_, strike)| strike.stagger.is_some()) && hit.len() > 1;
     let in_turns = if in_turns { " one after the other" } else { "" };
-    let text = format!("Fault {} ({action}) hits {targets}{in_turns}{because}.{led}", fault.label());
+    let text = format!("Fault {} ({action}) hits {targets}{in_turns}{because}.{led}{spared}", fault.label());
     let mut told = vec![Candidate { at, weight: begins, text }];
     if let Some(ended) = fault.ended.filter(|ended| *ended > at) {
         let struck = fault.struck.map_or_else(String::new, |struck| {

@@ -4,7 +4,8 @@
 //! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
 //! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
 //! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted.
-//! If no send follows at all, it ends when the faults were over.
+//! If no send follows at all, it ends when the faults were over. An answer that a dead leader had sent ends the wait for it, but not the
+//! outage of the partition.
 //!
 //! A client does not wait while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
 //! partition of its topic. One without a key goes elsewhere while a partition has no leader: that partition was wanted all the
@@ -21,7 +22,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::down::without_leader;
+use super::down::{deaths, without_leader};
 use super::group::held_up_by_a_transaction;
 use super::in_sync::steps;
 use super::outage_setting::below_minimum;
@@ -273,6 +274,23 @@ fn waited(reads: &[Instant], outage: Span, timeout: Duration) -> bool {
     reads.contains(&outage.end) && timeout <= silence && silence <= timeout + timeout / 5
 }
 
+/// When a send had its answer, if the leader had been dead for a while by then and nobody had taken over: the network had held it.
+fn late_answer(
+    send: &Send,
+    leaderless: &BTreeMap<&TopicPartition, Vec<Span>>,
+    deaths: &[Instant],
+) -> Option<Instant> {
+    // With acks=0 there is no offset, and no answer.
+    let ((partition, Some(_)), at) = send.acknowledged().zip(send.completed)? else { return None };
+    let gaps = leaderless.get(partition)?;
+    let gap = gaps.get(gaps.partition_point(|gap| gap.end <= at))?;
+    // A leader that is only fenced may go on answering.
+    let is_late = send.invoked <= gap.start
+        && gap.start.after(KEPT_MIN) <= at
+        && deaths.binary_search(&gap.start).is_ok();
+    is_late.then_some(at)
+}
+
 /// By partition, and by client.
 pub(super) type Found = (BTreeMap<TopicPartition, Availability>, BTreeMap<String, Availability>);
 
@@ -291,7 +309,7 @@ pub(super) fn measure(
     }
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
     let mut homeless: BTreeMap<&TopicName, Observed> = BTreeMap::new();
-    let leaderless = without_leader(&run.view);
+    let (leaderless, deaths) = (without_leader(&run.view), deaths(&run.view));
     // When records were wanted that may go to any partition.
     let mut free: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
     let mut taken: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
@@ -349,6 +367,10 @@ pub(super) fn measure(
                 .map(|(table, partition)| TopicPartition { topic: table.topic.clone(), partition });
             let partition = acked.map(|((partition, _), _)| partition).or(chosen.as_ref());
             match partition.and_then(|partition| partitions.get_mut(partition)) {
+                Some(partition) if let Some(at) = late_answer(send, &leaderless, &deaths) => {
+                    wanted.iter_mut().for_each(|span| span.end = span.end.min(at));
+                    partition.note(&wanted, send, run, load);
+                }
                 Some(partition) => {
                     partition.note(&wanted, send, run, load);
                     partition.acked.extend(acked.map(|(_, at)| at));

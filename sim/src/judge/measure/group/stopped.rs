@@ -3,7 +3,8 @@
 //! A member is stopped from when it gives up its last partition until it has one again, if a rebalance was under way in that time,
 //! unless the group has no work for it. It is stopped, too, while it waits for a commit that its coordinator does not take.
 //! Its share is taken of the time since it first owned something. One that joins a group at work is stopped while it waits for what
-//! a dead member owned; what others hand over to it they work on until then.
+//! a dead member owned; what others hand over to it they work on until then. One that finds nobody at work, as after a restart of all
+//! members, is stopped from its start.
 
 use std::time::Duration;
 
@@ -88,6 +89,7 @@ fn without_partitions(
     };
     let got = life.ownerships.iter().filter(|one| one.from == first.start && joined);
     let idle = got.filter_map(|one| idle_since(group, life.partition(one.partition)?, first.start)).min();
+    let idle = idle.or_else(|| (joined && nobody_worked(group, life, first.start)).then_some(life.began));
     let here = idle.map_or(first.start, |idle| idle.max(life.began));
     let (mut stopped, mut until) = (Vec::new(), here);
     for next in owned {
@@ -103,6 +105,21 @@ fn without_partitions(
     let rest = while_needed(group, life, Span { start: until, end: left });
     stopped.extend(rebalances.iter().map(|rebalance| part_of(*rebalance, rest)));
     Some((here, stopped))
+}
+
+/// Whether no running member had been at work when one began, and none had its first partitions before it got them at `first`.
+fn nobody_worked(group: &Group<'_>, life: &MemberLife, first: Instant) -> bool {
+    let is_at_work = |other: &&MemberLife| {
+        other.ended.is_none_or(|ended| life.began < ended)
+            && other.ownerships.first().is_some_and(|one| one.from <= life.began)
+    };
+    let got = life
+        .ownerships
+        .iter()
+        .filter(|one| one.from == first)
+        .filter_map(|one| life.partition(one.partition));
+    let mut owned = got.flat_map(|partition| group.ownerships_of(partition));
+    !group.lives.iter().any(is_at_work) && !owned.any(|(_, one)| (life.began..first).contains(&one.from))
 }
 
 /// A time in which a member owned nothing, up to the assignment that gave all the work to others.
