@@ -1,6 +1,6 @@
 //! What those who look after groups ask about a group of KIP-848, and what its offsets ask.
 
-use super::change::assignor_name;
+use super::change::preferred;
 use super::{ConsumerGroup, Topics};
 use crate::config::GroupConfig;
 use crate::error::ErrorCode;
@@ -58,7 +58,7 @@ impl ConsumerGroup {
             state: self.state().to_owned(),
             group_epoch: self.group_epoch(),
             assignment_epoch: self.target_epoch,
-            assignor: assignor_name(self, config).to_owned(),
+            assignor: preferred(self.members.iter(), config).name().to_owned(),
             members,
             ..DescribedConsumerGroup::default()
         }

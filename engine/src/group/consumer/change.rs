@@ -1,37 +1,33 @@
 //! A decision about a group in the making: its records, what it will be like when they are replayed, and what is told
 //! when they are committed.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::assignor::{self, Counts, Subscriber, Subscribers};
+use super::draft::Draft;
 use super::reconcile::{self, Target};
-use super::{Assignment, ConsumerGroup, CurrentAssignment, SubscribedTopic, Topics};
+use super::{Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, SubscribedTopic, Topics};
 use crate::config::{GroupConfig, ServerAssignor};
 use crate::event::{Event, LeaveReason, RebalanceReason};
 use crate::group::record::{ConsumerRecord, Record};
 use crate::id::{TopicId, TopicName};
-use crate::variant::Guard;
 
 /// A change of a group.
 pub(super) struct Change<'a> {
     name: &'a str,
-    old: &'a ConsumerGroup,
-    /// The group with the records so far, but for that of [`Change::own`].
-    pub(super) group: Cow<'a, ConsumerGroup>,
-    epoch_on_reassign: Guard,
+    /// The group with the records so far.
+    pub(super) group: Draft<'a>,
     pub(super) records: Vec<Record>,
     pub(super) notes: Vec<Event>,
 }
 
 impl<'a> Change<'a> {
-    pub(super) fn new(name: &'a str, old: &'a ConsumerGroup, epoch_on_reassign: Guard) -> Change<'a> {
-        let group = Cow::Borrowed(old);
-        Change { name, old, group, epoch_on_reassign, records: Vec::new(), notes: Vec::new() }
+    pub(super) fn new(name: &'a str, stored: &'a ConsumerGroup) -> Change<'a> {
+        Change { name, group: Draft::of(stored), records: Vec::new(), notes: Vec::new() }
     }
 
     pub(super) fn record(&mut self, record: ConsumerRecord) {
-        self.group.to_mut().replay(&record, self.epoch_on_reassign);
+        self.group.replay(&record);
         self.records.push(record.of(self.name));
     }
 
@@ -62,7 +58,7 @@ impl<'a> Change<'a> {
             self.remove_member(member);
             self.note_left(member, *why);
         }
-        let wanted = |(name, _): &(&TopicName, &SubscribedTopic)| self.group.is_subscribed_to(name);
+        let wanted = |(name, _): &(&TopicName, &SubscribedTopic)| self.group.subscribers.contains_key(*name);
         let topics: BTreeMap<TopicName, SubscribedTopic> =
             self.group.topics.iter().filter(wanted).map(|(name, topic)| (name.clone(), *topic)).collect();
         self.bump(topics, RebalanceReason::MemberLeft);
@@ -70,55 +66,54 @@ impl<'a> Change<'a> {
 
     /// The next group epoch, with these topics.
     fn bump(&mut self, topics: BTreeMap<TopicName, SubscribedTopic>, why: RebalanceReason) {
-        if topics != self.group.topics {
+        if topics != *self.group.topics {
             self.record(ConsumerRecord::Topics(Some(topics)));
         }
-        let epoch = self.group.group_epoch() + 1;
+        let epoch = self.group.epoch + 1;
         self.record(ConsumerRecord::Epoch(Some(epoch)));
         self.notes.push(Event::GroupRebalanceBegan { group: self.name.to_owned(), epoch, why });
     }
 
     /// Bumps the group epoch if members want something else, or topics are not what they were.
     pub(super) fn attend_topics(&mut self, topics: &dyn Topics, changed: Option<RebalanceReason>) {
-        let subscribed = self.group.subscribers().keys();
+        let subscribed = self.group.subscribers.keys();
         let known: BTreeMap<TopicName, SubscribedTopic> =
             subscribed.filter_map(|name| Some((name.clone(), topics.topic(name)?))).collect();
-        let why = changed.or_else(|| (known != self.group.topics).then_some(RebalanceReason::TopicsChanged));
-        if let Some(why) =
-            why.or_else(|| (self.group.group_epoch() == 0).then_some(RebalanceReason::MemberJoined))
-        {
+        let why = changed.or_else(|| (known != *self.group.topics).then_some(RebalanceReason::TopicsChanged));
+        if let Some(why) = why.or_else(|| (self.group.epoch == 0).then_some(RebalanceReason::MemberJoined)) {
             self.bump(known, why);
         }
     }
 
     /// Makes the target assignment of the group epoch, if there is none.
     pub(super) fn assign(&mut self, config: &GroupConfig, topics: &dyn Topics) {
-        let epoch = self.group.group_epoch();
+        let epoch = self.group.epoch;
         if epoch <= self.group.target_epoch {
             return;
         }
-        let group = self.group.clone();
+        let group = &self.group;
         let ids = |subscribed: &BTreeSet<TopicName>| -> BTreeSet<TopicId> {
             subscribed.iter().filter_map(|name| group.topics.get(name)).map(|topic| topic.id).collect()
         };
         let mut members = Subscribers::new();
-        for (id, member) in &group.members {
+        for (id, member) in group.members.iter() {
             let instance = member.instance_id.as_deref();
             let subscriber =
                 Subscriber { instance, topics: ids(&member.subscribed), has: group.targets.get(id) };
             members.insert(id, subscriber);
         }
         let counts: Counts = group.topics.values().map(|topic| (topic.id, topic.partitions)).collect();
-        let assignor = preferred(&group, config);
+        let assignor = preferred(group.members.iter(), config);
         let assigned = assignor::assign(assignor, &members, &counts);
-        let mut told = Vec::with_capacity(assigned.len());
+        let (mut told, mut targets) = (Vec::with_capacity(assigned.len()), Vec::new());
         for (member, target) in assigned {
             told.push((member.to_owned(), target.told(|id| topics.name(id))));
             let before = group.targets.get(member);
             if before.map_or(!target.is_empty(), |before| *before != target) {
-                self.record(ConsumerRecord::Target(member.to_owned(), Some(target)));
+                targets.push(ConsumerRecord::Target(member.to_owned(), Some(target)));
             }
         }
+        targets.into_iter().for_each(|target| self.record(target));
         self.record(ConsumerRecord::TargetEpoch(Some(epoch)));
         self.notes.push(Event::GroupAssigned {
             group: self.name.to_owned(),
@@ -157,13 +152,12 @@ impl<'a> Change<'a> {
         next
     }
 
-    /// Records what a member owns, if that is new. It is the last record of a change, and is not replayed into `group`: in a rebalance
-    /// every member writes one, and the whole group would be copied for each.
+    /// Records what a member owns, if that is new.
     pub(super) fn own(&mut self, member: &str, current: &CurrentAssignment, topics: &dyn Topics) {
         if self.group.current.get(member) == Some(current) {
             return;
         }
-        self.records.push(ConsumerRecord::Current(member.to_owned(), Some(current.clone())).of(self.name));
+        self.record(ConsumerRecord::Current(member.to_owned(), Some(current.clone())));
         self.notes.push(Event::GroupMemberOwns {
             group: self.name.to_owned(),
             member: member.to_owned(),
@@ -175,35 +169,24 @@ impl<'a> Change<'a> {
 
     /// Tells if the group has become stable by all this.
     pub(super) fn note_stable(&mut self) {
-        let is_settled = match self.records.last() {
-            None => return,
-            Some(Record::Consumer { record: ConsumerRecord::Current(member, Some(current)), .. }) => {
-                self.group.is_settled_with(member, current)
-            }
-            Some(_) => self.group.is_settled(),
-        };
-        if !is_settled {
-            return;
-        }
-        let epoch = self.group.group_epoch();
-        if !(self.old.is_settled() && self.old.group_epoch() == epoch) {
+        let Draft { stored, epoch, .. } = self.group;
+        let was_stable = || stored.group_epoch() == epoch && stored.is_settled();
+        if !self.records.is_empty() && self.group.is_settled() && !was_stable() {
             self.notes.push(Event::GroupStable { group: self.name.to_owned(), epoch });
         }
     }
 }
 
 /// The assignor most members would like; the first of the settings if they do not care.
-fn preferred(group: &ConsumerGroup, config: &GroupConfig) -> ServerAssignor {
+pub(super) fn preferred<'a>(
+    members: impl Iterator<Item = (&'a String, &'a ConsumerMember)>,
+    config: &GroupConfig,
+) -> ServerAssignor {
     let mut votes: BTreeMap<ServerAssignor, usize> = BTreeMap::new();
-    let named = group.members.values().filter_map(|member| member.server_assignor.as_deref());
+    let named = members.filter_map(|(_, member)| member.server_assignor.as_deref());
     for assignor in named.filter_map(|name| config.consumer_assignors.named(name)) {
         *votes.entry(assignor).or_default() += 1;
     }
     let most = votes.into_iter().rev().max_by_key(|(_, votes)| *votes);
     most.map_or(config.consumer_assignors.first, |(assignor, _)| assignor)
-}
-
-/// The name of the assignor that a group uses.
-pub(super) fn assignor_name(group: &ConsumerGroup, config: &GroupConfig) -> &'static str {
-    preferred(group, config).name()
 }

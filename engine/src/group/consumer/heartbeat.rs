@@ -1,6 +1,6 @@
 //! ConsumerGroupHeartbeat: a member joins, is alive, says what it owns, or leaves.
 
-use super::change::{Change, assignor_name};
+use super::change::{Change, preferred};
 use super::identity::{Refusal, identify, validate};
 use super::{Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Topics};
 use crate::error::ErrorCode;
@@ -60,12 +60,13 @@ impl Shard {
             let why = "The group has reached its maximum capacity.".to_owned();
             return Err((ErrorCode::GroupMaxSizeReached, why));
         }
-        let mut change = Change::new(name, group, self.variant.epoch_on_reassign);
+        let mut change = Change::new(name, group);
         let (current, is_new) = identify(&mut change, &id, request)?;
         let changed = update(&mut change, &id, caller, (request, topics), is_new);
         // Static members that are restarted with another assignor change nothing else, so nothing else would put it to work.
         let prefers_another = !change.records.is_empty()
-            && assignor_name(&change.group, &self.config) != assignor_name(group, &self.config);
+            && preferred(change.group.members.iter(), &self.config)
+                != preferred(group.members.iter(), &self.config);
         change.attend_topics(topics, changed.or(prefers_another.then_some(RebalanceReason::MemberChanged)));
         let config = *self.config_of(name);
         let last = self.consumers.get(name).and_then(|timers| timers.assigned_at);

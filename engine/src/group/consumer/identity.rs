@@ -55,7 +55,7 @@ pub(super) fn identify(
 ) -> Result<(CurrentAssignment, bool), Refusal> {
     let joins = request.member_epoch == Heartbeat::JOIN;
     let owner = match request.instance_id.as_deref() {
-        Some(instance) => change.group.static_member(instance).map(str::to_owned),
+        Some(instance) => change.group.stored.static_member(instance).map(str::to_owned),
         None => change.group.members.contains_key(member).then(|| member.to_owned()),
     };
     let Some(owner) = owner else {

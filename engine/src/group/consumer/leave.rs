@@ -42,7 +42,7 @@ impl Shard {
             _ if !group.members.contains_key(id) => return Err(unknown()),
             _ => {}
         }
-        let mut change = Change::new(name, group, self.variant.epoch_on_reassign);
+        let mut change = Change::new(name, group);
         if request.member_epoch == ConsumerGroupHeartbeatRequest::LEAVE_STATIC {
             let current = group.current.get(id).cloned().unwrap_or_default();
             change.own(id, &away(&current), topics);
@@ -84,7 +84,7 @@ impl Shard {
             members.push(LeftMember { member_id, group_instance_id, error });
         }
         let response = LeaveGroupResponse { error: ErrorCode::None, members };
-        let mut change = Change::new(name, group, self.variant.epoch_on_reassign);
+        let mut change = Change::new(name, group);
         if !gone.is_empty() {
             change.take_out(&gone);
             change.note_stable();
@@ -114,7 +114,7 @@ impl Shard {
             }
         }
         if let Some(group) = group.filter(|_| !gone.is_empty()) {
-            let mut change = Change::new(name, group, self.variant.epoch_on_reassign);
+            let mut change = Change::new(name, group);
             change.take_out(&gone);
             change.note_stable();
             out.writes.push(write_of(change));

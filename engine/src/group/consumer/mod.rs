@@ -14,6 +14,7 @@ mod admin;
 mod assignment;
 pub(super) mod assignor;
 mod change;
+mod draft;
 mod heartbeat;
 mod identity;
 mod leave;

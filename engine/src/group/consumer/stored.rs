@@ -83,7 +83,12 @@ pub struct CurrentAssignment {
 }
 
 impl CurrentAssignment {
-    fn places(&self) -> impl Iterator<Item = Place> + '_ {
+    /// Whether it is what the target of this epoch gives.
+    pub(super) fn is_stable_at(&self, target_epoch: i32) -> bool {
+        self.state == MemberState::Stable && self.epoch == target_epoch
+    }
+
+    pub(super) fn places(&self) -> impl Iterator<Item = Place> + '_ {
         self.assigned.iter().chain(self.revoking.iter())
     }
 }
@@ -132,18 +137,8 @@ impl ConsumerGroup {
     }
 
     fn replay_member(&mut self, id: &str, member: Option<&ConsumerMember>) {
-        for topic in member.iter().flat_map(|member| &member.subscribed) {
-            *self.subscribers.entry(topic.clone()).or_default() += 1;
-        }
         let old = put(&mut self.members, id, member);
-        for topic in old.iter().flat_map(|old| &old.subscribed) {
-            if let Some(count) = self.subscribers.get_mut(topic) {
-                *count -= 1;
-                if *count == 0 {
-                    self.subscribers.remove(topic);
-                }
-            }
-        }
+        count_subscribers(&mut self.subscribers, old.as_ref(), member);
         if let Some(instance) = old.and_then(|old| old.instance_id)
             && self.instances.get(&instance).is_some_and(|owner| owner == id)
         {
@@ -255,20 +250,9 @@ impl ConsumerGroup {
         matches!(self.state(), "Stable" | "Empty")
     }
 
-    /// Whether it would be settled if `member` had `current`.
-    pub(super) fn is_settled_with(&self, member: &str, current: &CurrentAssignment) -> bool {
-        self.group_epoch() <= self.target_epoch
-            && self.is_at_target(current)
-            && self.members.keys().all(|other| other == member || self.is_reconciled(other))
-    }
-
     /// Whether a member has what the target gives it.
     pub(super) fn is_reconciled(&self, member: &str) -> bool {
-        self.current.get(member).is_some_and(|current| self.is_at_target(current))
-    }
-
-    fn is_at_target(&self, current: &CurrentAssignment) -> bool {
-        current.state == MemberState::Stable && current.epoch == self.target_epoch
+        self.current.get(member).is_some_and(|current| current.is_stable_at(self.target_epoch))
     }
 
     /// Panics on a bug of ours: no partition has two owners, and what adds up does.
@@ -291,6 +275,25 @@ impl ConsumerGroup {
         for (instance, member) in &self.instances {
             let owner = self.members.get(member).and_then(|member| member.instance_id.as_ref());
             assert_eq!(owner, Some(instance), "{name}: an instance id without its member");
+        }
+    }
+}
+
+/// Keeps the number of subscribers of each topic right when a member changes.
+pub(super) fn count_subscribers(
+    subscribers: &mut BTreeMap<TopicName, usize>,
+    old: Option<&ConsumerMember>,
+    new: Option<&ConsumerMember>,
+) {
+    for topic in new.iter().flat_map(|new| &new.subscribed) {
+        *subscribers.entry(topic.clone()).or_default() += 1;
+    }
+    for topic in old.iter().flat_map(|old| &old.subscribed) {
+        if let Some(count) = subscribers.get_mut(topic) {
+            *count -= 1;
+            if *count == 0 {
+                subscribers.remove(topic);
+            }
         }
     }
 }
