@@ -105,9 +105,15 @@ pub(super) struct Ends {
 
 impl Ends {
     /// Whether the port is reserved, or an end has it.
-    pub(super) fn is_taken(&self, socket: Socket) -> bool {
+    fn is_taken(&self, socket: Socket) -> bool {
         self.reserved.contains(&socket)
             || self.pairs_from(socket).next().is_some_and(|(own, _)| own == socket)
+    }
+
+    /// Whether nobody may listen on the port. The connections of an earlier listener do not count, as with `SO_REUSEADDR`, but for the
+    /// ports from which a host calls.
+    pub(super) fn keeps_listeners_off(&self, socket: Socket) -> bool {
+        if PORTS.contains(&socket.port) { self.is_taken(socket) } else { self.reserved.contains(&socket) }
     }
 
     /// The ends in the order of their own sockets, from `first` on.

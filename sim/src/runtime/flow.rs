@@ -6,6 +6,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
@@ -348,6 +349,11 @@ impl Flow {
         }
     }
 
+    /// The sender's socket, and the receiver's.
+    pub(super) fn sockets(&self) -> (Socket, Socket) {
+        (self.from, self.to)
+    }
+
     /// Names the flow in a trace.
     pub(super) fn key(&self) -> u64 {
         key(self.from, self.to)
@@ -358,13 +364,28 @@ impl Flow {
 #[derive(Default)]
 pub(super) struct Flows {
     flows: BTreeMap<u64, Rc<Flow>>,
+    /// Their keys, [`reversed`]: in the order of receivers.
+    by_receiver: BTreeSet<u64>,
+    /// A key of each connection that may be over.
+    closing: BTreeSet<u64>,
 }
 
 impl Flows {
     /// The flow between two sockets; a new one if there is none.
     pub(super) fn get(&mut self, from: Socket, to: Socket) -> Rc<Flow> {
-        let flow = self.flows.entry(key(from, to)).or_insert_with(|| Rc::new(Flow::new(from, to)));
-        Rc::clone(flow)
+        let known = self.flows.get(&key(from, to)).cloned();
+        known.unwrap_or_else(|| self.put(Rc::new(Flow::new(from, to))))
+    }
+
+    fn put(&mut self, flow: Rc<Flow>) -> Rc<Flow> {
+        self.by_receiver.insert(reversed(flow.key()));
+        self.flows.insert(flow.key(), Rc::clone(&flow));
+        flow
+    }
+
+    /// The flows that a host receives.
+    pub(super) fn to(&self, host: HostId) -> Vec<Rc<Flow>> {
+        self.by_receiver.range(keys_of(host)).map(|key| Rc::clone(&self.flows[&reversed(*key)])).collect()
     }
 
     /// Both directions of every connection that stands between two sides.
@@ -384,10 +405,8 @@ impl Flows {
 
     /// Starts both directions of a connection afresh: its port may have been used before.
     pub(super) fn open(&mut self, from: Socket, to: Socket) -> Rc<Flow> {
-        self.flows.insert(key(to, from), Rc::new(Flow::new(to, from)));
-        let flow = Rc::new(Flow::new(from, to));
-        self.flows.insert(key(from, to), Rc::clone(&flow));
-        flow
+        self.put(Rc::new(Flow::new(to, from)));
+        self.put(Rc::new(Flow::new(from, to)))
     }
 
     /// The first packet of a connection reached its listener. An earlier process of that host may have ended since
@@ -395,8 +414,14 @@ impl Flows {
     pub(super) fn begin(&mut self, flow: &Rc<Flow>) {
         flow.gone.set(false);
         flow.orphaned.set(false);
-        self.flows.insert(flow.key(), Rc::clone(flow));
+        self.put(Rc::clone(flow));
         self.get(flow.to, flow.from).gone.set(false);
+    }
+
+    /// Notes that the sender has closed its direction.
+    pub(super) fn finish(&mut self, flow: &Flow) {
+        flow.finished.set(true);
+        self.closing.insert(flow.key());
     }
 
     /// Notes that a connection was reset: neither socket is any more. Answers with the other direction.
@@ -404,36 +429,50 @@ impl Flows {
         flow.gone.set(true);
         let back = self.get(flow.to, flow.from);
         back.gone.set(true);
+        self.closing.insert(flow.key());
         back
     }
 
     /// Notes that the sockets of `host` are gone. `orphaned` if the machine lives.
     pub(super) fn close_all_of(&mut self, host: HostId, orphaned: bool) {
-        for flow in self.flows.values() {
-            if flow.from.host == host {
-                flow.abandoned.borrow().set(true);
-            }
-            if flow.to.host == host {
-                flow.gone.set(true);
-                flow.orphaned.set(orphaned);
-            }
+        self.flows.range(keys_of(host)).for_each(|(_, flow)| flow.abandoned.borrow().set(true));
+        for flow in self.to(host) {
+            flow.gone.set(true);
+            flow.orphaned.set(orphaned);
+            self.closing.insert(flow.key());
         }
-        // Each end of a process looks at all flows, so they must not heap up.
-        let forgotten: Vec<u64> =
-            self.flows.values().filter(|flow| self.is_over(flow)).map(|flow| flow.key()).collect();
-        for key in forgotten {
-            self.flows.remove(&key);
-        }
+        self.forget_closed();
     }
 
-    /// Whether nothing more can come of a connection: it was reset, or both sides have closed it and neither a socket nor a packet
-    /// holds on to it.
-    fn is_over(&self, flow: &Rc<Flow>) -> bool {
-        let back = || self.flows.get(&key(flow.to, flow.from));
-        let is_done = |flow: &Rc<Flow>| flow.finished.get() && Rc::strong_count(flow) == 1;
-        flow.gone.get() && back().is_none_or(|back| back.gone.get())
-            || is_done(flow) && back().is_some_and(is_done)
+    /// Forgets the connections of which nothing more can come: they were reset, or both sides have closed them and neither a socket nor
+    /// a packet holds on to them.
+    fn forget_closed(&mut self) {
+        self.closing.retain(|key| {
+            let keys = [*key, reversed(*key)];
+            let both = keys.map(|key| self.flows.get(&key));
+            let is_finished = both.iter().all(|flow| flow.is_some_and(|flow| flow.finished.get()));
+            let is_over = both.iter().flatten().all(|flow| flow.gone.get())
+                || is_finished && both.iter().flatten().all(|flow| Rc::strong_count(flow) == 1);
+            if is_over {
+                for key in keys {
+                    self.flows.remove(&key);
+                    self.by_receiver.remove(&key);
+                }
+            }
+            is_finished && !is_over
+        });
     }
+}
+
+/// The key of the other direction.
+fn reversed(key: u64) -> u64 {
+    key.rotate_left(32)
+}
+
+/// The keys of the flows that a host sends.
+fn keys_of(host: HostId) -> RangeInclusive<u64> {
+    let first = host.number() << 48;
+    first..=first | u64::MAX >> 16
 }
 
 /// Hosts and ports in one word: ordered by sender, then receiver.
@@ -454,10 +493,12 @@ mod tests {
             flows.close_all_of(other.host, true);
             flows.between(&[client.host], &[server.host]).len()
         };
-        flows.open(client, server).finished.set(true);
+        let request = flows.open(client, server);
+        flows.finish(&request);
+        drop(request);
         assert_eq!(left(&mut flows), 2, "the server has not closed it");
         let on_its_way = flows.get(server, client);
-        on_its_way.finished.set(true);
+        flows.finish(&on_its_way);
         assert_eq!(left(&mut flows), 2, "its last packet has not arrived");
         drop(on_its_way);
         assert_eq!(left(&mut flows), 0);

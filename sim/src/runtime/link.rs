@@ -5,7 +5,7 @@
 //! retransmission timeout later, two more if that is lost too, and so on. A link knows nothing of connections;
 //! their order is kept by `flow`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Duration;
@@ -87,25 +87,28 @@ pub struct LinkTraffic {
 #[derive(Clone, Default)]
 struct Link {
     latency: Option<Latency>,
-    slow: Vec<(FaultId, SlowLink)>,
     busy_until: u64,
     packets: u64,
     bytes: u64,
 }
 
-/// Kept by its sides and not in its links: a thousand clients on each side have a million, and use none of them.
-struct Partition {
+/// A fault is kept by its sides and not in its links: a thousand clients on each side have a million, and use none of them.
+struct Fault<T> {
     id: FaultId,
     from: BTreeSet<HostId>,
     to: BTreeSet<HostId>,
-    direction: Direction,
+    what: T,
 }
 
-impl Partition {
+impl<T> Fault<T> {
+    fn new(id: FaultId, from: &[HostId], to: &[HostId], what: T) -> Self {
+        let [from, to] = [from, to].map(|side| side.iter().copied().collect());
+        Fault { id, from, to, what }
+    }
+
     #[cold]
-    fn blocks(&self, from: HostId, to: HostId) -> bool {
-        let crosses = |from, to| self.from.contains(&from) && self.to.contains(&to);
-        crosses(from, to) || self.direction == Direction::Full && crosses(to, from)
+    fn crosses(&self, from: HostId, to: HostId) -> bool {
+        self.from.contains(&from) && self.to.contains(&to)
     }
 }
 
@@ -116,9 +119,8 @@ pub(super) struct Links {
     links: Vec<Vec<Link>>,
     /// Until when each host's network card is sending.
     cards: Vec<(Option<u64>, u64)>,
-    partitions: Vec<Partition>,
-    /// The links that each fault slows.
-    slowed: BTreeMap<FaultId, BTreeSet<(HostId, HostId)>>,
+    partitions: Vec<Fault<Direction>>,
+    slowed: Vec<Fault<SlowLink>>,
     last_fault: u64,
 }
 
@@ -129,7 +131,7 @@ impl Links {
             links: Vec::new(),
             cards: Vec::new(),
             partitions: Vec::new(),
-            slowed: BTreeMap::new(),
+            slowed: Vec::new(),
             last_fault: 0,
         }
     }
@@ -140,13 +142,9 @@ impl Links {
         self.cards.push((send_bytes_per_second, 0));
     }
 
-    fn link(&mut self, from: HostId, to: HostId) -> &mut Link {
-        link_of(&mut self.links, from, to)
-    }
-
     /// Gives the link its own latency.
     pub(super) fn set_latency(&mut self, from: HostId, to: HostId, latency: Latency) {
-        self.link(from, to).latency = Some(latency);
+        link_of(&mut self.links, from, to).latency = Some(latency);
     }
 
     /// When a message of `bytes` bytes sent at `now` arrives.
@@ -166,7 +164,7 @@ impl Links {
         link.packets += 1;
         link.bytes += bytes;
         let mut travel = link.latency.unwrap_or(common).draw(rng);
-        for (_, slow) in &link.slow {
+        for Fault { what: slow, .. } in self.slowed.iter().filter(|fault| fault.crosses(from, to)) {
             if slow.bytes_per_second.is_some() {
                 let transfer = transfer_nanos(bytes + HEADER_BYTES, slow.bytes_per_second);
                 link.busy_until = link.busy_until.max(at).saturating_add(transfer);
@@ -192,7 +190,8 @@ impl Links {
         let common = self.settings.latency;
         let link = link_of(&mut self.links, from, to);
         link.packets += 1;
-        let extra = link.slow.iter().map(|(_, slow)| slow.extra.draw(rng)).fold(0, u64::saturating_add);
+        let slowed = self.slowed.iter().filter(|fault| fault.crosses(from, to));
+        let extra = slowed.map(|fault| fault.what.extra.draw(rng)).fold(0, u64::saturating_add);
         again.saturating_add(link.latency.unwrap_or(common).draw(rng)).saturating_add(extra)
     }
 
@@ -228,7 +227,9 @@ impl Links {
     }
 
     pub(super) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
-        self.partitions.iter().any(|partition| partition.blocks(from, to))
+        self.partitions
+            .iter()
+            .any(|cut| cut.crosses(from, to) || cut.what == Direction::Full && cut.crosses(to, from))
     }
 
     pub(super) fn window_bytes(&self) -> u64 {
@@ -238,19 +239,14 @@ impl Links {
     /// Blocks the links from one side to the other.
     pub(super) fn partition(&mut self, from: &[HostId], to: &[HostId], direction: Direction) -> FaultId {
         let id = self.new_fault();
-        let [from, to] = [from, to].map(|side| side.iter().copied().collect());
-        self.partitions.push(Partition { id, from, to, direction });
+        self.partitions.push(Fault::new(id, from, to, direction));
         id
     }
 
     /// Makes the links from one side to the other slow.
     pub(super) fn slow(&mut self, from: &[HostId], to: &[HostId], slow: SlowLink) -> FaultId {
         let id = self.new_fault();
-        let pairs: BTreeSet<_> = from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).collect();
-        for (from, to) in &pairs {
-            self.link(*from, *to).slow.push((id, slow));
-        }
-        self.slowed.insert(id, pairs);
+        self.slowed.push(Fault::new(id, from, to, slow));
         id
     }
 
@@ -263,9 +259,7 @@ impl Links {
     /// Ends a fault. Nothing happens if it has ended.
     pub(super) fn heal(&mut self, fault: FaultId) {
         self.partitions.retain(|partition| partition.id != fault);
-        for (from, to) in self.slowed.remove(&fault).unwrap_or_default() {
-            self.link(from, to).slow.retain(|(id, _)| *id != fault);
-        }
+        self.slowed.retain(|slowed| slowed.id != fault);
     }
 
     /// What every link that carried something has carried, by sender and receiver.

@@ -13,7 +13,7 @@
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BinaryHeap};
 use std::hint::cold_path;
 use std::io;
 use std::rc::Rc;
@@ -63,8 +63,8 @@ struct Transit {
     stalls: BTreeMap<FaultId, (Vec<Rc<Flow>>, Vec<InFlight>)>,
     /// The newest packet of each connection to a dead machine.
     unanswered: BTreeMap<HostId, BTreeMap<u64, InFlight>>,
-    /// Connects of each host whose first packet has not left, oldest first.
-    connecting: Vec<VecDeque<Rc<Cell<bool>>>>,
+    /// Connects whose first packet has not left, and whether they were given up.
+    connecting: BTreeMap<Pair, Rc<Cell<bool>>>,
 }
 
 /// The network of one simulation.
@@ -95,7 +95,7 @@ impl Network {
                 held: BTreeMap::new(),
                 stalls: BTreeMap::new(),
                 unanswered: BTreeMap::new(),
-                connecting: Vec::new(),
+                connecting: BTreeMap::new(),
             }),
             spares: Spares::default(),
         }
@@ -105,7 +105,6 @@ impl Network {
     pub(super) fn add_host(&self, send_bytes_per_second: Option<u64>) {
         self.stacks.add_host();
         self.links.borrow_mut().add_host(send_bytes_per_second);
-        self.transit.borrow_mut().connecting.push(VecDeque::new());
     }
 
     /// The ends of connections. Fails if the simulation is over.
@@ -124,10 +123,10 @@ impl Network {
     }
 
     /// Begins a handshake. The flag tells that its process gave up.
-    pub(super) fn connect(&self, pair @ (own, _): Pair) -> io::Result<Rc<Cell<bool>>> {
+    pub(super) fn connect(&self, pair: Pair) -> io::Result<Rc<Cell<bool>>> {
         self.ends()?.connect(pair);
         let abandoned = Rc::new(Cell::new(false));
-        self.transit.borrow_mut().connecting[own.host.index()].push_back(Rc::clone(&abandoned));
+        self.transit.borrow_mut().connecting.insert(pair, Rc::clone(&abandoned));
         Ok(abandoned)
     }
 
@@ -208,7 +207,7 @@ impl Network {
         let flow = if kind == Kind::Syn { transit.flows.open(from, to) } else { transit.flows.get(from, to) };
         match kind {
             Kind::Syn => {
-                if let Some(abandoned) = transit.connecting[from.host.index()].pop_front() {
+                if let Some(abandoned) = transit.connecting.remove(&(from, to)) {
                     *flow.abandoned.borrow_mut() = abandoned;
                 }
             }
@@ -219,7 +218,7 @@ impl Network {
                     return;
                 }
             }
-            Kind::Fin { .. } => flow.finished.set(true),
+            Kind::Fin { .. } => transit.flows.finish(&flow),
             Kind::Reset | Kind::Stray => {}
         }
         drop(transit);
@@ -285,7 +284,7 @@ impl Network {
             self.send_written(runtime, outgoing, u64::MAX);
         }
         incoming.close_reader();
-        self.ends.borrow_mut().close((outgoing.from, outgoing.to));
+        self.ends.borrow_mut().close(outgoing.sockets());
     }
 
     /// Tells both ends of a connection that it is over; the far one learns it when the packet arrives.
@@ -476,13 +475,17 @@ impl Network {
         self.ends.borrow_mut().reset_all_of(host);
         self.stacks.reset_all_of(host);
         self.flush(runtime);
-        self.transit.borrow_mut().connecting[host.index()].clear();
     }
 
     /// The machine answers again: what was sent to it while it was dead arrives by retransmission.
     pub(super) fn reboot(&self, runtime: &Runtime, host: HostId) {
         let transit = &mut *self.transit.borrow_mut();
-        for in_flight in transit.unanswered.remove(&host).unwrap_or_default().into_values() {
+        let unanswered = transit.unanswered.remove(&host).unwrap_or_default();
+        // Behind a full window nothing was sent. TCP asks for room from time to time, and learns of the reboot that way.
+        for flow in transit.flows.to(host).iter().filter(|flow| !unanswered.contains_key(&flow.key())) {
+            self.note_read(flow, usize::MAX);
+        }
+        for in_flight in unanswered.into_values() {
             self.retransmit(runtime, transit, in_flight);
         }
     }

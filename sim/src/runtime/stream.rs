@@ -79,7 +79,6 @@ pub struct SimStream {
 enum Way {
     /// To another host.
     Far {
-        pair: Pair,
         outgoing: Rc<Flow>,
         incoming: Rc<Flow>,
         /// Whether its own direction is closed.
@@ -110,7 +109,7 @@ impl SimStream {
 
     fn far(runtime: &Rc<Runtime>, pair: Pair) -> Self {
         let (outgoing, incoming) = runtime.network.flows(pair);
-        SimStream { runtime: Rc::clone(runtime), way: Way::Far { pair, outgoing, incoming, is_shut: false } }
+        SimStream { runtime: Rc::clone(runtime), way: Way::Far { outgoing, incoming, is_shut: false } }
     }
 
     fn within(stream: InStack<TcpStream>) -> Self {
@@ -171,7 +170,7 @@ impl AsyncRead for SimStream {
         }
         let SimStream { runtime, way } = self.get_mut();
         match way {
-            Way::Far { pair, .. } => runtime.network.ends()?.poll_closed(*pair, context),
+            Way::Far { outgoing, .. } => runtime.network.ends()?.poll_closed(outgoing.sockets(), context),
             Way::Within { stream, taken } => {
                 runtime.network.stacks.read(stream.get_mut()?, taken, context, buffer)
             }
@@ -186,7 +185,9 @@ impl AsyncWrite for SimStream {
         }
         let SimStream { runtime, way } = self.get_mut();
         match way {
-            Way::Far { pair, .. } => Poll::Ready(Err(runtime.network.ends()?.why_no_write(*pair))),
+            Way::Far { outgoing, .. } => {
+                Poll::Ready(Err(runtime.network.ends()?.why_no_write(outgoing.sockets())))
+            }
             Way::Within { stream, .. } => {
                 runtime.network.stacks.note_news();
                 Pin::new(stream.get_mut()?).poll_write(context, bytes)
@@ -227,10 +228,10 @@ impl AsyncWrite for SimStream {
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let SimStream { runtime, way } = self.get_mut();
         match way {
-            Way::Far { pair, outgoing, is_shut, .. } => {
+            Way::Far { outgoing, is_shut, .. } => {
                 ready!(outgoing.drained(context));
                 *is_shut = true;
-                Poll::Ready(runtime.network.ends()?.shut(*pair))
+                Poll::Ready(runtime.network.ends()?.shut(outgoing.sockets()))
             }
             Way::Within { stream, .. } => {
                 runtime.network.stacks.note_news();
@@ -310,7 +311,7 @@ impl SimListener {
     /// Listens on `at`.
     pub(super) async fn bind(runtime: &Rc<Runtime>, at: Socket) -> io::Result<Self> {
         let at = if at.port == 0 { runtime.network.ends()?.next_port(at.host)? } else { at };
-        if runtime.network.ends()?.is_taken(at) {
+        if runtime.network.ends()?.keeps_listeners_off(at) {
             return Err(io::ErrorKind::AddrInUse.into());
         }
         runtime.network.stacks.enter(at.host)?;

@@ -26,6 +26,8 @@ const BLOCK: u64 = 32 * 1024;
 const PLAIN: u64 = 512 * 1024;
 /// So many blocks are remembered. A follower that is further behind keeps blocks of its own.
 const RECENT: usize = 64;
+/// What is read so often in a row is kept: a reader that cannot get past a damaged batch asks for it without a pause.
+const OFTEN: u8 = 16;
 /// The level of zstd. At it, zstd is nearly as fast as LZ4, leaves less than half as many bytes, and unpacks the filling of values three times as fast.
 const LEVEL: i32 = -1;
 
@@ -84,8 +86,10 @@ pub(super) struct Content {
     chunks: Vec<Chunk>,
     /// Copied small parts behind the last chunk.
     tail: BytesMut,
-    /// What was read of the tail last. Each follower and each consumer reads the same.
+    /// What was read of the tail last: each follower and each consumer reads the same. Or what is read again and again.
     last_read: Option<Chunk>,
+    /// Where the last read before the tail began, and how many in a row have begun there.
+    repeated: (u64, u8),
     length: u64,
 }
 
@@ -153,16 +157,12 @@ impl Content {
         if position >= end {
             return Bytes::new();
         }
-        if position < self.end_of_blocks() {
-            return self.decompress(position, end);
+        if let Some(last) = self.last_read.as_ref().filter(|last| (last.start, last.end()) == (position, end))
+        {
+            return last.bytes.clone();
         }
         let sealed = self.length - self.tail.len() as u64;
         if position >= sealed {
-            if let Some(last) =
-                self.last_read.as_ref().filter(|last| (last.start, last.end()) == (position, end))
-            {
-                return last.bytes.clone();
-            }
             // Followers read each batch as soon as it is there. To share it would make a chunk of every one.
             let bytes = Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
             return self.last_read.insert(Chunk { start: position, bytes }).bytes.clone();
@@ -170,6 +170,21 @@ impl Content {
         if end > sealed {
             self.seal();
         }
+        let times = if self.repeated.0 == position { self.repeated.1.saturating_add(1) } else { 1 };
+        let bytes = if position < self.end_of_blocks() {
+            self.decompress(position, end)
+        } else {
+            self.join(position, end)
+        };
+        self.repeated = (position, times);
+        if times >= OFTEN {
+            self.last_read = Some(Chunk { start: position, bytes: bytes.clone() });
+        }
+        bytes
+    }
+
+    /// Reads from the chunks.
+    fn join(&self, position: u64, end: u64) -> Bytes {
         let first = self.chunks.partition_point(|chunk| chunk.end() <= position);
         let slice = |chunk: &Chunk| {
             let from = position.max(chunk.start) - chunk.start;
@@ -231,6 +246,7 @@ impl Content {
             last.bytes.truncate(within);
         }
         self.length = length;
+        self.last_read = None;
     }
 
     /// Everything from `position` on, as a sequence of its own.
@@ -428,5 +444,16 @@ mod tests {
             most_blocks = most_blocks.max(content.blocks.len());
         }
         assert!(content.read(0, u64::MAX) == model && most_blocks > 20);
+    }
+
+    #[test]
+    fn what_is_read_again_and_again_is_kept_until_it_changes() {
+        let mut content = Content::default();
+        (0..2).for_each(|_| content.append(Bytes::from(vec![0; COPY_BELOW])));
+        let reads: Vec<Bytes> = (0..=OFTEN).map(|_| content.read(0, u64::MAX)).collect();
+        let is_shared = |two: &[Bytes]| two[0].as_ptr() == two[1].as_ptr();
+        assert!(!is_shared(&reads) && is_shared(&reads[reads.len() - 2..]));
+        content.flip(5, 0);
+        assert_eq!(content.read(0, u64::MAX)[5], 1);
     }
 }

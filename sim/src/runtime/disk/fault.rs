@@ -10,7 +10,7 @@
 //! |             | replace           | success, and a power loss may bring the old content back                        |
 //! | `ReadError` | read              | EIO                                                                             |
 //! | `Slow`      | all that writes   | one after the other through the device, each so much longer                     |
-//! | `Stall`     | all               | nothing ends before the fault does                                              |
+//! | `Stall`     | all               | nothing begins before the fault ends; what has begun ends                       |
 //!
 //! A fault covers a [`DiskScope`]. `SyncError` is what Linux does since 4.13 and did worse before: the error is told
 //! once, and the next sync succeeds without the lost pages ("fsyncgate"). Bit rot is not a fault of a time: see

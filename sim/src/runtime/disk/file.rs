@@ -114,7 +114,7 @@ impl File {
             }
             self.cut = cut;
             self.synced = length;
-            self.keep_gone(0, length);
+            self.keep_gone(length);
         } else {
             self.seen.truncate(length);
         }
@@ -125,7 +125,7 @@ impl File {
         let end = end.min(self.length());
         if end > self.synced {
             // The pages of the new bytes are written whole, with what an earlier sync had failed to write.
-            self.keep_gone(0, self.synced / PAGE * PAGE);
+            self.keep_gone(self.synced / PAGE * PAGE);
             self.synced = end;
         }
         let synced = self.synced;
@@ -168,10 +168,9 @@ impl File {
         }
     }
 
-    /// Forgets lost bytes outside `from..to`.
-    fn keep_gone(&mut self, from: u64, to: u64) {
+    /// Forgets lost bytes from `to` on.
+    fn keep_gone(&mut self, to: u64) {
         for gone in &mut self.gone {
-            gone.start = gone.start.max(from);
             gone.end = gone.end.min(to);
         }
         self.gone.retain(|gone| gone.start < gone.end);

@@ -1,6 +1,7 @@
 //! Connections that one side closes while the other has something to say. Linux does the same on a loopback.
 
 use super::*;
+use crate::runtime::PowerLoss;
 
 #[test]
 fn a_server_learns_by_its_answer_that_the_client_has_closed() {
@@ -74,4 +75,44 @@ fn a_close_with_bytes_unread_gives_up_what_the_window_keeps_back() {
     // Two packets fill the window. They arrived before the reset and can still be read.
     let reset = io::ErrorKind::ConnectionReset;
     assert_eq!(words(&seen), [format!("{} bytes, {reset}", 2 * 65_535)]);
+}
+
+#[test]
+fn a_writer_with_a_full_window_learns_of_a_reboot() {
+    let (mut simulation, client) =
+        one_connection(one_millisecond(), async |_, _unread| std::future::pending().await);
+    let seen = Seen::default();
+    let told = Rc::clone(&seen);
+    client.clone().spawner().spawn("flood", async move {
+        let mut stream = connect(&client).await.expect("the server listens");
+        let error = stream.write_all(&vec![0; 16 << 20]).await.expect_err("nobody reads");
+        see(&told, &client, error.kind().to_string());
+    });
+    simulation.run_until(millis(100));
+    simulation.power_loss(HostId::FIRST, PowerLoss::KeepAll);
+    simulation.run_until(millis(200));
+    assert!(words(&seen).is_empty(), "a dead machine says nothing");
+    simulation.boot(HostId::FIRST);
+    simulation.run_until(millis(300));
+    assert_eq!(words(&seen), [io::ErrorKind::ConnectionReset.to_string()]);
+}
+
+#[test]
+fn a_port_is_free_for_the_next_listener_while_connections_of_the_last_one_live() {
+    let mut simulation = Simulation::new(1, one_millisecond());
+    let [server, client] =
+        ["server", "client"].map(|name| simulation.add_host(name, HostSettings::default()));
+    let platform = simulation.platform(server);
+    simulation.spawn(server, "one by one", async move {
+        let own = Endpoint::new("server", PORT);
+        while let Ok(listener) = platform.network().bind(&own).await {
+            let stream = platform.network().accept(&listener).await.expect("a client");
+            platform.spawner().spawn("echo", echo(stream));
+        }
+    });
+    let first = chatty_client(&simulation, client);
+    simulation.run_until(millis(10));
+    let second = chatty_client(&simulation, client);
+    simulation.run_until(millis(20));
+    assert_eq!([words(&first), words(&second)], [vec!["hello"; 2], vec!["hello"]]);
 }
