@@ -7,14 +7,14 @@ use tribunal_reports::artifact::{Setting as Shown, Warning};
 use super::file_of;
 use crate::campaign::Campaign;
 use crate::scenario::plan::{Origin, Setting};
-use crate::scenario::{Diagnostic, Scenario, place};
+use crate::scenario::{Diagnostic, Places, Scenario};
 
 /// Every setting in force: once if all variants agree on it, else once a variant.
 pub(super) fn settings(scenario: &Scenario, campaign: &Campaign) -> Vec<Shown> {
     let plans: Vec<_> = campaign.variants.iter().map(|result| &scenario.variants[result.variant]).collect();
     let Some(first) = plans.first() else { return Vec::new() };
     let file = file_of(scenario);
-    let place = (file.as_str(), scenario.source.as_str());
+    let place = (file.as_str(), &Places::of(&scenario.source));
     let mut shown = Vec::new();
     let by_name = plans.iter().map(|plan| {
         let named = plan.settings.iter().map(|setting| ((&setting.table, setting.name), setting));
@@ -34,7 +34,7 @@ pub(super) fn settings(scenario: &Scenario, campaign: &Campaign) -> Vec<Shown> {
     shown
 }
 
-fn one(setting: &Setting, (file, source): (&str, &str), variant: Option<String>) -> Shown {
+fn one(setting: &Setting, (file, places): (&str, &Places<'_>), variant: Option<String>) -> Shown {
     Shown {
         scope: setting.table.replacen('.', " ", 1),
         name: setting.name.to_owned(),
@@ -42,8 +42,8 @@ fn one(setting: &Setting, (file, source): (&str, &str), variant: Option<String>)
         default: Some(setting.default.to_owned()),
         origin: match &setting.origin {
             Origin::Default => "default".to_owned(),
-            Origin::File { line } => written(source, file, *line),
-            Origin::Matrix { axis, line } => format!("matrix {axis}, {}", written(source, file, *line)),
+            Origin::File { line } => written(places, file, *line),
+            Origin::Matrix { axis, line } => format!("matrix {axis}, {}", written(places, file, *line)),
             Origin::Cluster { name } => format!("cluster {name}"),
         },
         changed: !matches!(setting.origin, Origin::Default),
@@ -52,8 +52,8 @@ fn one(setting: &Setting, (file, source): (&str, &str), variant: Option<String>)
 }
 
 /// `rebalance-storm.toml:7`, or `lib/cluster-3.toml:7` of a file that it includes.
-fn written(source: &str, file: &str, line: usize) -> String {
-    match place(source, line) {
+fn written(places: &Places<'_>, file: &str, line: usize) -> String {
+    match places.of_line(line) {
         ("", line) => format!("{file}:{line}"),
         (included, line) => format!("{included}:{line}"),
     }

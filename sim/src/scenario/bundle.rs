@@ -57,13 +57,26 @@ pub(crate) fn files(text: &str) -> Vec<File> {
 /// The file that line `line` (from 1) of a text stands in, empty for the scenario itself, and the line there.
 #[must_use]
 pub fn place(text: &str, line: usize) -> (&str, usize) {
-    let (mut file, mut first) = ("", 0);
-    for (index, content) in text.lines().enumerate().take(line) {
-        if let Some(name) = content.strip_prefix(MARK) {
-            (file, first) = (name.trim(), index + 1);
-        }
+    Places::of(text).of_line(line)
+}
+
+/// Answers as [`place`] does, for many lines of one text: the line of each mark, and the file that it names.
+pub(crate) struct Places<'a>(Vec<(usize, &'a str)>);
+
+impl<'a> Places<'a> {
+    pub(crate) fn of(text: &'a str) -> Self {
+        Places(
+            (1..)
+                .zip(text.lines())
+                .filter_map(|(line, text)| Some((line, text.strip_prefix(MARK)?.trim())))
+                .collect(),
+        )
     }
-    (file, line - first.min(line - 1))
+
+    pub(crate) fn of_line(&self, line: usize) -> (&'a str, usize) {
+        let (mark, file) = self.0.iter().copied().rfind(|(mark, _)| *mark <= line).unwrap_or((0, ""));
+        (file, line - mark.min(line - 1))
+    }
 }
 
 impl Bundle {

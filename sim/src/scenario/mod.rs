@@ -44,6 +44,7 @@ pub mod units;
 mod validate;
 
 use bundle::Bundle;
+pub(crate) use bundle::Places;
 pub use bundle::place;
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 pub use file::{find, load, parse_in};

@@ -1,5 +1,6 @@
 //! A distribution of latencies: an HDR histogram of nanoseconds, and the exact largest value.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -10,19 +11,29 @@ use crate::scenario::expr::Quantity;
 /// Significant digits of every value but the largest, which is exact.
 const SIGNIFICANT_DIGITS: u8 = 3;
 
+/// So many values wait in a list. A histogram takes 200 kB however few it has, and each fault and each consumer has its own.
+const FEW: usize = 2_048;
+
 /// Latencies, in nanoseconds.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(into = "Stored", try_from = "Stored")]
 pub struct Latencies {
-    histogram: Histogram<u64>,
+    /// All values while there is no histogram.
+    few: Vec<u64>,
+    many: Option<Histogram<u64>>,
     max: u64,
 }
 
-impl Default for Latencies {
-    fn default() -> Self {
-        let histogram = Histogram::new(SIGNIFICANT_DIGITS).expect("three digits are within the bounds");
-        Latencies { histogram, max: 0 }
+impl PartialEq for Latencies {
+    fn eq(&self, other: &Self) -> bool {
+        self.max == other.max && self.histogram() == other.histogram()
     }
+}
+
+fn histogram_of(values: &[u64]) -> Histogram<u64> {
+    let mut histogram = Histogram::new(SIGNIFICANT_DIGITS).expect("three digits are within the bounds");
+    values.iter().for_each(|value| histogram += *value);
+    histogram
 }
 
 impl Latencies {
@@ -30,19 +41,38 @@ impl Latencies {
     pub fn record(&mut self, latency: Duration) {
         let nanos = u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX);
         self.max = self.max.max(nanos);
-        self.histogram.record(nanos.max(1)).expect("a histogram that resizes takes every value");
+        self.count(nanos.max(1));
+    }
+
+    fn count(&mut self, nanos: u64) {
+        if self.many.is_none() && self.few.len() < FEW {
+            self.few.push(nanos);
+        } else {
+            self.histogram_mut().record(nanos).expect("a histogram that resizes takes every value");
+        }
+    }
+
+    fn histogram(&self) -> Cow<'_, Histogram<u64>> {
+        self.many.as_ref().map_or_else(|| Cow::Owned(histogram_of(&self.few)), Cow::Borrowed)
+    }
+
+    fn histogram_mut(&mut self) -> &mut Histogram<u64> {
+        self.many.get_or_insert_with(|| histogram_of(&std::mem::take(&mut self.few)))
     }
 
     /// Adds the values of `other`.
     pub fn add(&mut self, other: &Latencies) {
         self.max = self.max.max(other.max);
-        self.histogram.add(&other.histogram).expect("a histogram that resizes takes every value");
+        other.few.iter().for_each(|nanos| self.count(*nanos));
+        if let Some(many) = &other.many {
+            self.histogram_mut().add(many).expect("a histogram that resizes takes every value");
+        }
     }
 
     /// How many values there are.
     #[must_use]
     pub fn samples(&self) -> u64 {
-        self.histogram.len()
+        self.many.as_ref().map_or(self.few.len() as u64, Histogram::len)
     }
 
     /// The largest value; `None` without values.
@@ -68,7 +98,8 @@ impl Latencies {
     /// How many values are as large as this one, as far as the histogram tells them apart.
     pub(super) fn at_least(&self, latency: Duration) -> u64 {
         let nanos = u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX);
-        let steps = self.histogram.iter_recorded().filter(|step| step.value_iterated_to() >= nanos);
+        let histogram = self.histogram();
+        let steps = histogram.iter_recorded().filter(|step| step.value_iterated_to() >= nanos);
         steps.map(|step| step.count_at_value()).sum()
     }
 
@@ -78,7 +109,7 @@ impl Latencies {
         if self.samples() == 0 {
             return 0;
         }
-        self.histogram.value_at_quantile(f64::from(hundredths) / 10_000.0).min(self.max)
+        self.histogram().value_at_quantile(f64::from(hundredths) / 10_000.0).min(self.max)
     }
 
     /// The cumulative distribution: `(samples at or below, value)`, ascending, some five points for each halving of
@@ -87,7 +118,7 @@ impl Latencies {
     pub fn curve(&self) -> Vec<(u64, u64)> {
         let mut below = 0;
         let mut points: Vec<(u64, u64)> = Vec::new();
-        for step in self.histogram.iter_quantiles(5) {
+        for step in self.histogram().iter_quantiles(5) {
             below += step.count_since_last_iteration();
             let value = step.value_iterated_to().min(self.max);
             match points.last_mut() {
@@ -110,7 +141,8 @@ struct Stored {
 impl From<Latencies> for Stored {
     fn from(latencies: Latencies) -> Stored {
         let mut last = 0;
-        let steps = latencies.histogram.iter_recorded().map(|step| {
+        let histogram = latencies.histogram();
+        let steps = histogram.iter_recorded().map(|step| {
             let value = step.value_iterated_to();
             (value - std::mem::replace(&mut last, value), step.count_at_value())
         });
@@ -126,7 +158,7 @@ impl TryFrom<Stored> for Latencies {
         let mut value = 0_u64;
         for (step, count) in stored.steps {
             value = value.checked_add(step).ok_or("a latency is out of bounds")?;
-            latencies.histogram.record_n(value, count).map_err(|error| error.to_string())?;
+            latencies.histogram_mut().record_n(value, count).map_err(|error| error.to_string())?;
         }
         Ok(latencies)
     }
@@ -159,6 +191,23 @@ mod tests {
             let read: Latencies = serde_json::from_str(&text).expect("the same type");
             assert!(read == latencies, "{text}");
             assert_eq!(read.curve(), latencies.curve());
+        }
+    }
+
+    #[test]
+    fn few_and_many_values_add_up_to_the_same() {
+        let of = |values: std::ops::Range<usize>| {
+            let mut latencies = Latencies::default();
+            values.for_each(|value| latencies.record(Duration::from_micros(value as u64)));
+            latencies
+        };
+        for (first, all) in [(3, 7), (FEW, FEW + 1), (5, 2 * FEW), (2 * FEW, 2 * FEW + 5)] {
+            let mut sum = of(0..first);
+            sum.add(&of(first..all));
+            assert!(
+                sum == of(0..all) && sum != of(1..all) && sum.samples() == all as u64,
+                "{first} of {all}"
+            );
         }
     }
 

@@ -92,6 +92,10 @@ impl Firing {
         }
     }
 
+    pub(super) fn is_done(&self) -> bool {
+        matches!(self.state, State::Done)
+    }
+
     /// Goes on; true if it has ended with that.
     pub(super) fn look(&mut self, cluster: &mut Cluster, holds: &mut Holds) -> bool {
         let before = self.record.ended;

@@ -22,6 +22,8 @@ pub struct Schedule {
     faults: Vec<Armed>,
     /// Everything that was begun, in order; what is over stays for its record.
     firings: Vec<Firing>,
+    /// The places of those that are not over.
+    under_way: Vec<usize>,
     holds: Holds,
     load_began: Instant,
     /// How long the cluster has to settle when the load is over.
@@ -63,6 +65,7 @@ impl Schedule {
         Schedule {
             faults,
             firings: Vec::new(),
+            under_way: Vec::new(),
             holds: Holds::default(),
             load_began,
             settle: plan.settle_max(),
@@ -80,7 +83,8 @@ impl Schedule {
     pub fn next_look(&self, now: Instant) -> Option<Instant> {
         let due = self.faults.iter().filter_map(|fault| fault.due.first().copied());
         let poll = self.watches().then(|| now.after(POLL));
-        let firings = self.firings.iter().filter_map(|firing| firing.next_look(now.after(POLL)));
+        let firings =
+            self.under_way.iter().filter_map(|index| self.firings[*index].next_look(now.after(POLL)));
         due.chain(poll).chain(firings).min()
     }
 
@@ -91,11 +95,13 @@ impl Schedule {
                 self.fire(index, cluster);
             }
         }
-        for index in 0..self.firings.len() {
+        for place in 0..self.under_way.len() {
+            let index = self.under_way[place];
             if self.firings[index].look(cluster, &mut self.holds) {
                 self.ended(index, cluster.now());
             }
         }
+        self.under_way.retain(|index| !self.firings[*index].is_done());
         cluster.recorder().watch(self.watches());
     }
 
@@ -138,6 +144,7 @@ impl Schedule {
         {
             fault.due.clear();
         }
+        self.under_way.push(self.firings.len());
         self.firings.push(firing);
         let moments = if number == 1 { &[Moment::Begin, Moment::First][..] } else { &[Moment::Begin] };
         self.tell(index, moments, cluster.now());
