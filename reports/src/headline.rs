@@ -272,6 +272,19 @@ fn only_clients_died(variant: &Variant) -> bool {
         && figures.longest_outage.as_ref().is_none_or(|outage| length(outage) < OUTAGE_MIN)
 }
 
+/// `12 % of the sends failed with acks=all: NOT_ENOUGH_REPLICAS.`
+fn failures(variant: &Variant) -> String {
+    let figures = &variant.figures;
+    let (failed, all) = failed_of(figures);
+    let why = main_refusal(figures).map_or_else(String::new, |refusal| format!(": {}", refusal.why));
+    let did = if figures.failed == 0 || figures.failed < figures.unknown / 2 {
+        "had no known result"
+    } else {
+        "failed"
+    };
+    format!("{} of the sends {did}{}{why}.", format::share(failed, all), with(variant))
+}
+
 /// Sends that failed are no success, even if every guarantee held.
 fn unavailable(artifact: &RunArtifact) -> Option<Lead> {
     let variants = artifact.variants.iter().filter(|variant| !only_clients_died(variant));
@@ -287,11 +300,7 @@ fn unavailable(artifact: &RunArtifact) -> Option<Lead> {
     if main_refusal(figures).is_some_and(is_fenced) {
         return None;
     }
-    let (failed, all) = failed_of(figures);
-    let with = with(worst);
-    let why = main_refusal(figures).map_or_else(String::new, |refusal| format!(": {}", refusal.why));
-    let did = if figures.failed < figures.unknown / 2 { "had no known result" } else { "failed" };
-    let sentence = format!("{} of the sends {did}{with}{why}.", format::share(failed, all));
+    let sentence = failures(worst);
     let outage = figures.longest_outage.as_ref().filter(|outage| length(outage) >= OUTAGE_MIN);
     let cause = outage.map_or_else(String::new, stopped);
     Some(Lead { outcome: Outcome::Allowed, word: "UNAVAILABLE", sentence, cause })
@@ -350,14 +359,24 @@ fn stopped(outage: &LongestOutage) -> String {
 fn died_with_their_clients(artifact: &RunArtifact) -> Option<String> {
     let variants = artifact.variants.iter().filter(|variant| only_clients_died(variant));
     let worst = variants.max_by_key(|variant| failed_share(&variant.figures))?;
-    let (failed, all) = failed_of(&worst.figures);
-    let text = format!(
-        "{} of the sends had no known result{}: {}.",
-        format::share(failed, all),
-        with(worst),
-        Refusal::DIED
-    );
-    (failed_share(&worst.figures) >= FAILED_MIN).then_some(text)
+    (failed_share(&worst.figures) >= FAILED_MIN).then(|| failures(worst))
+}
+
+/// A client that waited far longer than any partition was down: a partition has no outage while another client writes to it.
+fn left_out(artifact: &RunArtifact) -> Option<String> {
+    let all = artifact.variants.iter().filter_map(|one| {
+        let of_partitions = one.figures.longest_outage.as_ref().map_or(0, length);
+        let outage = one.figures.costs.longest_client_outage.as_ref()?;
+        (length(outage) >= of_partitions.saturating_mul(2).max(3 * OUTAGE_MIN)).then_some((one, outage))
+    });
+    let (variant, outage) = all.max_by_key(|(_, one)| length(one))?;
+    let time = format::duration(length(outage));
+    Some(format!(
+        "The client {} could not write for {time}{} (seed {}).",
+        outage.who,
+        with(variant),
+        outage.seed
+    ))
 }
 
 /// What somebody had to wait for although everything held: a partition that could not be written, or a group that stood still, or
@@ -393,6 +412,7 @@ fn waits(artifact: &RunArtifact) -> String {
     outage
         .map(stopped)
         .into_iter()
+        .chain(left_out(artifact))
         .chain(costs::slowed(artifact))
         .chain(backlog::falls_behind(artifact))
         .chain(given_up)

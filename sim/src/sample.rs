@@ -168,6 +168,8 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
             final_read_began: None,
             unread: Vec::new(),
             sessions: BTreeMap::new(),
+            rested: BTreeMap::new(),
+            of_probes: BTreeSet::new(),
             compacted: BTreeSet::new(),
             broker_time: BTreeSet::new(),
             noise: BTreeMap::new(),

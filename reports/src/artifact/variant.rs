@@ -99,6 +99,9 @@ pub struct Costs {
     pub requests: Spread,
     /// Latency of the writes that a fault touched, for each fault that slows disks or links.
     pub slowed: Vec<Slowed>,
+    /// The longest time in which one client waited and had no acknowledgement; absent in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_client_outage: Option<LongestOutage>,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

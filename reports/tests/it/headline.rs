@@ -131,7 +131,7 @@ fn equally_good(p50: [(u64, u64); 3], seeds: u64) -> RunArtifact {
             p99_ns: spread(2 * middle, 2 * apart),
             end_to_end_ns: Spread::default(),
             requests,
-            slowed: Vec::new(),
+            ..Costs::default()
         };
     }
     artifact

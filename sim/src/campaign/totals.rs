@@ -87,6 +87,9 @@ pub struct Totals {
     pub latency: ProduceLatency,
     /// The longest outage of a partition.
     pub longest_outage: Option<OutageFound>,
+    /// The longest time in which one client could not write.
+    #[serde(default)]
+    pub longest_client_outage: Option<OutageFound>,
     /// The longest time in which a consumer without a group read nothing.
     pub longest_read_outage: Option<OutageFound>,
     /// The most records that a consumer without a group had not read when a run ended, by consumer.
@@ -122,6 +125,10 @@ impl Totals {
         let longest = measured.longest_outage();
         let longest_outage =
             longest.map(|(who, span)| found(who.to_string(), span, measured.outage_setting.clone()));
+        // Which fault an outage belongs to is known only for partitions.
+        let longest_client_outage = measured
+            .longest_client_outage()
+            .map(|(who, span)| OutageFound { fault: None, ..found(who.clone(), span, None) });
         let longest_read_outage =
             measured.longest_read_outage().map(|(who, span)| found(who.clone(), span, None));
         let mut recovery: BTreeMap<String, Vec<Duration>> = BTreeMap::new();
@@ -138,6 +145,7 @@ impl Totals {
             worst_place: place,
             latency: measured.latency,
             longest_outage,
+            longest_client_outage,
             longest_read_outage,
             unread: measured.unread,
             end_to_end: measured.end_to_end,
@@ -175,6 +183,7 @@ impl Totals {
         }
         self.transactions.add(&other.transactions);
         longer(&mut self.longest_outage, other.longest_outage.as_ref());
+        longer(&mut self.longest_client_outage, other.longest_client_outage.as_ref());
         longer(&mut self.longest_read_outage, other.longest_read_outage.as_ref());
         for (consumer, records) in &other.unread {
             let most = self.unread.entry(consumer.clone()).or_default();

@@ -32,7 +32,7 @@ pub(super) struct Ending<'a, 'r> {
 impl<'a, 'r> Ending<'a, 'r> {
     /// `None` if the run did not come to its final read.
     pub(super) fn of(run: &'a FinishedRun<'r>) -> Option<Ending<'a, 'r>> {
-        Some(Ending { run, over: settled(run)?, stretch: run.plan.recovery_time() / 4 })
+        Some(Ending { run, over: settled(run)?, stretch: run.recovery_time() / 4 })
     }
 
     /// Whether it was in the last stretch, or later.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
@@ -136,6 +136,11 @@ pub struct FinishedRun<'a> {
 }
 
 impl FinishedRun<'_> {
+    /// See [`Plan::recovery_time`].
+    fn recovery_time(&self) -> Duration {
+        *self.known.recovery_time.get_or_init(|| self.plan.recovery_time())
+    }
+
     /// Why nothing is known of what was in the logs at the end.
     fn unread(&self) -> String {
         match self.history.unread.first() {

@@ -69,8 +69,10 @@ fn lost(history: &History) -> (u64, Vec<Lost<'_>>) {
         if late || history.unread.contains(partition) {
             continue;
         }
-        checked += 1;
-        if present.get(partition).is_none_or(|ids| ids.binary_search(&send.record).is_err()) {
+        let is_gone = present.get(partition).is_none_or(|ids| ids.binary_search(&send.record).is_err());
+        // The report compares this number with that of acknowledged records, which leaves out the results of probes.
+        checked += u64::from(is_gone || !history.is_probe(send.record));
+        if is_gone {
             lost.push(Lost { producer, send, partition, offset });
         }
     }

@@ -56,7 +56,7 @@ impl Checker for Recovers {
         };
         let (given, needed) = (
             run.plan.settle_max(),
-            run.plan.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
+            run.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
         );
         if let Some(first) = pending.first().filter(|_| given < needed || writes(&pending).is_some()) {
             let why = match given < needed {

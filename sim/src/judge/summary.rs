@@ -11,7 +11,7 @@ use crate::checker;
 use crate::evidence::history::DIED;
 use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
-use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, cause, decide, measure};
+use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
 use crate::judge::stored;
 use crate::run::RunOutcome;
@@ -281,13 +281,14 @@ fn rank(judged: &[Judged]) -> Rank {
 }
 
 fn faults(run: &RunOutcome, measured: &Measured) -> Vec<FaultFired> {
+    let recovery = by_firing(&measured.recoveries);
     run.faults
         .iter()
         .map(|fault| FaultFired {
             fault: fault.name.clone(),
             fired: fault.began.is_some(),
             struck: fault.struck,
-            rto: measured.recovery(fault).and_then(FaultRecovery::rto),
+            rto: recovery(fault).and_then(FaultRecovery::rto),
         })
         .collect()
 }

@@ -13,13 +13,15 @@ use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
-use crate::run::workload::{self, Load};
+use crate::run::workload::{self, Load, Progress};
 use crate::scenario::Plan;
 
 /// A cluster that is not ready by then never will be, unless recovery may take longer with its settings.
 const BOOT_MAX: Duration = Duration::from_secs(60);
-/// How long the fresh consumers of the final read may take.
-const FINAL_READ_MAX: Duration = Duration::from_secs(60);
+/// The fresh consumers of the final read have so long, and more while they get further: a long log on a far link takes its time.
+const FINAL_READ: Duration = Duration::from_secs(60);
+/// One that has not got further for so long is stuck. It is more than their `request.timeout.ms`.
+const STUCK: Duration = Duration::from_secs(40);
 
 pub(super) struct Run<'a> {
     plan: &'a Plan,
@@ -47,21 +49,29 @@ impl<'a> Run<'a> {
         let recovery = self.settle(&schedule);
         self.enter(Phase::FinalRead);
         let reading = workload::read_everything(&self.load, &mut self.cluster, self.plan);
-        let deadline = self.cluster.now().after(FINAL_READ_MAX);
-        self.cluster.run_while(deadline, |_| !reading.is_done());
+        self.wait_for(&reading, FINAL_READ);
         let asking = workload::committed_offsets(&self.load, &mut self.cluster, self.plan);
-        let deadline = self.cluster.now().after(FINAL_READ_MAX);
-        self.cluster.run_while(deadline, |_| !asking.is_done());
+        self.wait_for(&asking, FINAL_READ);
         if self.plan.has_transactions() || self.plan.consumers.iter().any(|table| table.output.is_some()) {
             // Of a cluster that has not come back nobody demands that transactions end.
             let within = self.plan.transactions_end_within();
             let is_back = !matches!(recovery, Recovery::Pending(_));
-            let patience = if is_back { within } else { self.plan.bearable(within) } + FINAL_READ_MAX;
+            let patience = if is_back { within } else { self.plan.bearable(within) } + FINAL_READ;
             let reading = workload::read_committed(&self.load, &mut self.cluster, self.plan);
-            let deadline = self.cluster.now().after(patience);
-            self.cluster.run_while(deadline, |_| !reading.is_done());
+            self.wait_for(&reading, patience);
         }
         self.finish(faults, recovery, None)
+    }
+
+    /// Until the task is done, or stuck after it has had so much time.
+    fn wait_for(&mut self, task: &Progress, time: Duration) {
+        let mut deadline = self.cluster.now().after(time);
+        while !self.cluster.run_while(deadline, |_| !task.is_done())
+            && let Some(later) =
+                task.got_further().map(|at| at.after(STUCK)).filter(|later| deadline < *later)
+        {
+            deadline = later;
+        }
     }
 
     fn enter(&mut self, phase: Phase) {
@@ -162,7 +172,9 @@ impl<'a> Run<'a> {
         // So may clients that write one transaction after the other.
         let (load, counts) = (self.load.clone(), self.load.clone());
         self.cluster.run_while(deadline, |_| counts.counts().has_transactions_to_write());
-        self.cluster.run_while(deadline, |cluster| groups_lag(cluster) || members_return(cluster, &load));
+        self.cluster.run_while(deadline, |cluster| {
+            cluster.members().have_work_in_hand() || groups_lag(cluster) || members_return(cluster, &load)
+        });
         Recovery::After(recovered)
     }
 

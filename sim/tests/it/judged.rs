@@ -1,5 +1,6 @@
 //! Situations of people who run Kafka, each with the verdict that is right.
 
+mod after_the_load;
 mod bounds;
 mod fleet;
 

@@ -134,8 +134,10 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
         }
     }
     if let Some(committed) = history.committed_at_end.get(group.id) {
-        let held = group.lives.iter().flat_map(|life| &life.partitions);
-        let mut partitions: Vec<&TopicPartition> = held.collect();
+        // Members have the same list, and a thousand of them would make a long one.
+        let mut lists: Vec<_> = group.lives.iter().map(|life| &life.partitions).collect();
+        lists.dedup();
+        let mut partitions: Vec<&TopicPartition> = lists.into_iter().flatten().collect();
         partitions.sort();
         partitions.dedup();
         let look = |partition: &'a TopicPartition| {

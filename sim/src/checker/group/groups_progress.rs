@@ -108,7 +108,7 @@ impl Checker for GroupsProgress {
 
 /// The times in which a group stood still although nothing on purpose held it up.
 fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Standstill> {
-    let (mut all, recovery) = (Vec::new(), run.plan.recovery_time());
+    let (mut all, recovery) = (Vec::new(), run.recovery_time());
     for gap in gaps(group, lag, run.end, false) {
         let mut found: Vec<Standstill> = Vec::new();
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.

@@ -108,12 +108,13 @@ pub(super) fn markers(view: &ClusterView) -> Hidden<'_> {
     chosen.hidden()
 }
 
-/// The probes that test recovery.
+/// The probes that test recovery, and what groups have made of them.
 pub(super) fn probes<'a>(group: &Group<'a>) -> Hidden<'a> {
     let history = group.history;
     let own = history.producers.iter().zip(&history.sends).filter(|(info, _)| info.table.is_none());
     let mut chosen = Chosen::new(group.cluster);
-    own.flat_map(|(_, sends)| sends).for_each(|send| chosen.add(send));
+    let results = history.of_probes.iter().filter_map(|record| history.send(*record));
+    own.flat_map(|(_, sends)| sends).chain(results).for_each(|send| chosen.add(send));
     chosen.hidden()
 }
 

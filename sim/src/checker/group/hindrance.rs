@@ -60,8 +60,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
     let interval = group.table.config.membership.as_ref().map(|member| member.max_poll_interval)?;
     let commit = group.table.group.as_ref()?.commit;
     // Who commits first gets further with every poll, though it loses its partitions each time.
-    let least =
-        if commit == Commit::BeforeProcessing { interval.max(run.plan.recovery_time()) } else { interval };
+    let least = if commit == Commit::BeforeProcessing { interval.max(run.recovery_time()) } else { interval };
     // What waits for another task keeps no member from its next poll.
     if commit != Commit::AutoAsync
         && until.since(from) > least
@@ -69,7 +68,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
     {
         return Some(Reason::SlowPoll);
     }
-    if until.since(from) <= run.plan.recovery_time() {
+    if until.since(from) <= run.recovery_time() {
         return None;
     }
     let calm = calm(group, run, from, until);
@@ -80,7 +79,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
         }
         _ => Duration::ZERO,
     };
-    let recovery = run.plan.recovery_time() + commits;
+    let recovery = run.recovery_time() + commits;
     if calm <= recovery {
         return None;
     }
@@ -103,7 +102,7 @@ pub(super) fn joined_in_vain(
     (from, until): (Instant, Instant),
 ) -> bool {
     let Some(view) = group.view else { return false };
-    let recovery = run.plan.recovery_time();
+    let recovery = run.recovery_time();
     // Others may have joined the next coordinator and worked on, until they ended.
     let has_ended = |member: &str| {
         let mut over = group.lives.iter().filter(|life| life.ended.is_some_and(|ended| ended < until));
@@ -137,13 +136,16 @@ pub(crate) fn open_transactions<'a>(
     least: Duration,
 ) -> impl Iterator<Item = (&'a Transaction, Duration)> {
     let transactions = run.history.transactions.iter().filter(|_| table.config.read_committed);
-    transactions.filter_map(move |one| {
+    let lasted =
+        move |one: &Transaction, ended: Instant| ended.min(until).since(one.began.max(from)) >= least;
+    // The times first: to find the writer takes a look at all tables.
+    transactions.filter(move |one| lasted(one, one.ended.unwrap_or(until))).filter_map(move |one| {
         let writer = run.producer(one.producer).filter(|writer| table.topics.contains(writer.topic))?;
         let timeout = writer.config.transaction_timeout;
         let ended = one.ended.unwrap_or_else(|| {
             one.began.after(timeout + run.plan.cluster.config.transaction.abort_timed_out_interval)
         });
-        (ended.min(until).since(one.began.max(from)) >= least).then_some((one, timeout))
+        lasted(one, ended).then_some((one, timeout))
     })
 }
 

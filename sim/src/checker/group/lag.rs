@@ -132,12 +132,12 @@ impl Track {
 impl Lag {
     /// The lag of a group: it stands where it has committed, or where `auto.offset.reset` has set its position since.
     pub(crate) fn of(group: &Group<'_>) -> Lag {
-        Lag::of_group(group, &group.partitions, false, (&hidden::probes(group), Change::Probe))
+        Lag::of_group(group, &group.partitions, false, (group.probes(), Change::Probe))
     }
 
     /// The same by what it has processed, committed or not.
     pub(crate) fn of_work(group: &Group<'_>) -> Lag {
-        Lag::of_group(group, &group.partitions, true, (&hidden::probes(group), Change::Probe))
+        Lag::of_group(group, &group.partitions, true, (group.probes(), Change::Probe))
     }
 
     /// What it has to get to, by its commits or by its work: probes too, and nothing while all that lies ahead is aborted.

@@ -26,6 +26,7 @@ pub mod zombie_commit_fenced;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use tribunal_engine::config::{Assignor, GroupProtocol};
 use tribunal_engine::id::TopicPartition;
@@ -68,8 +69,9 @@ pub(crate) struct Group<'a> {
     /// Every partition of its subscription.
     pub(crate) partitions: Vec<TopicPartition>,
     by_partition: Indexes<'a>,
-    /// Worked out when they are first needed.
-    markers: OnceCell<Hidden<'a>>,
+    /// Worked out when they are first needed; the first two once for all groups.
+    markers: Rc<OnceCell<Hidden<'a>>>,
+    probes: Rc<OnceCell<Hidden<'a>>>,
     aborted: OnceCell<Hidden<'a>>,
     absences: OnceCell<Vec<Absence>>,
     /// Kept, because finding it walks through all events of the boot.
@@ -83,6 +85,11 @@ impl<'a> Group<'a> {
     /// The markers of transactions in all partitions.
     fn markers(&self) -> &Hidden<'a> {
         self.markers.get_or_init(|| hidden::markers(self.cluster))
+    }
+
+    /// The probes in all partitions.
+    fn probes(&self) -> &Hidden<'a> {
+        self.probes.get_or_init(|| hidden::probes(self))
     }
 
     /// The aborted records that it is not given.
@@ -153,6 +160,7 @@ pub(crate) fn groups<'a>(
     view: &'a ClusterView,
 ) -> impl Iterator<Item = Group<'a>> {
     let counts: BTreeMap<_, _> = plan.topics.iter().map(|topic| (&topic.name, topic.partitions)).collect();
+    let (markers, probes, load_began) = (Rc::default(), Rc::default(), view.began(Phase::Load));
     plan.consumers.iter().filter_map(move |table| {
         let group = table.group.as_ref()?;
         let partitions = table.topics.iter().flat_map(|topic| {
@@ -166,10 +174,11 @@ pub(crate) fn groups<'a>(
             view: view.groups.get(&group.id),
             partitions: partitions.collect(),
             by_partition: Indexes::default(),
-            markers: OnceCell::new(),
+            markers: Rc::clone(&markers),
+            probes: Rc::clone(&probes),
             aborted: OnceCell::new(),
             absences: OnceCell::new(),
-            load_began: view.began(Phase::Load),
+            load_began,
             cluster: view,
             history,
             plan,

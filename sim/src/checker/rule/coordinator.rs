@@ -131,8 +131,7 @@ impl<'a> FinishedRun<'a> {
         );
         let (last, before) = (loads.next()?.at, loads.next()?.at);
         // Loading ends at the damage, so both are told at once.
-        self.read_rot(&self.log(log, before, before))
-            .filter(|_| until.since(last) <= self.plan.recovery_time())
+        self.read_rot(&self.log(log, before, before)).filter(|_| until.since(last) <= self.recovery_time())
     }
 
     /// Excuses that something is gone that a broker stored at `at`: an unclean election had taken the log from it

@@ -264,7 +264,7 @@ impl FinishedRun<'_> {
             .iter()
             .filter_map(|fault| Some((fault.began?, fault.ended.unwrap_or(self.end))))
             .collect();
-        let recovery = self.plan.recovery_time();
+        let recovery = self.recovery_time();
         Some(
             faults.into_iter().fold(
                 due,

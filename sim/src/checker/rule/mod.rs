@@ -11,7 +11,7 @@ use std::ops::RangeInclusive;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::group::Group;
 use crate::evidence::history::{Delivery, RecordId, Send};
@@ -98,6 +98,8 @@ type Given<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<Option<Reco
 /// them is done once.
 #[derive(Clone, Debug, Default)]
 pub struct Known<'a> {
+    /// The plan works it out from all its clients, and it is asked for each commit of each group.
+    pub(super) recovery_time: OnceCell<Duration>,
     /// What readers saw, by partition.
     sightings: OnceCell<BTreeMap<&'a TopicPartition, FirstSeen>>,
     /// Whether `retention.bytes` asks for a deletion, by partition, time and new start: replicas may delete at the same instant.

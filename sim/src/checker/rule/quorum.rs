@@ -103,7 +103,7 @@ impl FinishedRun<'_> {
             let elections = happenings().filter(|it| (started..back).contains(&it.at)).filter(|it| {
                 matches!(it.what, What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }))
             });
-            elections.count() >= MANY_ELECTIONS && at.since(back) < self.plan.recovery_time()
+            elections.count() >= MANY_ELECTIONS && at.since(back) < self.recovery_time()
         };
         starts.into_iter().any(is_locked_out).then(|| {
             Excuse::new(
@@ -122,7 +122,7 @@ impl FinishedRun<'_> {
         let mut earlier = self.view.happenings.iter().filter(|it| it.at <= at);
         let last = earlier.rfind(|it| matches!(it.what, What::Event(Event::BrokerFenced { .. })))?;
         let session = self.plan.cluster.config.broker_session_timeout.as_millis();
-        (at.since(last.at) < self.plan.recovery_time()).then(|| {
+        (at.since(last.at) < self.recovery_time()).then(|| {
             Excuse::new(
                 format!("broker.session.timeout.ms={session}"),
                 "The session of a broker ends before its next heartbeat has arrived (broker.heartbeat.interval.ms, and the network). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",

@@ -90,7 +90,7 @@ impl FinishedRun<'_> {
 
     /// Whether a group may not have recovered by `until` from what happened `at`.
     fn is_shortly_before(&self, at: Instant, until: Instant) -> bool {
-        at <= until && until.since(at) <= self.plan.recovery_time()
+        at <= until && until.since(at) <= self.recovery_time()
     }
 }
 

@@ -249,6 +249,8 @@ pub struct History {
     pub unread: Vec<TopicPartition>,
     /// The first record of each later session of a producing client: it died and came back as another producer.
     pub sessions: BTreeMap<u32, Vec<u64>>,
+    /// When producing clients went on after the `wait` of a transaction, in order.
+    pub rested: BTreeMap<u32, Vec<Instant>>,
     /// The partitions of which a replica was compacted: a record there may have made way for a later one of its key.
     pub compacted: BTreeSet<TopicPartition>,
     /// Topics whose brokers set the timestamps of records.
@@ -263,11 +265,20 @@ pub struct History {
     pub derived: BTreeMap<RecordId, (TopicPartition, Offset)>,
     /// Which record that was: in a log that has lost records, a place has had several.
     pub made_of: BTreeMap<RecordId, RecordId>,
+    /// The results that groups have made of probes, and of such results.
+    pub of_probes: BTreeSet<RecordId>,
     /// What a reader of committed records found at the very end; `None` without transactions.
     pub committed_read: Option<CommittedRead>,
 }
 
 impl History {
+    /// From when on a send may have waited for the cluster: not before its client's last `wait` was over, however long it was due.
+    pub(crate) fn wanted(&self, send: &Send) -> Instant {
+        let rested = self.rested.get(&send.record.producer).map_or(&[][..], Vec::as_slice);
+        let last = rested[..rested.partition_point(|at| *at <= send.invoked)].last();
+        last.map_or(send.intended, |last| send.intended.max(*last))
+    }
+
     /// What the scenario says of one of its producers; `None` for the one that sends probes.
     pub(crate) fn writer<'a>(&self, plan: &'a Plan, producer: u32) -> Option<Writer<'a>> {
         let table = self.producers.get(producer as usize)?.table.as_ref()?;
@@ -339,6 +350,18 @@ impl History {
     #[must_use]
     pub fn is_load(&self, record: RecordId) -> bool {
         self.producers.get(record.producer as usize).is_some_and(|producer| producer.table.is_some())
+    }
+
+    /// Whether a record is a probe, or comes of one. Checkers judge such results like all that a group writes, and they show
+    /// whether a partition takes writes. But they are no work, and no part of counts, lag or latency:
+    /// there are as many as the scenario has partitions, whatever its load is.
+    pub(crate) fn is_probe(&self, record: RecordId) -> bool {
+        !self.is_load(record) || self.of_probes.contains(&record)
+    }
+
+    /// The sends that are counted and timed: see [`History::is_probe`].
+    pub(crate) fn measured_sends(&self) -> impl Iterator<Item = (&ProducerInfo, &Send)> {
+        self.load_sends().filter(|(_, send)| !self.of_probes.contains(&send.record))
     }
 
     /// Every send of the load (the probe's are not among them).

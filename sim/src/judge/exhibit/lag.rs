@@ -30,7 +30,7 @@ pub(super) fn tracks(plan: &Plan, run: &RunOutcome, window_ns: u64, duration_ns:
 /// Acknowledged offsets of each partition with their times, by time.
 fn acknowledged(run: &RunOutcome) -> BTreeMap<&TopicPartition, Vec<(Instant, i64)>> {
     let mut acknowledged: BTreeMap<&TopicPartition, Vec<(Instant, i64)>> = BTreeMap::new();
-    for (_, send) in run.history.load_sends() {
+    for (_, send) in run.history.measured_sends() {
         if let (Some((partition, Some(offset))), Some(at)) = (send.acknowledged(), send.completed) {
             acknowledged.entry(partition).or_default().push((at, offset.0));
         }

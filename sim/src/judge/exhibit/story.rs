@@ -368,8 +368,9 @@ fn ending(run: &RunOutcome, measured: &Measured) -> Option<Candidate> {
             )
         }
         (None, Some(lost)) => {
-            let lost = format::plural(lost, "acknowledged record");
-            format!("The final read cannot find {lost} of {}.", format::count(measured.counts.acked))
+            // Results of probes can be lost, and are not counted otherwise.
+            let all = format::count(measured.counts.acked.max(lost));
+            format!("The final read cannot find {} of {all}.", format::plural(lost, "acknowledged record"))
         }
         (None, None) => return None,
     };

@@ -4,8 +4,8 @@
 //! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
 //! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
 //! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted.
-//! If no send follows at all, it ends when the faults were over. An answer that a dead leader had sent ends the wait for it, but not the
-//! outage of the partition.
+//! If no send follows at all, it ends when the faults were over. An answer from before the outage ends the wait for it, but not the
+//! outage of the partition ([`super::late_answers`]).
 //!
 //! A client does not wait while its process is paused, or after it ended. A send for which no partition could be chosen counts as wanted by every
 //! partition of its topic. One without a key goes elsewhere while a partition has no leader: that partition was wanted all the
@@ -22,9 +22,10 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::down::{deaths, without_leader};
+use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
 use super::in_sync::steps;
+use super::late_answers::{Late, longer_reading};
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
 use super::{Span, Started};
@@ -50,11 +51,13 @@ pub struct Availability {
     pub outages: Vec<Span>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Observed {
     /// From when to when somebody wanted something, if nothing came.
     wanted: Vec<Span>,
     acked: Vec<Instant>,
+    /// These are not in `acked`.
+    late: Vec<Late>,
     /// The sends that failed: the start of their wish, and when they had their answer. Of those that began together, the one that
     /// failed last counts: `Reverse` sorts it first.
     failed: Vec<(Instant, Reverse<Instant>)>,
@@ -77,6 +80,41 @@ impl Observed {
                 self.failed.push((span.start, Reverse(failed)));
             }
         }
+    }
+
+    /// The same of a send with a late answer. It is wanted until that arrives, whenever it was given.
+    fn note_late(&mut self, wanted: &[Span], late: Late, load: Span) {
+        for span in wanted.iter().filter(|span| span.start < load.end) {
+            self.last_answer = self.last_answer.max(Some(late.arrived));
+            let whole = Span { end: span.end.min(late.arrived), ..*span };
+            self.wanted.push(whole);
+            self.wanted.extend(
+                (whole.start..whole.end)
+                    .contains(&late.silent_from)
+                    .then_some(Span { start: late.silent_from, ..whole }),
+            );
+        }
+        self.late.push(late);
+    }
+
+    /// The outages of writers, by the longer reading of late answers.
+    fn of_writers(mut self, load: Span, usual: Duration) -> Availability {
+        let late = std::mem::take(&mut self.late);
+        if late.is_empty() {
+            return self.until_answered(load);
+        }
+        let mut given = self.clone();
+        given
+            .acked
+            .extend(late.iter().flat_map(|late| late.silent_until.into_iter().chain([late.silent_from])));
+        self.acked.extend(late.iter().map(|late| late.arrived));
+        let mut found = self.until_answered(load);
+        for outage in
+            longer_reading(std::mem::take(&mut found.outages), &given.until_answered(load).outages, usual)
+        {
+            found.note(outage);
+        }
+        found
     }
 
     /// The sends that had no partition are added to every partition in order. A stable sort makes use of that.
@@ -274,23 +312,6 @@ fn waited(reads: &[Instant], outage: Span, timeout: Duration) -> bool {
     reads.contains(&outage.end) && timeout <= silence && silence <= timeout + timeout / 5
 }
 
-/// When a send had its answer, if the leader had been dead for a while by then and nobody had taken over: the network had held it.
-fn late_answer(
-    send: &Send,
-    leaderless: &BTreeMap<&TopicPartition, Vec<Span>>,
-    deaths: &[Instant],
-) -> Option<Instant> {
-    // With acks=0 there is no offset, and no answer.
-    let ((partition, Some(_)), at) = send.acknowledged().zip(send.completed)? else { return None };
-    let gaps = leaderless.get(partition)?;
-    let gap = gaps.get(gaps.partition_point(|gap| gap.end <= at))?;
-    // A leader that is only fenced may go on answering.
-    let is_late = send.invoked <= gap.start
-        && gap.start.after(KEPT_MIN) <= at
-        && deaths.binary_search(&gap.start).is_ok();
-    is_late.then_some(at)
-}
-
 /// By partition, and by client.
 pub(super) type Found = (BTreeMap<TopicPartition, Availability>, BTreeMap<String, Availability>);
 
@@ -298,7 +319,7 @@ pub(super) type Found = (BTreeMap<TopicPartition, Availability>, BTreeMap<String
 pub(super) fn measure(
     plan: &Plan,
     run: &RunOutcome,
-    load: Span,
+    (load, usual): (Span, Duration),
     pauses: &Pauses,
     started: &Started,
 ) -> Found {
@@ -309,7 +330,7 @@ pub(super) fn measure(
     }
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();
     let mut homeless: BTreeMap<&TopicName, Observed> = BTreeMap::new();
-    let (leaderless, deaths) = (without_leader(&run.view), deaths(&run.view));
+    let leaderless = without_leader(&run.view);
     // When records were wanted that may go to any partition.
     let mut free: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
     let mut taken: BTreeMap<&TopicName, Vec<Instant>> = BTreeMap::new();
@@ -339,8 +360,9 @@ pub(super) fn measure(
         let started = started.get(&first).copied().unwrap_or(Instant::START);
         for send in sends {
             // What a client wants before its first answer is its start; the answers show all the same that somebody can write.
-            let is_start = send.intended < started;
-            let mut wanted = if is_start { Vec::new() } else { pauses.waits(&producer.name, send) };
+            let since = run.history.wanted(send);
+            let is_start = since < started;
+            let mut wanted = if is_start { Vec::new() } else { pauses.waits(&producer.name, send, since) };
             let acked = send.acknowledged().zip(send.completed);
             // It waits for its turn until the last answer before the client was called.
             let earlier = answers.partition_point(|at| *at <= send.invoked).checked_sub(1);
@@ -367,9 +389,8 @@ pub(super) fn measure(
                 .map(|(table, partition)| TopicPartition { topic: table.topic.clone(), partition });
             let partition = acked.map(|((partition, _), _)| partition).or(chosen.as_ref());
             match partition.and_then(|partition| partitions.get_mut(partition)) {
-                Some(partition) if let Some(at) = late_answer(send, &leaderless, &deaths) => {
-                    wanted.iter_mut().for_each(|span| span.end = span.end.min(at));
-                    partition.note(&wanted, send, run, load);
+                Some(partition) if let Some(late) = Late::of(send, &run.view, usual) => {
+                    partition.note_late(&wanted, late, load);
                 }
                 Some(partition) => {
                     partition.note(&wanted, send, run, load);
@@ -389,7 +410,7 @@ pub(super) fn measure(
     homeless.values_mut().for_each(Observed::sort);
     let healed =
         run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();
-    let of = |found: Observed| Observed { healed, ..found }.until_answered(load);
+    let of = |found: Observed, healed| Observed { healed, ..found }.of_writers(load, usual);
     let of_partition = |(partition, mut observed): (TopicPartition, Observed)| {
         let gaps = leaderless.get(&partition).map_or(&[][..], Vec::as_slice);
         let free = free.get(&partition.topic).map_or(&[][..], Vec::as_slice);
@@ -403,10 +424,12 @@ pub(super) fn measure(
             observed.add_homeless(homeless);
         }
         observed.add_leaderless(gaps);
-        (partition, of(observed))
+        (partition, of(observed, healed))
     };
     let partitions = partitions.into_iter().map(of_partition).collect();
-    let clients = clients.into_iter().map(|(name, found)| (name.to_owned(), of(found))).collect();
+    // A client that sends nothing more may be dead: its last failure ends its wait, whatever faults go on.
+    let clients =
+        clients.into_iter().map(|(name, found)| (name.to_owned(), of(found, Some(load.start)))).collect();
     (partitions, clients)
 }
 

@@ -110,7 +110,8 @@ pub(super) fn left_in(steps: &[Step<'_>], outage: Span) -> Vec<NodeId> {
     leaderless.chain(within).flat_map(|step| &step.gone).map(|(broker, _)| *broker).collect()
 }
 
-/// Lets the recovery time of each fault count from its longest outage, if that began late. `usual` is no outage yet.
+/// Lets the recovery time of each fault count from its longest outage, if that began late. A fault that began within an outage has at
+/// least the rest of it. `usual` is no outage yet.
 pub(super) fn with_late_outages(
     plan: &Plan,
     run: &RunOutcome,
@@ -131,9 +132,30 @@ pub(super) fn with_late_outages(
                 recovery.first_ack = first_ack_from(run, later.end, partition);
                 recovery.stopped = true;
             }
+            if let Some((partition, end)) = stopped_before(&recovery, outages)
+                && end.since(recovery.began) > recovery.rto().unwrap_or(usual).max(usual)
+                && let Some(ack) = first_ack_from(run, end, partition).filter(|ack| ack.since(end) <= AT_ONCE)
+            {
+                recovery.counts_from = recovery.began;
+                recovery.first_ack = Some(ack);
+                recovery.stopped = true;
+            }
             recovery
         })
         .collect()
+}
+
+/// Of the outages that were under way when a fault began, the one that ended last: its partition, and that end. The sends of that
+/// time need not show how long it went on: they may have been given up, or have died with their client.
+fn stopped_before<'a>(
+    recovery: &FaultRecovery,
+    outages: &'a BTreeMap<TopicPartition, Availability>,
+) -> Option<(&'a TopicPartition, Instant)> {
+    let hit = recovery.partitions.iter().filter_map(|name| outages.get_key_value(name));
+    let last = hit.filter_map(|(name, Availability { outages, .. })| {
+        Some((name, outages[..outages.partition_point(|one| one.start <= recovery.began)].last()?.end))
+    });
+    last.filter(|(_, end)| recovery.began < *end).max_by_key(|(_, end)| *end)
 }
 
 /// Whether it is this fault's work that writes stop once more at a time: it strikes in turns, or no other fault lasts.

@@ -44,14 +44,17 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &
     let mut last_answer = in_time;
     let mut counts = Counts::default();
     let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
-    for (producer, send) in run.history.load_sends() {
+    for (producer, send) in run.history.measured_sends() {
         if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
             answers.insert((send.record.producer, at));
             // A client that starts at the end of the load waits for its connection, not behind others.
             let is_start = || started.get(&send.record.producer) == Some(&at);
             if send.intended.since(start) >= plan.run.duration {
                 counts.afterwards += 1;
-            } else if in_time < at && pauses.since(&producer.name, send) < load_end && !is_start() {
+            } else if in_time < at
+                && pauses.since(&producer.name, send, send.intended) < load_end
+                && !is_start()
+            {
                 counts.late += 1;
                 last_answer = last_answer.max(at);
             }

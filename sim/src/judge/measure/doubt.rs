@@ -14,7 +14,7 @@ use tribunal_reports::format;
 use super::end_to_end::in_unread;
 use super::facts::is_about;
 use super::strikes::{barrier, brokers, writers};
-use super::{RunFacts, Span, active, leaders_at};
+use super::{RunFacts, Span, active, by_firing, leaders_at};
 use crate::evidence::fault::Sides;
 use crate::evidence::history::{ProducerInfo, Send};
 use crate::run::FaultRecord;
@@ -114,8 +114,12 @@ impl Doubts<'_> {
             Some(Window::OutsideFaults) => !is_hit(send, None),
             Some(Window::ByEnd) | None => true,
         };
-        let failed =
-            run.history.load_sends().filter(|(_, send)| send.acknowledged().is_none()).filter(counts).count();
+        let failed = run
+            .history
+            .measured_sends()
+            .filter(|(_, send)| send.acknowledged().is_none())
+            .filter(counts)
+            .count();
         (failed > 0).then(|| Doubt {
             at_most: WITHOUT_END,
             why: format!(
@@ -152,7 +156,7 @@ impl Doubts<'_> {
     fn sent_for(&self, table: &ConsumerPlan) -> impl Iterator<Item = &Send> {
         let is_its =
             |name: &str| self.plan.writers().any(|one| one.name == name && table.topics.contains(one.topic));
-        let sends = self.facts.run.history.load_sends();
+        let sends = self.facts.run.history.measured_sends();
         sends.filter(move |(by, _)| by.table.as_deref().is_some_and(is_its)).map(|(_, send)| send)
     }
 
@@ -181,8 +185,9 @@ impl Doubts<'_> {
 
     fn of_recovery(&self, name: &str) -> Option<Doubt> {
         let RunFacts { run, measured } = self.facts;
+        let recovery = by_firing(&measured.recoveries);
         let firings = run.faults.iter().filter(|fault| fault.name == name);
-        let firings = || firings.clone().filter_map(|fault| Some((fault, measured.recovery(fault)?)));
+        let firings = || firings.clone().filter_map(|fault| Some((fault, recovery(fault)?)));
         self.of_refusals(firings().flat_map(|(_, recovery)| &recovery.partitions)).or_else(|| {
             // Records that are lost show how long writes stopped.
             firings().filter(|(_, recovery)| !recovery.stopped).find_map(|(fault, recovery)| {
@@ -197,8 +202,11 @@ impl Doubts<'_> {
     /// A refusal comes at once, and nobody waits after it.
     fn of_refusals<'p>(&self, partitions: impl IntoIterator<Item = &'p TopicPartition>) -> Option<Doubt> {
         let RunFacts { run, measured } = self.facts;
-        let written: BTreeSet<&TopicName> =
-            run.history.load_sends().filter_map(|(_, send)| Some(&send.acknowledged()?.0.topic)).collect();
+        let written: BTreeSet<&TopicName> = run
+            .history
+            .measured_sends()
+            .filter_map(|(_, send)| Some(&send.acknowledged()?.0.topic))
+            .collect();
         let was_wanted =
             |partition| measured.partitions.get(partition).is_some_and(|found| found.longest.is_some());
         let refused = partitions

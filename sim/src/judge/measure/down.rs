@@ -31,15 +31,6 @@ pub(super) fn too_few(view: &ClusterView, nodes: &[NodeId], needed: usize, time:
     total + since.map_or(Duration::ZERO, |from| time.end.since(from.max(time.start)))
 }
 
-/// When processes ended, in order.
-pub(super) fn deaths(view: &ClusterView) -> Vec<Instant> {
-    let ends = view
-        .happenings
-        .iter()
-        .filter(|one| matches!(one.what, What::Crashed | What::PowerLost | What::Stopped));
-    ends.map(|one| one.at).collect()
-}
-
 /// When the leader of each partition was down, or it had none: from then until the next election. Whoever comes back has to register
 /// first, and leads again by an election, too.
 pub(super) fn without_leader(view: &ClusterView) -> BTreeMap<&TopicPartition, Vec<Span>> {

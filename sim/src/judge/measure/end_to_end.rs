@@ -87,7 +87,7 @@ fn at_worst(
 pub(super) fn in_unread(history: &History) -> impl Iterator<Item = &Send> {
     let unread: BTreeSet<&TopicPartition> = history.unread.iter().collect();
     let sends =
-        (!unread.is_empty()).then(|| history.load_sends()).into_iter().flatten().map(|(_, send)| send);
+        (!unread.is_empty()).then(|| history.measured_sends()).into_iter().flatten().map(|(_, send)| send);
     sends.filter(move |send| send.acknowledged().is_some_and(|(partition, _)| unread.contains(partition)))
 }
 
@@ -147,7 +147,7 @@ fn meant_for<'a>(table: &'a ConsumerPlan, run: &'a RunOutcome) -> impl Iterator<
     let history = &run.history;
     let kept = history.final_reads.values().flatten().filter_map(|(_, record)| history.send((*record)?));
     let any_deleted = run.view.partitions.values().any(|state| !state.deletions.is_empty());
-    let sends = any_deleted.then(|| history.load_sends()).into_iter().flatten().map(|(_, send)| send);
+    let sends = any_deleted.then(|| history.measured_sends()).into_iter().flatten().map(|(_, send)| send);
     let deleted = sends.filter(|send| {
         let Some((partition, Some(offset))) = send.acknowledged() else { return false };
         run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
@@ -181,7 +181,7 @@ impl<'a> Firsts<'a> {
 
     fn note(&mut self, record: RecordId, at: Instant) {
         let producer = record.producer as usize;
-        let Some(times) = self.times.get_mut(producer).filter(|_| self.history.is_load(record)) else {
+        let Some(times) = self.times.get_mut(producer).filter(|_| !self.history.is_probe(record)) else {
             return;
         };
         times.resize(self.history.sends[producer].len(), self.never);

@@ -55,7 +55,7 @@ impl RunFacts<'_> {
     /// `None` if nobody wrote to the partition or wanted to.
     fn unavailable(&self, name: &TopicPartition) -> Option<Duration> {
         let longest = self.measured.partitions.get(name)?.longest.map(|span| span.length());
-        let mut acked = self.run.history.load_sends().filter_map(|(_, send)| send.acknowledged());
+        let mut acked = self.run.history.measured_sends().filter_map(|(_, send)| send.acknowledged());
         longest.or_else(|| acked.any(|(partition, _)| partition == name).then_some(Duration::ZERO))
     }
 

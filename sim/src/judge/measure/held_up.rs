@@ -73,9 +73,10 @@ impl<'a> Turns<'a> {
         }
     }
 
-    /// The numbers of the faults that held up this send, which is the next one of its client. `end` is that of the run.
-    pub(super) fn hit(&mut self, send: &Send, end: Instant) -> &[usize] {
-        let own = Span { start: send.intended, end: send.completed.unwrap_or(end).max(send.intended) };
+    /// The numbers of the faults that held up this send, which is the next one of its client. It may have waited for the cluster
+    /// from `wanted` on. `end` is that of the run.
+    pub(super) fn hit(&mut self, send: &Send, wanted: Instant, end: Instant) -> &[usize] {
+        let own = Span { start: wanted, end: send.completed.unwrap_or(end).max(wanted) };
         let is_late = send.invoked.since(send.intended) > ON_TIME;
         let client = send.record.producer;
         let before = self.last.replace((client, send.invoked));
@@ -150,7 +151,7 @@ mod tests {
             completed: Some(millis(*answered)),
             ..sample.clone()
         };
-        sends.iter().map(|one| turns.hit(&send(one), millis(60_000)) == [0]).collect()
+        sends.iter().map(|one| turns.hit(&send(one), send(one).intended, millis(60_000)) == [0]).collect()
     }
 
     #[test]
@@ -221,7 +222,7 @@ mod tests {
             let own = span(due, 10);
             let send =
                 Send { intended: own.start, invoked: own.start, completed: Some(own.end), ..sample.clone() };
-            let hit = together.hit(&send, millis(70_000)).to_vec();
+            let hit = together.hit(&send, send.intended, millis(70_000)).to_vec();
             let alone: Vec<usize> =
                 (0..faults.len()).filter(|number| own.overlaps(&faults[*number])).collect();
             assert_eq!(hit, alone, "at {due}");
@@ -239,7 +240,10 @@ mod tests {
         let fault = [Span { start: millis(10_000), end: millis(20_000) }];
         let hit = |sends: &[Send]| {
             let mut turns = Turns::new(&fault);
-            sends.iter().map(|send| turns.hit(send, millis(60_000)) == [0]).collect::<Vec<bool>>()
+            sends
+                .iter()
+                .map(|send| turns.hit(send, send.intended, millis(60_000)) == [0])
+                .collect::<Vec<bool>>()
         };
         assert_eq!(hit(&sends), [true, true]);
         sends[1].record.producer = 1;

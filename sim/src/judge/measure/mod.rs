@@ -23,6 +23,7 @@ mod facts;
 mod group;
 mod held_up;
 pub(crate) mod in_sync;
+mod late_answers;
 mod latency;
 mod loss;
 mod outage_setting;
@@ -191,16 +192,19 @@ impl Measured {
     /// The longest time in which a partition could not be written, and which.
     #[must_use]
     pub fn longest_outage(&self) -> Option<(&TopicPartition, Span)> {
-        let longest = self.partitions.iter().filter_map(|(name, found)| Some((name, found.longest?)));
-        // The first of equal ones, so that the answer does not depend on the order of a search.
-        longest.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+        longest(&self.partitions)
+    }
+
+    /// The longest time in which one client could not write, and which.
+    #[must_use]
+    pub fn longest_client_outage(&self) -> Option<(&String, Span)> {
+        longest(&self.clients)
     }
 
     /// The longest time in which a consumer without a group read nothing, and which.
     #[must_use]
     pub fn longest_read_outage(&self) -> Option<(&String, Span)> {
-        let longest = self.readers.iter().filter_map(|(name, found)| Some((name, found.longest?)));
-        longest.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+        longest(&self.readers)
     }
 
     /// The longest time for which records waited for a reader because of a timeout, and that timeout: `session.timeout.ms=45000`.
@@ -244,6 +248,12 @@ impl Measured {
     }
 }
 
+/// The longest outage, and whose it is. The first of equal ones, so that the answer does not depend on the order of a search.
+fn longest<Who>(all: &BTreeMap<Who, Availability>) -> Option<(&Who, Span)> {
+    let longest = all.iter().filter_map(|(who, found)| Some((who, found.longest?)));
+    longest.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
+}
+
 /// When a fault was active; `None` if it never fired.
 #[must_use]
 pub fn active(fault: &FaultRecord, end: Instant) -> Option<Span> {
@@ -265,8 +275,8 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let end = end_of(run);
     let pauses = Pauses::of(plan, run, end);
     let started = started(plan, run);
-    let (partitions, clients) = availability::measure(plan, run, load, &pauses, &started);
     let usual = recovery::usual(run);
+    let (partitions, clients) = availability::measure(plan, run, (load, usual), &pauses, &started);
     let steps = in_sync::steps(&run.view, |partition| !partition.topic.is_internal());
     let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions, &steps));
     let recoveries = blame::with_late_outages(plan, run, at_once, (&partitions, &steps), usual);
@@ -310,8 +320,14 @@ fn acknowledged(send: &Send) -> Option<Span> {
     Some(Span { start: send.intended, end: send.completed? })
 }
 
-/// What followed each fault, and when partitions could not be written.
-type Aftermath<'a> = (&'a [FaultRecovery], &'a BTreeMap<TopicPartition, Availability>);
+/// What [`Measured::recovery`] answers, for whoever asks it of every firing: a run may have thousands.
+pub(super) fn by_firing<'a>(all: &'a [FaultRecovery]) -> impl Fn(&FaultRecord) -> Option<&'a FaultRecovery> {
+    let all: BTreeMap<_, _> = all.iter().rev().map(|one| ((one.fault.as_str(), one.firing), one)).collect();
+    move |fault| all.get(&(fault.name.as_str(), fault.firing)).copied()
+}
+
+/// When partitions could not be written.
+type Outages = BTreeMap<TopicPartition, Availability>;
 
 /// When a fault was felt: while it was active, until writes went on and every replica was in sync again, and until the fetches
 /// of followers had returned that were under way then: a new leader waits for them.
@@ -319,10 +335,9 @@ fn felt(
     plan: &Plan,
     fault: &FaultRecord,
     end: Instant,
-    (recoveries, outages): Aftermath<'_>,
+    (own, outages): (Option<&FaultRecovery>, &Outages),
 ) -> Option<Span> {
     let span = active(fault, end)?;
-    let own = recoveries.iter().find(|one| one.firing == fault.firing && one.fault == fault.name);
     let again = own.and_then(|recovery| recovery.first_ack).max(own.and_then(|recovery| recovery.isr_full));
     let whole = again.map_or(span.end, |again| again.max(span.end));
     // Writes may have stopped again since, and a client that was refused waits before it tries once more.
@@ -365,13 +380,14 @@ fn latency_of(
     plan: &Plan,
     run: &RunOutcome,
     end: Instant,
-    aftermath: Aftermath<'_>,
+    (recoveries, outages): (&[FaultRecovery], &Outages),
     started: &Started,
 ) -> ProduceLatency {
+    let recovery = by_firing(recoveries);
     let faults: Vec<(&str, Span)> = run
         .faults
         .iter()
-        .filter_map(|fault| Some((fault.name.as_str(), felt(plan, fault, end, aftermath)?)))
+        .filter_map(|fault| Some((fault.name.as_str(), felt(plan, fault, end, (recovery(fault), outages))?)))
         .collect();
     let mut latency = ProduceLatency::default();
     for (fault, _) in &faults {
@@ -381,8 +397,8 @@ fn latency_of(
     let tables: BTreeSet<String> = run.history.producers.iter().filter_map(table).collect();
     let spans: Vec<Span> = faults.iter().map(|(_, felt)| *felt).collect();
     let mut turns = Turns::new(&spans);
-    for (info, send) in run.history.load_sends() {
-        let hit = turns.hit(send, end);
+    for (info, send) in run.history.measured_sends() {
+        let hit = turns.hit(send, run.history.wanted(send), end);
         let Some(span) = acknowledged(send) else { continue };
         if started.get(&send.record.producer).is_some_and(|started| send.intended < *started) {
             continue;

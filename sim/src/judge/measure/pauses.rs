@@ -41,17 +41,17 @@ impl Pauses {
     }
 
     /// From when on a client last waited for a send: it wants it again when it goes on.
-    pub(super) fn since(&self, client: &str, send: &Send) -> Instant {
+    pub(super) fn since(&self, client: &str, send: &Send, wanted: Instant) -> Instant {
         match self.0.contains_key(client) {
-            true => self.waits(client, send).last().map_or(send.intended, |last| last.start),
-            false => send.intended,
+            true => self.waits(client, send, wanted).last().map_or(wanted, |last| last.start),
+            false => wanted,
         }
     }
 
-    /// The times in which a client waited for a send, if nothing came: from its intended start on, without pauses.
-    pub(super) fn waits(&self, client: &str, send: &Send) -> Vec<Span> {
+    /// The times in which a client waited for a send, if nothing came: from `wanted` on, without pauses.
+    pub(super) fn waits(&self, client: &str, send: &Send, wanted: Instant) -> Vec<Span> {
         let until = send.abandoned().unwrap_or(Instant::from_nanos(u64::MAX));
-        let mut waits = vec![Span { start: send.intended, end: until }];
+        let mut waits = vec![Span { start: wanted, end: until }];
         for pause in self.0.get(client).into_iter().flatten() {
             let is_open = send.completed.is_none_or(|completed| completed > pause.start);
             let Some(last) = waits.last_mut().filter(|last| is_open && last.start < pause.end) else {

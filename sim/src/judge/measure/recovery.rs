@@ -23,7 +23,7 @@ use super::in_sync::{Step, Steps};
 use super::pauses::Pauses;
 use super::sends::Sends;
 use super::strikes::{
-    brokers, during, gone, later_turns, next_fault, of_clients, set_apart, stops_process, topics_reached,
+    brokers, during, gone, later_turns, of_clients, set_apart, stops_process, topics_reached,
 };
 use super::{AT_ONCE, Availability, Span};
 use crate::checker::Violation;
@@ -106,7 +106,7 @@ pub(super) fn usual(run: &RunOutcome) -> Duration {
     const A_LITTLE: Duration = Duration::from_millis(100);
     let acked = run.history.load_sends().filter(|(_, send)| send.acknowledged().is_some());
     let mut took: Vec<Duration> =
-        acked.filter_map(|(_, send)| Some(send.completed?.since(send.intended))).collect();
+        acked.filter_map(|(_, send)| Some(send.completed?.since(run.history.wanted(send)))).collect();
     let tenth = took.len() / 10;
     let fast = if took.is_empty() { Duration::ZERO } else { *took.select_nth_unstable(tenth).1 };
     fast * 2 + A_LITTLE
@@ -120,7 +120,8 @@ pub(super) fn measure<'a>(
     (pauses, outages, steps): (&Pauses, &BTreeMap<TopicPartition, Availability>, &Steps<'_>),
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
     let lost = lost(plan, run);
-    let known = Known { plan, run, usual, outages, steps };
+    let starts = run.faults.iter().filter_map(|fault| fault.began).collect();
+    let known = Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run) };
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
@@ -182,6 +183,9 @@ struct Known<'a> {
     outages: &'a BTreeMap<TopicPartition, Availability>,
     /// Of the partitions of the scenario.
     steps: &'a Steps<'a>,
+    /// When faults began.
+    starts: BTreeSet<Instant>,
+    isrs: Vec<Isr<'a>>,
 }
 
 /// One firing of a fault, while its recovery is looked for.
@@ -208,7 +212,8 @@ impl Known<'_> {
         let partitions = self.hit(fault, topics.as_deref(), began);
         let gone = gone(plan, run, fault, began);
         // What happens when it is gone and another one has begun is not its work.
-        let until = next_fault(run, began).map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
+        let next = self.starts.range(began..).find(|start| began < **start).copied();
+        let until = next.map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
         let action = fault.planned(plan).map(|(_, strike)| &strike.action);
         let only_slows = action.is_some_and(Action::only_slows);
         let firing = &Firing { time: Span { start: began, end: until }, only_slows, sends };
@@ -235,7 +240,7 @@ impl Known<'_> {
         // A fault of clients takes no replica out of sync, and what others take out later is theirs.
         let of_clients = of_clients(fault);
         let over = fault.ended.unwrap_or(began).max(first_ack.map_or(began, |(acked, _)| acked));
-        let isr_full = if of_clients { None } else { isr_full(plan, run, &partitions, (began, over)) };
+        let isr_full = if of_clients { None } else { isr_full(&self.isrs, &partitions, (began, over), next) };
         FaultRecovery {
             fault: fault.name.clone(),
             firing: fault.firing,
@@ -359,43 +364,50 @@ impl Known<'_> {
     }
 }
 
+/// From when on a partition had another ISR, and whether that lacked a replica.
+type Isr<'a> = (Instant, &'a TopicPartition, bool);
+
+fn isrs<'a>(plan: &Plan, run: &'a RunOutcome) -> Vec<Isr<'a>> {
+    let full: BTreeMap<_, _> = plan
+        .topics
+        .iter()
+        .filter_map(|topic| Some((&topic.name, usize::try_from(topic.replication).ok()?)))
+        .collect();
+    let changes = run.view.happenings.iter().filter_map(|happening| match &happening.what {
+        What::Event(
+            Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
+        ) => Some((happening.at, partition, full.get(&partition.topic).is_none_or(|full| isr.len() < *full))),
+        _ => None,
+    });
+    changes.collect()
+}
+
 /// When these sorted partitions had their whole ISR back, having lost a part of it between the two for the last time. What they
-/// lose again after another fault has begun is that one's.
+/// lose again after the `next` fault has begun is that one's.
 fn isr_full(
-    plan: &Plan,
-    run: &RunOutcome,
+    isrs: &[Isr<'_>],
     partitions: &[TopicPartition],
     (began, over): (Instant, Instant),
+    next: Option<Instant>,
 ) -> Option<Instant> {
-    let full = |partition: &TopicPartition| {
-        let topic = plan.topics.iter().find(|topic| topic.name == partition.topic);
-        topic.map_or(usize::MAX, |topic| usize::try_from(topic.replication).unwrap_or(usize::MAX))
-    };
     let mut reduced: BTreeSet<&TopicPartition> = BTreeSet::new();
     let (mut lost_some, mut full_again) = (false, None);
-    let next = next_fault(run, began);
-    for happening in &run.view.happenings {
-        let What::Event(
-            Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
-        ) = &happening.what
-        else {
-            continue;
-        };
+    for &(at, partition, is_reduced) in isrs {
         if partitions.binary_search(partition).is_err() {
             continue;
         }
-        match isr.len() < full(partition) {
+        match is_reduced {
             true => reduced.insert(partition),
             false => reduced.remove(partition),
         };
-        if happening.at >= began {
+        if at >= began {
             let any = !reduced.is_empty();
             if lost_some && !any {
-                (lost_some, full_again) = (false, Some(happening.at));
+                (lost_some, full_again) = (false, Some(at));
             }
-            let is_own = full_again.is_none() || next.is_none_or(|next| happening.at < next);
-            lost_some |= any && happening.at <= over && is_own;
-            if !lost_some && happening.at > over {
+            let is_own = full_again.is_none() || next.is_none_or(|next| at < next);
+            lost_some |= any && at <= over && is_own;
+            if !lost_some && at > over {
                 break;
             }
         }

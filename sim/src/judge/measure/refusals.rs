@@ -19,7 +19,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {
     let shared = shared_ids(plan);
     let mut transactions: Vec<&Transaction> = run.history.transactions.iter().collect();
     transactions.sort_by_key(|one| (one.producer, one.records.start));
-    for (producer, send) in run.history.load_sends() {
+    for (producer, send) in run.history.measured_sends() {
         let why = match &send.outcome {
             SendOutcome::Acknowledged { .. } => continue,
             SendOutcome::Failed(why) | SendOutcome::Unknown(why) => why.as_str(),

@@ -32,16 +32,17 @@ impl<'a> Sends<'a> {
         let lingers: BTreeMap<&str, Duration> =
             plan.writers().map(|writer| (writer.name, writer.config.linger)).collect();
         for (producer, send) in run.history.load_sends() {
-            let Some((_, sends)) = all.range_mut(..=send.intended).next_back() else { continue };
+            let wanted = run.history.wanted(send);
+            let Some((_, sends)) = all.range_mut(..=wanted).next_back() else { continue };
             let table = producer.table.as_deref().unwrap_or_default();
             // A client that is switched off at once cannot tell whether it would have had an answer.
-            let waited = send.abandoned().is_none_or(|end| end.since(send.intended) > usual);
+            let waited = send.abandoned().is_none_or(|end| end.since(wanted) > usual);
             let is_written = send.acknowledged().is_some() && !lost.contains(&send.record);
             if waited && !is_written {
-                sends.add_in_vain(table, send.intended);
+                sends.add_in_vain(table, wanted);
             }
             if let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) {
-                let wanted = pauses.since(&producer.name, send);
+                let wanted = pauses.since(&producer.name, send, wanted);
                 let linger = lingers.get(table).copied().unwrap_or_default();
                 sends.add_back(partition, Back { acked: is_written.then_some(at), wanted, linger });
             }

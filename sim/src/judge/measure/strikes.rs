@@ -97,11 +97,6 @@ pub(super) fn stops_process(action: &Action) -> bool {
     matches!(action, Action::Crash | Action::PowerLoss | Action::Restart | Action::Remove | Action::Pause)
 }
 
-/// When the next fault began.
-pub(super) fn next_fault(run: &RunOutcome, after: Instant) -> Option<Instant> {
-    run.faults.iter().filter_map(|other| other.began).filter(|other| *other > after).min()
-}
-
 /// What happened from one time to another, both included.
 pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Iterator<Item = &Happening> {
     let all = &run.view.happenings;

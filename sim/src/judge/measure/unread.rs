@@ -40,7 +40,9 @@ fn ahead(table: &ConsumerPlan, reader: &Reader, history: &History) -> Option<(u6
         };
         let ahead = log.take_while(move |(offset, _)| last < Some(*offset));
         let records = ahead.filter(move |(offset, _)| is_given(*offset)).filter_map(|(_, record)| *record);
-        records.filter(|record| history.is_load(*record)).filter_map(|record| history.send(record)?.completed)
+        records
+            .filter(|record| !history.is_probe(*record))
+            .filter_map(|record| history.send(record)?.completed)
     });
     written.map(|at| (1, at)).reduce(|(records, oldest), (_, at)| (records + 1, oldest.min(at)))
 }

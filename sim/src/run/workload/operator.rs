@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use futures_util::FutureExt as _;
+use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tribunal_engine::client::{Admin, ClusterConfig, Consumer, Outcome, Producer, ProducerRecord};
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
@@ -17,7 +18,7 @@ use tribunal_engine::message::{
 };
 use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
-use tribunal_engine::time::Duration;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::Load;
 use super::producer::outcome_of;
@@ -31,24 +32,51 @@ use crate::scenario::plan::TopicPlan;
 
 /// Records the probe sends to each partition.
 pub(super) const PROBES: usize = 3;
+/// So many topics share a producer of the probe. A producer learns of one topic in each round trip, and asks for all earlier ones again.
+const TOPICS_OF_A_PROBE: usize = 32;
+/// So many groups are asked for their offsets one after the other. Each takes several round trips, in which all members go on polling.
+const GROUPS_IN_A_ROW: usize = 32;
 /// How long one poll of the final read waits for records.
 const POLL: Duration = Duration::from_millis(100);
 /// How long the operator waits before it asks again.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
-/// A task of the operator and whether it is done.
+/// A task of the operator and how far it is.
 #[derive(Clone, Default)]
-pub struct Progress(Rc<Cell<bool>>);
+pub struct Progress(Rc<State>);
+
+#[derive(Default)]
+struct State {
+    is_done: Cell<bool>,
+    /// The least that it had left to do, and since when.
+    least_left: Cell<Option<(u64, Instant)>>,
+}
 
 impl Progress {
     /// True when the task is over.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        self.0.get()
+        self.0.is_done.get()
+    }
+
+    /// When it last had less to do than ever before, if it tells that.
+    pub(in crate::run) fn got_further(&self) -> Option<Instant> {
+        self.0.least_left.get().map(|(_, since)| since)
+    }
+
+    fn has_left(&self, left: u64, now: Instant) {
+        if self.0.least_left.get().is_none_or(|(least, _)| left < least) {
+            self.0.least_left.set(Some((left, now)));
+        }
     }
 }
 
 fn run(cluster: &mut Cluster, task: impl AsyncFn(SimPlatform) + 'static) -> Progress {
+    run_long(cluster, async move |platform, _| task(platform).await)
+}
+
+/// A task that takes as long as the scenario is large, and tells how much it has left.
+fn run_long(cluster: &mut Cluster, task: impl AsyncFn(SimPlatform, Progress) + 'static) -> Progress {
     let progress = Progress::default();
     let (done, task) = (progress.clone(), Rc::new(task));
     cluster.run_client(
@@ -56,8 +84,8 @@ fn run(cluster: &mut Cluster, task: impl AsyncFn(SimPlatform) + 'static) -> Prog
         Rc::new(move |platform| {
             let (done, task) = (done.clone(), task.clone());
             Box::pin(async move {
-                task(platform).await;
-                done.0.set(true);
+                task(platform, done.clone()).await;
+                done.0.is_done.set(true);
             })
         }),
     );
@@ -115,7 +143,7 @@ pub fn set_quotas(cluster: &mut Cluster, plan: &Plan) -> Progress {
     let quotas: Vec<QuotaChanges> = writers.chain(readers).collect();
     if quotas.is_empty() {
         let nothing = Progress::default();
-        nothing.0.set(true);
+        nothing.0.is_done.set(true);
         return nothing;
     }
     let (bootstrap, rng) = (cluster.bootstrap(), cluster.rng().fork("operator/quotas"));
@@ -178,16 +206,23 @@ pub fn probe(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progress {
     let info = ProducerInfo { name: "probe".to_owned(), table: None, acks: Acks::All };
     let (load, index) = (load.clone(), load.add_producer(info));
     let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
-    let partitions = Load::partitions_of(plan, &names);
+    let shares: Vec<_> =
+        names.chunks(TOPICS_OF_A_PROBE).map(|names| Load::partitions_of(plan, names)).collect();
     let (bootstrap, rng) = (cluster.bootstrap(), cluster.rng().fork("operator/probe"));
     // Compacted topics take no record without a key, and groups write with the key that they have read.
     let has_keys = plan.topics.iter().any(|topic| topic.config.log.cleanup.compact);
     run(cluster, async move |platform: SimPlatform| {
         let config = ProducerConfig::from_properties(&Properties::new()).expect("defaults are valid");
-        let producer = Producer::start(platform.clone(), bootstrap.clone(), "probe", config, rng.clone());
-        let targets = partitions.iter().flat_map(|partition| std::iter::repeat_n(partition, PROBES));
+        let start = |number: usize| {
+            let rng = if number == 0 { rng.clone() } else { rng.fork(&number.to_string()) };
+            Producer::start(platform.clone(), bootstrap.clone(), "probe", config.clone(), rng)
+        };
+        let producers: Vec<_> = (0..shares.len()).map(start).collect();
+        let targets = producers.iter().zip(&shares).flat_map(|(producer, share)| {
+            share.iter().flat_map(move |partition| std::iter::repeat_n((producer, partition), PROBES))
+        });
         let mut sends = FuturesUnordered::new();
-        for (sequence, partition) in (0..).zip(targets) {
+        for (sequence, (producer, partition)) in (0..).zip(targets) {
             let record = RecordId { producer: index, sequence };
             let (now, timestamp) = (load.handle.now(), platform.clock().now().wall);
             load.sent(Send {
@@ -228,7 +263,7 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
         history.final_reads = partitions.iter().map(|partition| (partition.clone(), Vec::new())).collect();
     }
     let (load, bootstrap, rng) = (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/read"));
-    run(cluster, async move |platform: SimPlatform| {
+    run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let earliest: Properties = [("auto.offset.reset".to_owned(), "earliest".to_owned())].into();
         let config = ConsumerConfig::from_properties(&earliest).expect("a valid setting");
         let consumer = Consumer::start(platform.clone(), bootstrap.clone(), "final", config, rng.clone());
@@ -246,6 +281,14 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
             if load.history.borrow().unread.is_empty() {
                 return;
             }
+            let left = load
+                .history
+                .borrow()
+                .unread
+                .iter()
+                .map(|one| left_in(&consumer, one, ends[one]))
+                .fold(0, u64::saturating_add);
+            progress.has_left(left, load.handle.now());
             for record in consumer.poll(POLL).await {
                 let mut history = load.history.borrow_mut();
                 let id = history.recognise(&record);
@@ -253,6 +296,12 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
             }
         }
     })
+}
+
+/// How many offsets lie between a consumer and an end.
+fn left_in(consumer: &Consumer<SimPlatform>, partition: &TopicPartition, end: Offset) -> u64 {
+    let at = consumer.position(partition).map_or(Offset::ZERO, |position| position.offset);
+    u64::try_from(end.0.saturating_sub(at.0)).unwrap_or(0)
 }
 
 /// Gives the final read its memory at once. It is when a run needs most, and lists that grow leave as much behind as they hold.
@@ -272,7 +321,7 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
     let patience = cluster.now().after(plan.transactions_end_within());
     let (load, bootstrap, rng) =
         (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/read-committed"));
-    run(cluster, async move |platform: SimPlatform| {
+    run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let start = |isolation: &str| {
             let settings = [("auto.offset.reset", "earliest"), ("isolation.level", isolation)];
             let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
@@ -323,6 +372,12 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
             position.is_some_and(|at| load.history.borrow().behind_gap(partition, at.offset) >= *stable)
         };
         while read.stable.iter().any(is_behind) {
+            let left = read
+                .stable
+                .iter()
+                .map(|(one, end)| left_in(&committed, one, *end))
+                .fold(0, u64::saturating_add);
+            progress.has_left(left, load.handle.now());
             let records = committed.poll(POLL).await;
             if records.is_empty() && read.stable.iter().all(|end| !is_behind(end) || is_at_a_gap(end)) {
                 break;
@@ -374,16 +429,22 @@ pub fn committed_offsets(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Pro
     load.history.borrow_mut().commits_asked = Some(load.handle.now());
     let (load, bootstrap, rng) =
         (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/committed"));
-    run(cluster, async move |platform: SimPlatform| {
-        for (group, partitions) in groups.clone() {
-            let outside: Properties = [("group.id".to_owned(), group.clone())].into();
-            let config = ConsumerConfig::from_properties(&outside).expect("a valid setting");
-            let consumer =
-                Consumer::start(platform.clone(), bootstrap.clone(), OPERATOR, config, rng.fork(&group));
-            if let Some(committed) = consumer.committed(partitions).await.ok() {
-                let known = committed.into_iter().filter_map(|(partition, at)| Some((partition, at?.offset)));
-                load.history.borrow_mut().committed_at_end.insert(group, known.collect());
+    run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
+        let ask = async |row: &[(String, Vec<TopicPartition>)]| {
+            for (group, partitions) in row.iter().cloned() {
+                let outside: Properties = [("group.id".to_owned(), group.clone())].into();
+                let config = ConsumerConfig::from_properties(&outside).expect("a valid setting");
+                let consumer =
+                    Consumer::start(platform.clone(), bootstrap.clone(), OPERATOR, config, rng.fork(&group));
+                if let Some(committed) = consumer.committed(partitions).await.ok() {
+                    let known =
+                        committed.into_iter().filter_map(|(partition, at)| Some((partition, at?.offset)));
+                    let answered = &mut load.history.borrow_mut().committed_at_end;
+                    answered.insert(group, known.collect());
+                    progress.has_left((groups.len() - answered.len()) as u64, load.handle.now());
+                }
             }
-        }
+        };
+        join_all(groups.chunks(GROUPS_IN_A_ROW).map(ask)).await;
     })
 }

@@ -42,8 +42,6 @@ struct Client {
     /// Draws the schedule; never reset, so that a restart does not repeat it.
     rng: std::cell::RefCell<Rng>,
     boots: std::cell::Cell<u64>,
-    /// When it last went on after a pause that the scenario asks for: what was due meanwhile is wanted from then on.
-    rested: std::cell::Cell<Instant>,
     /// How long after the load it begins transactions. The run goes on for long enough to end the last one.
     backlog: Duration,
 }
@@ -74,7 +72,6 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Prod
         bootstrap: cluster.bootstrap(),
         rng: std::cell::RefCell::new(cluster.rng().fork(&format!("workload/{}/{number}", kind.name))),
         boots: std::cell::Cell::new(0),
-        rested: std::cell::Cell::new(Instant::START),
         backlog: BACKLOG_MAX.min(plan.settle_max() / 2),
         name: name.clone(),
     });
@@ -229,7 +226,7 @@ impl Client {
         }
         if !wait.is_zero() {
             platform.clock().sleep(wait).await;
-            self.rested.set(self.load.handle.now());
+            self.load.history.borrow_mut().rested.entry(self.index).or_default().push(self.load.handle.now());
         }
         let end = async {
             if aborts {
@@ -253,6 +250,13 @@ impl Client {
         next
     }
 
+    /// What is due during a `wait` counts from its end: the scenario asks for it. A longer delay is a backlog, and counts.
+    fn after_wait(&self, due: Instant) -> Option<Instant> {
+        let wait = self.kind.transaction?.wait.max();
+        let rested = *self.load.history.borrow().rested.get(&self.index)?.last()?;
+        Some(rested.clamp(due, due.after(wait)))
+    }
+
     /// The next record of the schedule.
     fn draft(&self, now: Now, intended: Instant) -> (RecordId, ProducerRecord, Placed) {
         let (size, key) = {
@@ -261,7 +265,7 @@ impl Client {
             let key = self.keys.draw(&mut rng);
             (usize::try_from(size).unwrap_or(usize::MAX), key)
         };
-        let intended = intended.max(self.rested.get());
+        let intended = self.after_wait(intended).unwrap_or(intended);
         let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: now.wall };
         super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
         self.load.hand_out(self.index, draft)

@@ -53,9 +53,11 @@ impl Load {
         let place = (from.partition.clone(), from.offset);
         let mut history = self.history.borrow_mut();
         history.derived.insert(record, place);
-        history
-            .made_of
-            .extend(from.value.as_deref().and_then(RecordId::of_value).map(|origin| (record, origin)));
+        let Some(origin) = from.value.as_deref().and_then(RecordId::of_value) else { return };
+        history.made_of.insert(record, origin);
+        if history.is_probe(origin) {
+            history.of_probes.insert(record);
+        }
     }
 
     /// A transaction has begun; gives its place in the history.

@@ -51,10 +51,7 @@ impl FinishedRun<'_> {
             cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))
         };
         // The step that ends a standstill is no part of it.
-        [Duration::from_nanos(1), self.plan.recovery_time()]
-            .into_iter()
-            .any(is_stopped)
-            .then(|| broken_disk(ROT))
+        [Duration::from_nanos(1), self.recovery_time()].into_iter().any(is_stopped).then(|| broken_disk(ROT))
     }
 
     /// Excuses that a log takes no write with `acks=all` at the end of the run.
@@ -167,7 +164,7 @@ impl FinishedRun<'_> {
                 }
                 Event::IsrChanged { isr, .. } => {
                     // A follower that has all below the high watermark gets in again and again, and never helps to move it.
-                    if at.since(happening.at) <= self.plan.recovery_time() {
+                    if at.since(happening.at) <= self.recovery_time() {
                         dropped.extend(in_sync.iter().filter(|it| told.contains(*it) && !isr.contains(it)));
                     }
                     in_sync = isr;

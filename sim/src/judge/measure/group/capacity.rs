@@ -79,7 +79,7 @@ pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> 
     let (start, end) = run.load();
     let mut records: BTreeMap<&TopicPartition, u64> = group.partitions.iter().map(|one| (one, 0)).collect();
     let hidden = if group.table.config.read_committed { run.history.uncommitted() } else { BTreeMap::new() };
-    let given = run.history.load_sends().filter(|(_, send)| hidden.get(&send.record) != Some(&true));
+    let given = run.history.measured_sends().filter(|(_, send)| hidden.get(&send.record) != Some(&true));
     for (_, send) in given.filter(|(_, send)| send.intended < end) {
         if let Some(count) = send.acknowledged().and_then(|(partition, _)| records.get_mut(partition)) {
             *count += 1;
@@ -175,7 +175,7 @@ pub(super) fn fell_behind(
 /// When the members had the answers to all that they had written or committed by a time: a fault holds them up for longer than it lasts.
 fn held_up_until(group: &Group<'_>, run: &RunOutcome, at: Instant) -> Instant {
     let is_own = |(producer, _): &(&ProducerInfo, &Send)| producer.table.as_ref() == Some(&group.table.name);
-    let results = run.history.load_sends().filter(is_own).map(|(_, send)| (send.invoked, send.completed));
+    let results = run.history.measured_sends().filter(is_own).map(|(_, send)| (send.invoked, send.completed));
     let commits =
         group.lives.iter().flat_map(|life| &life.commits).map(|commit| (commit.sent, commit.answered));
     let open = results.chain(commits).filter(|(sent, _)| *sent <= at);

@@ -15,14 +15,12 @@ pub(super) fn measure(group: &Group<'_>, history: &History, results: &mut Latenc
     if group.table.output.is_none() {
         return;
     }
+    let is_own: Vec<bool> =
+        history.producers.iter().map(|one| one.table.as_ref() == Some(&group.table.name)).collect();
     let origin = |record: RecordId| {
-        let writer = history.producers.get(record.producer as usize)?;
-        let origin = history.derived.get(&record)?;
-        (writer.table.as_ref() == Some(&group.table.name)).then_some((
-            &origin.0,
-            origin.1,
-            history.made_of.get(&record).copied(),
-        ))
+        let (partition, offset) =
+            is_own.get(record.producer as usize)?.then(|| history.derived.get(&record))??;
+        Some((partition, *offset, history.made_of.get(&record).copied()))
     };
     let reads = history.readers.iter().flat_map(|reader| &reader.reads).map(|read| (read.record, read.at));
     let given = history.members.iter().flat_map(|life| &life.deliveries);
@@ -33,7 +31,7 @@ pub(super) fn measure(group: &Group<'_>, history: &History, results: &mut Latenc
         let first = first.entry(origin).or_insert(at);
         *first = at.min(*first);
     }
-    for (_, send) in history.load_sends() {
+    for (_, send) in history.measured_sends() {
         let Some((partition, Some(offset))) = send.acknowledged() else { continue };
         if let Some(at) = first.get(&(partition, offset, Some(send.record))) {
             results.record(at.since(send.intended));

@@ -5,6 +5,9 @@
 //! Its share is taken of the time since it first owned something. One that joins a group at work is stopped while it waits for what
 //! a dead member owned; what others hand over to it they work on until then. One that finds nobody at work, as after a restart of all
 //! members, is stopped from its start.
+//!
+//! Before the load, and when the group has worked it off, only the time counts in which a member is stopped: how long a run goes on then
+//! depends on other groups and on `settle`.
 
 use std::time::Duration;
 
@@ -49,6 +52,7 @@ pub(super) fn measure(
         let mut absent = absent.iter().flatten();
         !in_transactions || absent.any(|one| wait.overlaps(&Span { start: one.from, end: one.until }))
     };
+    let busy = with_work(group, run);
     for life in &group.lives {
         let last = life.ended.unwrap_or(end);
         let Some((here, mut stopped)) = without_partitions(group, life, rebalances, run.load().0, last)
@@ -62,9 +66,22 @@ pub(super) fn measure(
         // A process that stands still waits for nobody.
         let (lived, paused) = (Span { start: here, end: last }, pauses.of_client(&life.name));
         stopped.extend(paused);
+        figures.member_time += covered([&stopped[..], &[busy]].concat(), lived);
         figures.stopped += covered(stopped, lived).saturating_sub(covered(paused.to_vec(), lived));
-        figures.member_time += lived.length();
     }
+}
+
+/// From the start of the load until its end, or until the group had processed the last of it.
+fn with_work(group: &Group<'_>, run: &RunOutcome) -> Span {
+    let (start, end) = run.load();
+    let lasts = group.lives.iter().filter_map(|life| {
+        let of_load = life
+            .deliveries
+            .iter()
+            .filter(|one| one.record.is_some_and(|record| !run.history.is_probe(record)));
+        of_load.rev().find_map(|one| one.processed)
+    });
+    Span { start, end: lasts.fold(end, Instant::max) }
 }
 
 /// From when on a member was there for work, and when rebalances left it none; `None` if it never was.
@@ -107,7 +124,7 @@ fn without_partitions(
     Some((here, stopped))
 }
 
-/// Whether no running member had been at work when one began, and none had its first partitions before it got them at `first`.
+/// Whether a member began in a group in which nobody was at work, and its first partitions lay idle until it got them at `first`.
 fn nobody_worked(group: &Group<'_>, life: &MemberLife, first: Instant) -> bool {
     let is_at_work = |other: &&MemberLife| {
         other.ended.is_none_or(|ended| life.began < ended)

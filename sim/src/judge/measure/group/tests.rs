@@ -22,7 +22,8 @@ fn at(milliseconds: u64) -> Instant {
 
 fn measured(sample: &GroupSample) -> GroupFigures {
     let end = Instant::from_nanos(60_000_000_000);
-    let outcome = sample.sample.outcome();
+    let mut outcome = sample.sample.outcome();
+    outcome.phases = vec![(Phase::Load, Instant::START), (Phase::Settle, end)];
     let mut all = measure(&sample.sample.plan, &outcome, end);
     all.remove("billing").expect("the sample has one group")
 }

@@ -163,12 +163,11 @@ impl Diary {
         });
     }
 
-    /// Whether a record that the member was given is one of the probes that test recovery.
+    /// Whether a record that the member was given is one of the probes that test recovery, or comes of one.
     pub(super) fn is_probe(&self, delivery: usize) -> bool {
         let history = self.load.history.borrow();
         let given = history.members.get(self.life).and_then(|life| life.deliveries.get(delivery));
-        let sender = given.and_then(|given| history.producers.get(given.record?.producer as usize));
-        sender.is_some_and(|sender| sender.table.is_none())
+        given.and_then(|given| given.record).is_some_and(|record| history.is_probe(record))
     }
 
     /// Positions were handed to the client to be committed; gives their places among the commits.

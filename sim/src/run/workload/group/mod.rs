@@ -30,6 +30,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use self::diary::Diary;
 use self::listener::Listener;
 use self::pipeline::{Answers, Ended, Output};
+use super::members::InHand;
 use super::transactions::RESTART;
 use super::{Load, Members};
 use crate::run::cluster::Cluster;
@@ -207,6 +208,7 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
                 commit(&consumer, &diary, &uncommitted).await;
             }
             Commit::BeforeProcessing => {
+                let _in_hand = worker.holds(&deliveries);
                 uncommitted.borrow_mut().extend(behind(&records));
                 commit(&consumer, &diary, &uncommitted).await;
                 // Who could not commit leaves them to whoever gets them now.
@@ -315,6 +317,11 @@ impl Worker {
         }
     }
 
+    /// Makes the run wait for the work on these records.
+    fn holds(&self, deliveries: &Range<usize>) -> Option<InHand> {
+        (!deliveries.is_empty() && !self.work.max().is_zero()).then(|| self.members.hold())
+    }
+
     fn hand_over(&self, deliveries: Range<usize>) {
         if !deliveries.is_empty() {
             self.queue.borrow_mut().push_back(deliveries);
@@ -328,7 +335,10 @@ impl Worker {
             loop {
                 let next = self.queue.borrow_mut().pop_front();
                 match next {
-                    Some(deliveries) => self.process(deliveries).await,
+                    Some(deliveries) => {
+                        let _in_hand = self.holds(&deliveries);
+                        self.process(deliveries).await;
+                    }
                     None => self.filled.notified().await,
                 }
             }
