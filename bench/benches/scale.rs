@@ -1,7 +1,7 @@
-//! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions or producers, and always its 40
-//! records a second; more partitions for batches to linger in, or to wait in during an outage; a group with more partitions or members;
-//! and as a run gets longer, with more power losses, restarts of clients or deleted segments. A run is timed whole: boot, load, final
-//! read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
+//! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions, topics or producers, and always its 40
+//! records a second; more partitions for batches to linger in, or to wait in during an outage; more groups, or one with more partitions
+//! or members; and as a run gets longer, with more power losses, pauses, restarts of clients or deleted segments. A run is timed whole:
+//! boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
 
 #![expect(clippy::print_stdout, reason = "a bench reports to the person who runs it")]
 
@@ -14,10 +14,11 @@ use std::{env, fs};
 use plotters::prelude::*;
 use tribunal_bench::steady::{self, LOADS};
 use tribunal_bench::table;
+use tribunal_engine::id::TopicName;
 use tribunal_sim::judge::{self, promise::Verdict};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
-use tribunal_sim::scenario::plan::Action;
+use tribunal_sim::scenario::plan::{Action, TopicPlan};
 use tribunal_sim::scenario::units::Rate;
 
 /// Of so many runs the median counts.
@@ -29,7 +30,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 10] = [
+const AXES: [Axis; 14] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -43,6 +44,16 @@ const AXES: [Axis; 10] = [
         name: "partitions",
         sizes: &[1, 10, 100, 1_000, 10_000],
         grow: |plan, size| plan.topics[0].partitions = size.into(),
+    },
+    Axis {
+        name: "topics",
+        sizes: &[1, 10, 100, 1_000],
+        grow: |plan, size| {
+            let first = plan.topics[0].clone();
+            let idle =
+                |number| TopicPlan { name: TopicName::new(&format!("idle-{number}")), ..first.clone() };
+            plan.topics.extend((1..size).map(idle));
+        },
     },
     Axis {
         name: "producers",
@@ -68,6 +79,17 @@ const AXES: [Axis; 10] = [
         grow: |plan, size| *plan = with_group(size, 10),
     },
     Axis { name: "members", sizes: &[5, 20, 100, 500], grow: |plan, size| *plan = with_group(size, size) },
+    Axis {
+        name: "members that restart",
+        sizes: &[1, 10, 100, 1_000],
+        grow: |plan, size| *plan = with_members(steady::plan_of("deploy.toml"), size),
+    },
+    Axis { name: "groups", sizes: &[1, 10, 100, 1_000], grow: |plan, size| *plan = with_groups(size) },
+    Axis {
+        name: "pauses",
+        sizes: &[1_000, 2_000, 4_000, 16_000],
+        grow: |plan, size| *plan = lasting("pauses.toml", Duration::from_millis(100) * size.into()),
+    },
     Axis {
         name: "power losses",
         sizes: &[2, 8, 32, 128],
@@ -100,8 +122,23 @@ fn with_partitions(file: &str, partitions: u16) -> Plan {
 }
 
 fn with_group(partitions: u16, members: u16) -> Plan {
-    let mut plan = with_partitions("group.toml", partitions);
+    with_members(with_partitions("group.toml", partitions), members)
+}
+
+fn with_members(mut plan: Plan, members: u16) -> Plan {
     plan.consumers[0].group.as_mut().expect("the scenario has a group").members = members.into();
+    plan
+}
+
+fn with_groups(groups: u16) -> Plan {
+    let mut plan = steady::plan_of("deploy.toml");
+    for number in 1..groups {
+        let mut table = plan.consumers[0].clone();
+        table.name = format!("other{number}");
+        table.properties.insert("group.id".to_owned(), table.name.clone());
+        table.group.as_mut().expect("the scenario has a group").id.clone_from(&table.name);
+        plan.consumers.push(table);
+    }
     plan
 }
 
@@ -139,7 +176,7 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (2000, 640)).into_drawing_area();
+    let picture = SVGBackend::new(file, (2800, 640)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
     for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {
