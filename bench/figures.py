@@ -47,6 +47,7 @@ Whole runs of `scenarios/steady.toml`, from the boot to the last verdict, with 4
 Partitions linger in `bench/linger.toml`, with 2 000 records a second; the outage is that of `bench/outage.toml`, with 400.
 The group is that of `bench/group.toml`, in which a broker crashes and a member restarts; each member has at least one partition.
 Power losses are those of `bench/losses.toml`, one every 30 seconds. `restarts.toml` and `deletions.toml` have one a second.
+Topics beyond the first are idle. Groups, and members that restart, are those of `bench/deploy.toml`; `pauses.toml` has ten pauses a second.
 
 ```text
 {scale}
