@@ -130,7 +130,7 @@ pub(super) const KEYS: &[Key] = &[
         "enable.idempotence",
         Kind::Boolean,
         "true",
-        "One copy of each record in order, whatever is retried. Without being set it is off if acks is not all, retries is 0 or more than 5 requests may be in flight.",
+        "One copy of each record in order, whatever is retried. Without being set it is off if acks is not all or retries is 0. With more than 5 requests in flight Kafka wants it set to false; a run warns and takes it as off.",
     ),
     key(
         Producer,

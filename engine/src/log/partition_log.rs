@@ -167,9 +167,13 @@ impl PartitionLog {
         self.sharing = sharing;
     }
 
-    /// Whether a flush is under way, and each further batch may add another. Shared flushes cannot heap up.
+    /// Whether a flush or several writes are under way, and each further batch may add another. Reads would wait behind them all.
+    /// Shared flushes and writes cannot heap up.
     pub(crate) fn holds_writers(&self) -> bool {
-        self.sharing == Flushes::Each && !self.flushes.is_empty()
+        const UNWRITTEN_MAX: usize = 4;
+        self.sharing == Flushes::Each
+            && (!self.flushes.is_empty()
+                || self.tail.has_more_behind(UNWRITTEN_MAX, self.progress.submitted()))
     }
 
     /// The topic whose log it is, as far as its files say it.

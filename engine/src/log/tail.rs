@@ -78,6 +78,11 @@ impl Tail {
         self.batches.push_back(batch);
     }
 
+    /// Whether more than `count` of them end behind an offset.
+    pub(super) fn has_more_behind(&self, count: usize, offset: Offset) -> bool {
+        self.batches.iter().nth_back(count).is_some_and(|batch| offset < batch.next)
+    }
+
     /// Knows fewer batches from now on.
     #[cfg(test)]
     pub(super) fn limit(&mut self, batches_max: usize) {

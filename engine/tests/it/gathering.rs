@@ -111,3 +111,17 @@ fn acks_0_holds_its_connection_when_appends_heap_up() {
         assert_eq!(batches(cluster.log_bytes(1)).flatten().count(), 13);
     }
 }
+
+#[test]
+fn acks_0_holds_its_connection_when_small_writes_heap_up_that_are_not_shared() {
+    for (variant, let_in) in [(ProtocolVariant::SAFE, 4), (ProtocolVariant::SERVED, 10)] {
+        let mut cluster = with_requests(variant, &[], &[]);
+        let read_again = |cluster: &MiniCluster| cluster.transcript.matches("to client: nothing").count();
+        cluster.hold_disk();
+        (0..10).for_each(|_| cluster.produce(1, 0, &["a"]));
+        cluster.advance(Duration::from_secs(1));
+        assert_eq!(read_again(&cluster), let_in);
+        cluster.release();
+        assert_eq!(read_again(&cluster), 10);
+    }
+}

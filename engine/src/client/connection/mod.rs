@@ -106,7 +106,8 @@ struct Waiting {
     version: i16,
     /// Position of the request's last byte in the stream of bytes written.
     end: u64,
-    deadline: Instant,
+    /// When this request or one behind it is first overdue, and which. Thousands may wait, too many to look at after each read.
+    first_deadline: (Instant, ApiKey),
     reply: oneshot::Sender<Reply>,
 }
 
@@ -296,13 +297,12 @@ impl Connection {
         let before = state.outgoing.len();
         encode_own_request(header, Some(&shared.client_id), &mut request, &mut state.outgoing);
         state.queued += (state.outgoing.len() - before) as u64;
-        let deadline = (self.handle.now)().after(timeout);
-        let waiting = Waiting { correlation, key, version, end: state.queued, deadline, reply };
-        if expects_response(&request) {
-            state.answered.push_back(waiting);
-        } else {
-            state.unanswered.push_back(waiting);
+        let first_deadline = ((self.handle.now)().after(timeout), key);
+        let line = if expects_response(&request) { &mut state.answered } else { &mut state.unanswered };
+        for before in line.iter_mut().rev().take_while(|before| first_deadline < before.first_deadline) {
+            before.first_deadline = first_deadline;
         }
+        line.push_back(Waiting { correlation, key, version, end: state.queued, first_deadline, reply });
         Ok(())
     }
 }
@@ -336,8 +336,8 @@ impl State {
 
     /// The first time at which a request is overdue, and which.
     fn next_deadline(&self) -> Option<(Instant, ApiKey)> {
-        let waiting = self.answered.iter().chain(&self.unanswered);
-        waiting.map(|waiting| (waiting.deadline, waiting.key)).min()
+        let firsts = self.answered.front().into_iter().chain(self.unanswered.front());
+        firsts.map(|waiting| waiting.first_deadline).min()
     }
 }
 

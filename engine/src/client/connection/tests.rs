@@ -183,6 +183,23 @@ fn one_request_out_of_time_ends_all_on_the_connection() {
 }
 
 #[test]
+fn a_short_timeout_counts_behind_longer_ones() {
+    let waited = run(
+        async |platform, connection| {
+            connection.ready().await.expect("open");
+            let [first, ..] = [3, 4, 1, 2].map(|times| connection.call(metadata_request(), TIMEOUT * times));
+            first.await.expect("an end").expect_err("nobody answers");
+            platform.now().mono
+        },
+        async |mut peer| {
+            peer.agree().await;
+            while let Ok(1..) = peer.stream.read_buf(&mut peer.reading).await {}
+        },
+    );
+    assert_eq!(waited.as_nanos(), 1_000_000_000);
+}
+
+#[test]
 fn a_peer_that_does_not_tell_its_versions_is_given_up() {
     let opened = run(
         async |_, connection| connection.ready().await,

@@ -28,7 +28,8 @@ use crate::time::{Instant, earliest};
 struct InFlight {
     call: Call,
     batches: Vec<(TopicPartition, Batch)>,
-    /// When the oldest of them without an outcome was made.
+    /// When the oldest batch without an outcome was made, of this request and the later ones to its broker. With librdkafka's
+    /// settings these may be thousands, too many to look at in each turn.
     oldest: Option<Instant>,
 }
 
@@ -47,7 +48,13 @@ struct Failure {
 /// Runs until the producer is closed and everything has its outcome.
 pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
     let mut alarm = Alarm::new(shared.platform.clock().clone());
-    let mut sender = Sender { shared: &shared, in_flight: SortedMap::new(), turns: 0, asked_identity: false };
+    let mut sender = Sender {
+        shared: &shared,
+        in_flight: SortedMap::new(),
+        left_out: SortedMap::new(),
+        turns: 0,
+        asked_identity: false,
+    };
     let mut schedule = Schedule::default();
     while !sender.turn(&mut schedule, &mut alarm) {
         shared.signal.or(&mut alarm).await;
@@ -58,6 +65,8 @@ pub(super) async fn run<P: Platform>(shared: Rc<Shared<P>>) {
 struct Sender<'a, P: Platform> {
     shared: &'a Rc<Shared<P>>,
     in_flight: SortedMap<NodeId, VecDeque<InFlight>>,
+    /// The first partition for which the last request to a broker had no room. The next one begins there, as in Kafka.
+    left_out: SortedMap<NodeId, TopicPartition>,
     turns: usize,
     /// A task is asking who this producer is.
     asked_identity: bool,
@@ -271,19 +280,21 @@ impl<P: Platform> Sender<'_, P> {
                     state.accumulator.complete(batch);
                 }
             }
-            request.oldest = oldest(&request.batches);
+        }
+        for requests in self.in_flight.values_mut() {
+            let mut so_far = None;
+            for request in requests.iter_mut().rev() {
+                so_far = earliest(so_far, oldest(&request.batches));
+                request.oldest = so_far;
+            }
         }
     }
 
     /// The first delivery timeout among all batches.
     #[inline(never)]
     fn next_expiry(&self, state: &State) -> Option<Instant> {
-        let mut first = state.accumulator.oldest();
-        for requests in self.in_flight.values() {
-            for request in requests {
-                first = earliest(first, request.oldest);
-            }
-        }
+        let of_brokers = self.in_flight.values().map(|requests| requests.front()?.oldest);
+        let first = of_brokers.fold(state.accumulator.oldest(), earliest);
         first.map(|created| created.after(self.shared.config.delivery_timeout))
     }
 
@@ -366,8 +377,10 @@ impl<P: Platform> Sender<'_, P> {
         partitions: &SortedSet<TopicPartition>,
     ) -> bool {
         let config = &self.shared.config;
-        // Another partition comes first each time, so that none starves when a request is full.
-        let first = self.turns % partitions.len().max(1);
+        let first = match self.left_out.remove(&node) {
+            Some(left_out) => partitions.iter().take_while(|partition| **partition < left_out).count(),
+            None => self.turns % partitions.len().max(1),
+        };
         let mut size = 0;
         let mut batches: Vec<(TopicPartition, Batch)> = Vec::with_capacity(partitions.len());
         let room = Vec::with_capacity(partitions.len());
@@ -376,6 +389,7 @@ impl<P: Platform> Sender<'_, P> {
         for partition in partitions.iter().skip(first).chain(partitions.iter().take(first)) {
             let Some(bytes) = state.accumulator.first(partition).map(Batch::size_bytes) else { continue };
             if !batches.is_empty() && size + bytes > config.max_request_size {
+                self.left_out.insert(node, partition.clone());
                 break;
             }
             let Some(mut batch) = state.accumulator.take(partition) else { continue };
@@ -394,7 +408,13 @@ impl<P: Platform> Sender<'_, P> {
             open.is_known = true;
         }
         let call = connection.call(Request::Produce(request), config.request_timeout);
-        self.in_flight.get_or_default(&node).push_back(InFlight { call, oldest: oldest(&batches), batches });
+        let (requests, oldest) = (self.in_flight.get_or_default(&node), oldest(&batches));
+        for before in
+            requests.iter_mut().rev().take_while(|before| earliest(before.oldest, oldest) != before.oldest)
+        {
+            before.oldest = oldest;
+        }
+        requests.push_back(InFlight { call, batches, oldest });
         true
     }
 

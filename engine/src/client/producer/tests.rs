@@ -389,3 +389,22 @@ fn metadata_is_asked_elsewhere_when_a_silent_leader_takes_no_more() {
     assert_eq!(cluster.produced(2).len(), 0);
     assert!(cluster.metadata_asked(2) > 0);
 }
+
+#[test]
+fn a_request_begins_with_the_partition_for_which_the_last_one_had_no_room() {
+    let cluster = TestCluster::new(&[1; 5]);
+    cluster.broker(1, codes([]));
+    let producer = start(&cluster, &[("acks", "1"), ("batch.size", "1"), ("max.request.size", "2500")]);
+    cluster.platform.run(async move {
+        let large = record(&"x".repeat(1_000));
+        futures_util::future::join_all(
+            (0..30).map(|number| producer.send(large.clone().partition(number % 5))),
+        )
+        .await
+    });
+    let requests = cluster.produced(1);
+    let order: Vec<i32> =
+        requests.iter().flat_map(|one| &one.partitions).map(|part| part.partition.partition.0).collect();
+    assert_eq!(requests.len(), 15);
+    assert!(order.windows(2).all(|pair| pair[1] == (pair[0] + 1) % 5), "{order:?}");
+}
