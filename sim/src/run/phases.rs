@@ -173,7 +173,7 @@ impl<'a> Run<'a> {
         let (load, counts) = (self.load.clone(), self.load.clone());
         self.cluster.run_while(deadline, |_| counts.counts().has_transactions_to_write());
         self.cluster.run_while(deadline, |cluster| {
-            cluster.members().have_work_in_hand() || groups_lag(cluster) || members_return(cluster, &load)
+            load.counts().has_work_in_hand() || groups_lag(cluster) || members_return(cluster, &load)
         });
         Recovery::After(recovered)
     }

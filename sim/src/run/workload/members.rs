@@ -3,7 +3,7 @@
 //! A member is known by the name of its host (`billing-0`). Faults set; the workload obeys: it multiplies the time it
 //! works on a record by [`Members::work_factor`], and when [`Members::leave_asked`] is ready it closes its consumer (a
 //! static member stays in the group, as in Kafka) and lets its process end. Nothing here starts or stops a process.
-//! A producer is asked to end in the same way. A member tells here, in turn, that the run is to wait for its work.
+//! A producer is asked to end in the same way.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,8 +19,6 @@ pub struct Members(Rc<RefCell<State>>);
 struct State {
     members: BTreeMap<String, Member>,
     last: u64,
-    /// How many [`InHand`] there are.
-    in_hand: usize,
 }
 
 #[derive(Debug, Default)]
@@ -34,26 +32,7 @@ struct Member {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SlowWork(u64);
 
-/// A member has records to work on that the lag of its group does not show, because it commits them first. Dropped when it is done, or dies.
-pub(super) struct InHand(Members);
-
-impl Drop for InHand {
-    fn drop(&mut self) {
-        self.0.0.borrow_mut().in_hand -= 1;
-    }
-}
-
 impl Members {
-    pub(super) fn hold(&self) -> InHand {
-        self.0.borrow_mut().in_hand += 1;
-        InHand(self.clone())
-    }
-
-    /// Whether a member still works on records that it may have committed.
-    pub(crate) fn have_work_in_hand(&self) -> bool {
-        self.0.borrow().in_hand > 0
-    }
-
     /// How many times longer than planned the member works on a record now: 1 unless a fault slows it. Of several
     /// factors the largest counts.
     #[must_use]

@@ -49,7 +49,9 @@ pub struct Counts {
     completed: Cell<u64>,
     consumed: Cell<u64>,
     /// Clients that write one transaction after the other and are not done.
-    in_transactions: Cell<u32>,
+    in_transactions: Busy,
+    /// Members with records to work on that the lag of their group does not show, because they commit them first.
+    in_hand: Busy,
 }
 
 impl Counts {
@@ -74,7 +76,12 @@ impl Counts {
     /// Whether a client still writes transactions: between two of them it waits for nothing.
     #[must_use]
     pub fn has_transactions_to_write(&self) -> bool {
-        self.in_transactions.get() > 0
+        self.in_transactions.is_anybody()
+    }
+
+    /// Whether a member still works on records that it may have committed.
+    pub(crate) fn has_work_in_hand(&self) -> bool {
+        self.in_hand.is_anybody()
     }
 
     /// Sends whose outcome is not known yet.
@@ -196,13 +203,6 @@ impl Load {
         send.outcome = outcome;
     }
 
-    /// Keeps watch over a client that writes transactions: dropped with it, it says that none will come any more.
-    fn writes_transactions(&self) -> WritesTransactions {
-        let writers = &self.counts.in_transactions;
-        writers.set(writers.get() + 1);
-        WritesTransactions(self.counts.clone())
-    }
-
     /// Keeps watch over a process that produces: dropped with it, it writes down the death.
     fn death_guard(&self, producer: u32) -> DeathGuard {
         DeathGuard { load: self.clone(), producer }
@@ -236,13 +236,13 @@ impl Load {
     }
 }
 
-/// See [`Load::writes_transactions`].
-struct WritesTransactions(Rc<Counts>);
+/// Work that the run is to wait for. Whoever does it holds a clone, which goes when it is done, or with its process.
+#[derive(Clone, Debug, Default)]
+struct Busy(Rc<()>);
 
-impl Drop for WritesTransactions {
-    fn drop(&mut self) {
-        let writers = &self.0.in_transactions;
-        writers.set(writers.get() - 1);
+impl Busy {
+    fn is_anybody(&self) -> bool {
+        Rc::strong_count(&self.0) > 1
     }
 }
 

@@ -87,7 +87,7 @@ impl Client {
         let _guard = self.load.death_guard(self.index);
         let stream = self.rng.borrow().fork(&format!("client/{}", self.boots.get()));
         if let Some(transactions) = self.kind.transaction {
-            let _guard = self.load.writes_transactions();
+            let _busy = self.load.counts.in_transactions.clone();
             return self.run_in_transactions(&platform, transactions, &stream).await;
         }
         let config = self.config.clone();

@@ -11,7 +11,7 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::super::Load;
+use super::super::{Busy, Load};
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
@@ -168,6 +168,11 @@ impl Diary {
         let history = self.load.history.borrow();
         let given = history.members.get(self.life).and_then(|life| life.deliveries.get(delivery));
         given.and_then(|given| given.record).is_some_and(|record| history.is_probe(record))
+    }
+
+    /// The run waits for the member while it holds this.
+    pub(super) fn takes_in_hand(&self) -> Busy {
+        self.load.counts.in_hand.clone()
     }
 
     /// Positions were handed to the client to be committed; gives their places among the commits.

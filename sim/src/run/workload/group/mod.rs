@@ -30,9 +30,8 @@ use tribunal_engine::variant::ProtocolVariant;
 use self::diary::Diary;
 use self::listener::Listener;
 use self::pipeline::{Answers, Ended, Output};
-use super::members::InHand;
 use super::transactions::RESTART;
-use super::{Load, Members};
+use super::{Busy, Load, Members};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
@@ -318,8 +317,8 @@ impl Worker {
     }
 
     /// Makes the run wait for the work on these records.
-    fn holds(&self, deliveries: &Range<usize>) -> Option<InHand> {
-        (!deliveries.is_empty() && !self.work.max().is_zero()).then(|| self.members.hold())
+    fn holds(&self, deliveries: &Range<usize>) -> Option<Busy> {
+        (!deliveries.is_empty() && !self.work.max().is_zero()).then(|| self.diary.takes_in_hand())
     }
 
     fn hand_over(&self, deliveries: Range<usize>) {

@@ -1,0 +1,82 @@
+//! A task on the operator's host, and what the run knows of it.
+
+use std::cell::Cell;
+use std::rc::Rc;
+
+use tribunal_engine::client::{Admin, ClusterConfig};
+use tribunal_engine::config::{ProducerConfig, Properties};
+use tribunal_engine::id::Endpoint;
+use tribunal_engine::rng::Rng;
+use tribunal_engine::time::{Duration, Instant};
+
+use crate::run::cluster::{Cluster, OPERATOR};
+use crate::runtime::SimPlatform;
+
+/// How long the operator waits before it asks again.
+pub(super) const LOOK_AGAIN: Duration = Duration::from_millis(100);
+
+/// A task of the operator and how far it is.
+#[derive(Clone, Default)]
+pub struct Progress(Rc<State>);
+
+#[derive(Default)]
+struct State {
+    is_done: Cell<bool>,
+    /// The least that it had left to do, and since when.
+    least_left: Cell<Option<(u64, Instant)>>,
+}
+
+impl Progress {
+    /// Of a task that has nothing to do.
+    pub(super) fn done() -> Progress {
+        Progress(Rc::new(State { is_done: Cell::new(true), ..State::default() }))
+    }
+
+    /// True when the task is over.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.0.is_done.get()
+    }
+
+    /// When it last had less to do than ever before, if it tells that.
+    pub(in crate::run) fn got_further(&self) -> Option<Instant> {
+        self.0.least_left.get().map(|(_, since)| since)
+    }
+
+    pub(super) fn has_left(&self, left: u64, now: Instant) {
+        if self.0.least_left.get().is_none_or(|(least, _)| left < least) {
+            self.0.least_left.set(Some((left, now)));
+        }
+    }
+}
+
+pub(super) fn run(cluster: &mut Cluster, task: impl AsyncFn(SimPlatform) + 'static) -> Progress {
+    run_long(cluster, async move |platform, _| task(platform).await)
+}
+
+/// A task that takes as long as the scenario is large, and tells how much it has left.
+pub(super) fn run_long(
+    cluster: &mut Cluster,
+    task: impl AsyncFn(SimPlatform, Progress) + 'static,
+) -> Progress {
+    let progress = Progress::default();
+    let (done, task) = (progress.clone(), Rc::new(task));
+    cluster.run_client(
+        OPERATOR,
+        Rc::new(move |platform| {
+            let (done, task) = (done.clone(), task.clone());
+            Box::pin(async move {
+                task(platform, done.clone()).await;
+                done.0.is_done.set(true);
+            })
+        }),
+    );
+    progress
+}
+
+pub(super) fn admin(platform: &SimPlatform, bootstrap: &[Endpoint], rng: &Rng) -> Admin<SimPlatform> {
+    let config = ClusterConfig::from(
+        &ProducerConfig::from_properties(&Properties::new()).expect("defaults are valid"),
+    );
+    Admin::start(platform.clone(), bootstrap.to_vec(), OPERATOR, config, rng.clone())
+}
