@@ -645,7 +645,7 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "undecided",
         also: &[],
-        meaning: "The run was too short to tell. The result names the key to raise.",
+        meaning: "The run was too short to tell, or a log could not be read at its end. The result names the key to raise, or the log.",
         kafka: "",
     },
     Word {

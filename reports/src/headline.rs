@@ -56,6 +56,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         .or_else(|| worst(artifact, Outcome::Allowed))
         .or_else(|| nothing_written(artifact))
         .or_else(|| no_fault(artifact))
+        .or_else(|| losses_unknown(artifact))
         .unwrap_or_else(|| nothing_happened(artifact));
     let (expected, as_expected) = expected(artifact);
     let failed = unavailable(artifact).filter(|_| lead.word == "ALLOWED");
@@ -74,8 +75,17 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
     // So is a member that gave up: it stays away until somebody starts it again.
     let gave_up = readers::gave_up(artifact, &cause);
     let undecided = undecided(artifact).filter(|_| word == "HELD");
-    let also =
-        also.or(failed).or(undecided).into_iter().chain(gave_up).chain(slow).collect::<Vec<_>>().join(" ");
+    let unknown = losses_unknown(artifact).filter(|_| ["ALLOWED", "UNAVAILABLE"].contains(&word));
+    let unknown = unknown.map(|lead| lead.sentence);
+    let also = also
+        .or(failed)
+        .or(undecided)
+        .into_iter()
+        .chain(unknown)
+        .chain(gave_up)
+        .chain(slow)
+        .collect::<Vec<_>>()
+        .join(" ");
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
 }
 
@@ -85,6 +95,22 @@ fn undecided(artifact: &RunArtifact) -> Option<String> {
         let verdict = variant.verdicts.iter().find(|verdict| verdict.undecided > 0)?;
         let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "seed"));
         Some(format!("But {} is undecided in {some} of {all}{}.", verdict.guarantee, with(variant)))
+    })
+}
+
+/// Not every acknowledged record could be looked for, and no other was lost.
+fn losses_unknown(artifact: &RunArtifact) -> Option<Lead> {
+    artifact.variants.iter().find_map(|variant| {
+        let verdict = variant
+            .verdict(FIRST_QUESTION)
+            .filter(|it| it.undecided > 0 && it.outcome == Outcome::NotTested)?;
+        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "seed"));
+        let sentence = format!(
+            "In {some} of {all}{} it is not known whether acknowledged records were lost, because {}.",
+            with(variant),
+            verdict.explanation
+        );
+        Some(Lead { outcome: Outcome::NotTested, word: "UNDECIDED", sentence, cause: waits(artifact) })
     })
 }
 
@@ -255,7 +281,7 @@ fn too_short(artifact: &RunArtifact) -> Option<Lead> {
         refusals.first().is_some_and(|refusal| refusal.why == Refusal::UNTIL_THE_END)
     };
     let variant = artifact.variants.iter().find(|variant| cut_off(variant))?;
-    let verdict = variant.verdicts.iter().find(|verdict| verdict.undecided > 0)?;
+    let verdict = variant.verdict("recovers").filter(|verdict| verdict.undecided > 0)?;
     let (failed, all) = failed_of(&variant.figures);
     let sentence = format!(
         "The run is too short to judge: it ended when {} of the sends had no answer yet.",

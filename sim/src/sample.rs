@@ -170,6 +170,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
             sessions: BTreeMap::new(),
             rested: BTreeMap::new(),
             of_probes: BTreeSet::new(),
+            backlogged: BTreeSet::new(),
             compacted: BTreeSet::new(),
             broker_time: BTreeSet::new(),
             noise: BTreeMap::new(),

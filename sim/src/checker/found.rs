@@ -37,6 +37,13 @@ impl Found {
     }
 }
 
+impl Finding {
+    /// That nothing was found proves nothing, if there is a reason why not everything could be seen.
+    pub(super) fn undecided_if(self, reason: Option<String>) -> Finding {
+        Finding { undecided: reason.filter(|_| self.violations.is_empty()), ..self }
+    }
+}
+
 impl Violation {
     /// A violation of which only the sentence is known.
     pub(crate) fn saying(text: String) -> Violation {

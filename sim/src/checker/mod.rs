@@ -102,7 +102,7 @@ pub struct Finding {
     pub unit: &'static str,
     /// Every violation.
     pub violations: Vec<Violation>,
-    /// Why the run was too short to judge, and what to change; only without violations.
+    /// Why the run cannot tell: it was too short, or logs could not be read at the end. Only without violations.
     pub undecided: Option<String>,
 }
 

@@ -7,14 +7,15 @@
 //! Why not stricter: only acknowledged sends count. A send that ended in an error or a timeout is indefinite: the
 //! record may be there or not. The record may lie at any offset of its partition (that it lies where the
 //! acknowledgement says is `offset-means-one-record`). Records of a partition that could not be read to its end
-//! are neither found nor lost and do not count as checked, nor do records that were acknowledged when the final read had
-//! begun, or that a leader still had above its high watermark then.
+//! are neither found nor lost, nor are those with acks=0 that still waited in a connection: the run is undecided then. They do not
+//! count as checked, nor do records that were acknowledged when the final read had begun,
+//! or that a leader still had above its high watermark then.
 //! A record of a compacted topic whose key was written again later has made way for that one
 //! (`cleanup.policy=compact`), and one whose transaction was not committed goes for itself. It takes no older record of its key
 //! along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after everybody who reads the
 //! partition has it, or if its transaction was not committed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
@@ -63,10 +64,11 @@ fn lost(history: &History) -> (u64, Vec<Lost<'_>>) {
         ids.sort_unstable();
         present.insert(partition, ids);
     }
+    let undelivered: BTreeSet<RecordId> = history.undelivered().map(|send| send.record).collect();
     for (producer, send) in history.load_sends() {
         let Some((partition, offset)) = send.acknowledged() else { continue };
         let late = history.final_read_began.is_some_and(|began| send.completed > Some(began));
-        if late || history.unread.contains(partition) {
+        if late || history.unread.contains(partition) || undelivered.contains(&send.record) {
             continue;
         }
         let is_gone = present.get(partition).is_none_or(|ids| ids.binary_search(&send.record).is_err());
@@ -171,7 +173,9 @@ impl Checker for NoAckedRecordLost {
         for lost in lost {
             found.add(|| violation(run.history, &lost));
         }
-        found.finding(self.guarantee(), checked, "acknowledged records")
+        found
+            .finding(self.guarantee(), checked, "acknowledged records")
+            .undecided_if(run.history.why_unseen())
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

@@ -87,7 +87,7 @@ impl Checker for NoDuplicates {
                 }
             });
         }
-        found.finding(self.guarantee(), checked, "records")
+        found.finding(self.guarantee(), checked, "records").undecided_if(run.history.why_unread(|_| true))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

@@ -83,7 +83,9 @@ impl Checker for OrderPerPartition {
                 }
             });
         }
-        found.finding(self.guarantee(), checked, "pairs of records of one producer")
+        found
+            .finding(self.guarantee(), checked, "pairs of records of one producer")
+            .undecided_if(run.history.why_unread(|_| true))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

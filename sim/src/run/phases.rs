@@ -169,11 +169,17 @@ impl<'a> Run<'a> {
         }
         let recovered = self.cluster.now().since(healed);
         // Groups may work off what has heaped up. Whether they can is a matter of their work, not of recovery.
-        // So may clients that write one transaction after the other.
+        // So may clients that write one transaction after the other, and brokers that have requests with acks=0 in their sockets.
         let (load, counts) = (self.load.clone(), self.load.clone());
         self.cluster.run_while(deadline, |_| counts.counts().has_transactions_to_write());
+        let mut is_writing = false;
         self.cluster.run_while(deadline, |cluster| {
-            load.counts().has_work_in_hand() || groups_lag(cluster) || members_return(cluster, &load)
+            // What was taken last has to be replicated, too.
+            is_writing = !load.backlogged(cluster, self.plan).is_empty() || is_writing && is_pending(cluster);
+            is_writing
+                || load.counts().has_work_in_hand()
+                || groups_lag(cluster)
+                || members_return(cluster, &load)
         });
         Recovery::After(recovered)
     }

@@ -304,6 +304,11 @@ impl Flow {
         !self.incoming.borrow().messages.is_empty()
     }
 
+    /// Whether the receiver is not done with what was sent: some is on its way, or it has not asked for more yet.
+    pub(super) fn is_busy(&self) -> bool {
+        !self.incoming.borrow().waits || self.outstanding.get() > 0 && !self.cut_short.get()
+    }
+
     /// Whether the receiver has closed its socket.
     pub(super) fn is_closed(&self) -> bool {
         self.incoming.borrow().closed
@@ -386,6 +391,12 @@ impl Flows {
     /// The flows that a host receives.
     pub(super) fn to(&self, host: HostId) -> Vec<Rc<Flow>> {
         self.by_receiver.range(keys_of(host)).map(|key| Rc::clone(&self.flows[&reversed(*key)])).collect()
+    }
+
+    /// The flows from a host that somebody may still read.
+    pub(super) fn open_from(&self, host: HostId) -> impl Iterator<Item = &Flow> {
+        let flows = self.flows.range(keys_of(host)).map(|(_, flow)| &**flow);
+        flows.filter(|flow| flow.established.get() && !flow.is_gone() && !flow.is_closed())
     }
 
     /// Both directions of every connection that stands between two sides.

@@ -416,6 +416,11 @@ impl Network {
         }
     }
 
+    /// Whether something is true of a flow from a host that somebody may still read.
+    pub(super) fn any_from(&self, host: HostId, is_so: fn(&Flow) -> bool) -> bool {
+        self.transit.borrow().flows.open_from(host).any(is_so)
+    }
+
     /// Holds all that is, or will be, on its way over the connections that stand between the two sides now. New ones pass.
     pub(super) fn stall(&self, one: &[HostId], other: &[HostId]) -> FaultId {
         let fault = self.links.borrow_mut().new_fault();

@@ -14,6 +14,7 @@ use tribunal_engine::time::{Instant, Now};
 use super::clock::{ClockSettings, SimClock};
 use super::core::Runtime;
 use super::disk::{DiskFault, DiskFaultId, DiskScope, FileStatus, PowerLoss};
+use super::flow::Flow;
 use super::host::{HostId, HostSettings, HostStatus};
 use super::latency::Latency;
 use super::link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};
@@ -238,6 +239,16 @@ impl Simulation {
         let first = one.first().copied().unwrap_or(HostId::FIRST);
         self.runtime.fault(first, format_args!("stall connections {one:?} {other:?}"));
         self.runtime.network.stall(one, other)
+    }
+
+    /// Whether another host is not done with what this one has sent: some is on its way, or it has not asked for more yet.
+    pub(crate) fn keeps_a_peer_busy(&self, host: HostId) -> bool {
+        self.runtime.network.any_from(host, Flow::is_busy)
+    }
+
+    /// Whether something that a host has sent lies unread in a socket.
+    pub(crate) fn waits_in_a_socket(&self, host: HostId) -> bool {
+        self.runtime.network.any_from(host, Flow::is_unread)
     }
 
     /// Ends a network fault. Held packets arrive in order, once the retransmission timeout that is running is over.

@@ -93,7 +93,9 @@ fn lost(case: &Case<'_>) -> bool {
 
 /// Whether the run ended before anything could be said: it needs time, not other settings.
 fn is_too_short(case: &Case<'_>) -> bool {
-    case.summary.judged.iter().any(|judged| matches!(judged.verdict, Verdict::Undecided { .. }))
+    case.summary
+        .judged(Guarantee::Recovers)
+        .is_some_and(|judged| matches!(judged.verdict, Verdict::Undecided { .. }))
 }
 
 /// What rules idempotence out goes first: the settings have to be valid after each change.

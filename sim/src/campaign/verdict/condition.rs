@@ -79,6 +79,9 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
                 "no record was acknowledged, or the partitions could not be read at the end"
             }
             [(Quantity::Unavailable(_), _)] => "nobody wrote to that partition",
+            [(quantity, None)] if quantity.metric().is_some() => {
+                "nothing was written after a client's first answer, and its start does not count"
+            }
             _ => "nothing of the kind happened",
         };
         let sentence = format!("`{condition}` is not known{}: {why}.", with(label));

@@ -1,7 +1,7 @@
 //! Expectations, judged over variants and seeds.
 //!
-//! - `holds G`: no seed violates it, allowed or not, and some seed tested it. Not tested is not met; if a seed was too
-//!   short to tell, it is undecided.
+//! - `holds G`: no seed violates it, allowed or not, and some seed tested it. Not tested is not met; if a seed could
+//!   not tell, it is undecided.
 //! - `breaks G in some|every seed`: it is violated, allowed or not. A lesson must stay true.
 //! - `may break G`: met either way.
 //! - `happens E`: true at the end of one seed at least. False everywhere is not met, not known anywhere is
@@ -171,7 +171,7 @@ struct Tally {
     first: Option<u64>,
     first_held: Option<u64>,
     reason: String,
-    /// Seeds that were too short to tell.
+    /// Seeds that could not tell.
     undecided: u64,
 }
 
@@ -208,12 +208,14 @@ fn tally(guarantee: Guarantee, result: &VariantResult) -> Tally {
                 tally.tested += 1;
                 tally.first_held = tally.first_held.or(Some(summary.seed));
             }
-            Outcome::NotTested => {
-                tally.undecided += u64::from(matches!(judged.verdict, Verdict::Undecided { .. }));
-                if let Verdict::NotTested { reason } | Verdict::Undecided { reason } = &judged.verdict {
+            Outcome::NotTested => match &judged.verdict {
+                Verdict::Undecided { reason } => {
+                    tally.undecided += 1;
                     tally.reason.clone_from(reason);
                 }
-            }
+                Verdict::NotTested { reason } if tally.undecided == 0 => tally.reason.clone_from(reason),
+                _ => {}
+            },
         }
     }
     tally

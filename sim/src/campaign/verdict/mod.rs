@@ -71,7 +71,7 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
         judged.iter().filter(|(_, judged)| matches!(judged.verdict, Verdict::Undecided { .. })).count()
             as u64;
     let outcome = match worst(judged.iter().map(|(_, judged)| outcome_of(&judged.verdict))) {
-        // A seed that was too short to tell may have broken it.
+        // A seed that could not tell may have broken it.
         Outcome::Held if undecided > 0 => Outcome::NotTested,
         outcome => outcome,
     };
@@ -122,7 +122,8 @@ fn allowed_by(judged: &[(u64, &Judged)]) -> Option<String> {
 
 fn explanation(outcome: Outcome, checked: u64, judged: &[(u64, &Judged)]) -> String {
     let first = judged.iter().find(|(_, judged)| outcome_of(&judged.verdict) == outcome);
-    let Some((seed, first)) = first else {
+    let undecided = judged.iter().find(|(_, judged)| matches!(judged.verdict, Verdict::Undecided { .. }));
+    let Some((seed, first)) = undecided.filter(|_| outcome == Outcome::NotTested).or(first) else {
         return "No run checked it.".to_owned();
     };
     match &first.verdict {

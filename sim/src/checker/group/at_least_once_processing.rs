@@ -61,7 +61,11 @@ impl Checker for AtLeastOnceProcessing {
         for one in &missed {
             found.add(|| violation(one));
         }
-        found.finding_of_load(run, self.guarantee(), checked, "records that groups have passed")
+        let is_read =
+            |name: &TopicPartition| run.groups().iter().any(|group| group.table.topics.contains(&name.topic));
+        found
+            .finding_of_load(run, self.guarantee(), checked, "records that groups have passed")
+            .undecided_if(run.history.why_unread(is_read))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

@@ -110,7 +110,9 @@ impl Checker for ExactlyOnceProcessing {
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "records that groups have passed")
+        found
+            .finding(self.guarantee(), checked, "records that groups have passed")
+            .undecided_if(super::why_unread(run))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

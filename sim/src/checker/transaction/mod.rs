@@ -81,3 +81,8 @@ fn written<'a>(
         Some((send, partition, offset?))
     })
 }
+
+/// Why committed records were not read at the end, if a log is the reason: one holds up the read of all.
+fn why_unread(run: &FinishedRun<'_>) -> Option<String> {
+    run.history.why_unread(|_| true).filter(|_| !run.history.has_committed_read())
+}

@@ -71,7 +71,7 @@ impl Checker for TransactionsAtomic {
                 });
             }
         }
-        found.finding(self.guarantee(), checked, "transactions")
+        found.finding(self.guarantee(), checked, "transactions").undecided_if(super::why_unread(run))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

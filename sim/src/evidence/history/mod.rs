@@ -7,6 +7,7 @@
 mod group;
 mod progress;
 mod transaction;
+mod unseen;
 mod value;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +26,7 @@ use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use progress::Progress;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
+pub(crate) use unseen::UNDELIVERED;
 pub use value::RECORD_ID_BYTES;
 
 const KEY_PREFIX: &str = "key-";
@@ -247,6 +249,8 @@ pub struct History {
     pub final_read_began: Option<Instant>,
     /// Partitions the final read could not read to their end.
     pub unread: Vec<TopicPartition>,
+    /// The producing clients with acks=0 whose requests still waited for a broker when the final read began.
+    pub backlogged: BTreeSet<u32>,
     /// The first record of each later session of a producing client: it died and came back as another producer.
     pub sessions: BTreeMap<u32, Vec<u64>>,
     /// When producing clients went on after the `wait` of a transaction, in order.

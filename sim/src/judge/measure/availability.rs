@@ -26,6 +26,7 @@ use super::down::without_leader;
 use super::group::held_up_by_a_transaction;
 use super::in_sync::steps;
 use super::late_answers::{Late, longer_reading};
+use super::lingering::{LINGER_COUNTED, Lingering};
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
 use super::{Span, Started};
@@ -35,9 +36,6 @@ use crate::scenario::Plan;
 
 /// Outages shorter than this are not kept: they are latency.
 const KEPT_MIN: Duration = Duration::from_millis(100);
-
-/// So much of `linger.ms` counts as a wait for the partition: Kafka's default. For the rest a record is not on its way yet.
-const LINGER_COUNTED: Duration = Duration::from_millis(5);
 
 /// So long without a send after a failure is a rest.
 const REST_MIN: Duration = Duration::from_secs(1);
@@ -320,7 +318,7 @@ pub(super) fn measure(
     plan: &Plan,
     run: &RunOutcome,
     (load, usual): (Span, Duration),
-    pauses: &Pauses,
+    (pauses, lingering): (&Pauses, &Lingering),
     started: &Started,
 ) -> Found {
     let mut partitions: BTreeMap<TopicPartition, Observed> = BTreeMap::new();
@@ -348,7 +346,6 @@ pub(super) fn measure(
     for (producer, sends) in load_producers.filter(|(producer, _)| producer.table.is_some()) {
         let client = clients.entry(producer.name.as_str()).or_default();
         let table = plan.writers().find(|table| producer.table.as_deref() == Some(table.name));
-        let linger = table.map_or(Duration::ZERO, |table| table.config.linger.saturating_sub(LINGER_COUNTED));
         let mut answers: Vec<Instant> = sends
             .iter()
             .filter(|send| send.acknowledged().is_some())
@@ -367,10 +364,11 @@ pub(super) fn measure(
             // It waits for its turn until the last answer before the client was called.
             let earlier = answers.partition_point(|at| *at <= send.invoked).checked_sub(1);
             let turn = earlier.and_then(|last| answers.get(last)).copied().unwrap_or(Instant::START);
+            let linger = lingering.at_most(send).saturating_sub(LINGER_COUNTED);
             for span in &mut wanted {
                 span.start = span.start.max(turn).after(linger).min(span.end);
             }
-            // A batch may be full before its time.
+            // A batch may go before its time.
             wanted.retain(|span| acked.is_none_or(|(_, at)| span.start < at));
             client.note(&wanted, send, run, load);
             if send.key.is_none() {

@@ -91,6 +91,7 @@ fn written_late(plan: &Plan, run: &RunOutcome, in_time: Instant) -> u64 {
         let send = send.filter(|send| send.intended.since(run.load().0) < plan.run.duration);
         send.is_some_and(|send| send.acknowledged().is_some() && send.completed <= Some(in_time))
     };
+    let undelivered = history.undelivered().map(|send| send.record).filter(is_unanswered).count() as u64;
     let behind = |at: Instant| -> u64 {
         let of_partitions = history.final_reads.iter().filter_map(|(name, read)| {
             let appends = run.view.partitions.get(name)?.appends.iter().take_while(|append| append.at <= at);
@@ -98,7 +99,7 @@ fn written_late(plan: &Plan, run: &RunOutcome, in_time: Instant) -> u64 {
             let later = read.iter().rev().take_while(|(offset, _)| written < Some(*offset));
             Some(later.filter_map(|(_, record)| *record).filter(is_unanswered).count() as u64)
         });
-        of_partitions.sum()
+        of_partitions.sum::<u64>() + undelivered
     };
     if behind(in_time.after(ON_ITS_WAY)) == 0 { 0 } else { behind(in_time) }
 }

@@ -1,14 +1,17 @@
 //! Where the time went, in a run that has missed a bound on a latency. Only the records that took as long as the figure are looked at.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 use tribunal_reports::format;
 
 use super::availability::committed;
 use super::facts::is_about;
 use super::{ON_ITS_WAY, RunFacts, Span, active, end_to_end};
+use crate::evidence::history::{Progress, RecordId};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 use crate::scenario::expr::{Comparison, Expr, Facts, Metric, Quantity, Term, Value, Window};
@@ -91,12 +94,18 @@ fn of_writes(
 fn of_reads(plan: &Plan, facts: RunFacts<'_>, table: &ConsumerPlan, figure: Duration) -> Option<String> {
     let (RunFacts { run, measured }, name) = (facts, &table.name);
     let commits = if table.config.read_committed { committed(&run.history) } else { BTreeMap::new() };
+    let appended = LazyCell::new(|| appended(run));
     let (mut ways, [mut write, mut transaction, mut reader]) = (Vec::new(), [Duration::ZERO; 3]);
     // The figure is the upper end of a step of the histogram.
     let least = figure - figure / 500;
     end_to_end::each_of(plan, run, table, measured.end, |send, had| {
         if had.since(send.intended) >= least {
-            let written = send.completed.map_or(had, |at| at.min(had));
+            let written = if is_unanswered(run, send.record) {
+                (*appended).get(&send.record).copied()
+            } else {
+                send.completed
+            };
+            let written = written.map_or(had, |at| at.min(had));
             let ended = commits.get(&send.record).copied().flatten();
             let readable = ended.map_or(written, |at| at.clamp(written, had));
             ways.push(Span { start: send.intended, end: had });
@@ -127,6 +136,33 @@ fn of_reads(plan: &Plan, facts: RunFacts<'_>, table: &ConsumerPlan, figure: Dura
         format::time(each),
         fault.unwrap_or_default()
     ))
+}
+
+fn is_unanswered(run: &RunOutcome, record: RecordId) -> bool {
+    run.history.producers[record.producer as usize].acks == Acks::None
+}
+
+/// When records with acks=0 came into a log: their sends only tell when they left the client. One that has gone from there is taken
+/// to have come at once; one that still waited at the end is left out.
+fn appended(run: &RunOutcome) -> BTreeMap<RecordId, Instant> {
+    let sends = run.history.measured_sends().filter(|(by, _)| by.acks == Acks::None);
+    let mut all: BTreeMap<_, _> =
+        sends.filter_map(|(_, send)| Some((send.record, send.completed?))).collect();
+    for send in run.history.undelivered() {
+        all.remove(&send.record);
+    }
+    for (name, records) in &run.history.final_reads {
+        let appends = run.view.partitions.get(name).into_iter().flat_map(|state| &state.appends);
+        let ends = Progress::of(appends.map(|append| (append.at, append.batch.last.next())));
+        for (offset, record) in records {
+            if let Some((known, at)) =
+                record.and_then(|record| all.get_mut(&record)).zip(ends.passed(*offset))
+            {
+                *known = at.max(*known);
+            }
+        }
+    }
+    all
 }
 
 /// What written records may have waited for so long.

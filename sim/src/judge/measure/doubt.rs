@@ -11,12 +11,11 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_reports::format;
 
-use super::end_to_end::in_unread;
 use super::facts::is_about;
 use super::strikes::{barrier, brokers, writers};
-use super::{RunFacts, Span, active, by_firing, leaders_at};
+use super::{Latencies, ON_ITS_WAY, RunFacts, Span, active, by_firing, leaders_at};
 use crate::evidence::fault::Sides;
-use crate::evidence::history::{ProducerInfo, Send};
+use crate::evidence::history::{ProducerInfo, Send, SendOutcome, UNDELIVERED};
 use crate::run::FaultRecord;
 use crate::scenario::Plan;
 use crate::scenario::disk_fault::DiskFaultKind;
@@ -94,6 +93,10 @@ impl Doubts<'_> {
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost) => self.of_loss(ANY_NUMBER),
             (_, Quantity::LostWindow) => self.of_loss(WITHOUT_END),
+            (_, Quantity::Violations(guarantee)) => Some(Doubt {
+                at_most: ANY_NUMBER,
+                why: self.facts.run.finding(*guarantee)?.undecided.clone()?,
+            }),
             _ => None,
         }
     }
@@ -101,7 +104,11 @@ impl Doubts<'_> {
     fn of_writes(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Doubt> {
         let RunFacts { run, measured } = self.facts;
         if self.facts.value(quantity, window).is_some() {
-            return None;
+            // Who still waits at the end is taken to be held up by the faults, if there were any.
+            let may_count = window != Some(&Window::OutsideFaults) || measured.recoveries.is_empty();
+            let is_own = |by: &ProducerInfo| by.table.as_deref().is_some_and(|table| is_about(window, table));
+            let sends = run.history.measured_sends().filter(|(by, _)| may_count && is_own(by));
+            return self.of_open(sends.map(|(_, send)| send), self.facts.of_writes(window)?, quantity);
         }
         let is_hit = |send: &Send, name: Option<&String>| {
             let own = Span { start: send.intended, end: send.completed.unwrap_or(measured.end) };
@@ -129,12 +136,40 @@ impl Doubts<'_> {
         })
     }
 
+    /// Sends that had no answer when the run ended may be the slowest of all, unless all of them were only just made.
+    fn of_open<'s>(
+        &self,
+        sends: impl Iterator<Item = &'s Send>,
+        known: &Latencies,
+        quantity: &Quantity,
+    ) -> Option<Doubt> {
+        let open: Vec<&Send> = sends.filter(|send| send.outcome == SendOutcome::Pending).collect();
+        let waited = self.facts.measured.end.since(open.iter().map(|send| send.intended).min()?);
+        let linger = self.plan.writers().map(|writer| writer.config.linger).max()?;
+        if waited <= ON_ITS_WAY + linger + self.plan.round_trip() * 2 {
+            return None;
+        }
+        let mut at_worst = known.clone();
+        open.iter().for_each(|_| at_worst.record(Duration::MAX));
+        let sends = format::plural(open.len() as u64, "send");
+        let why = format!("{sends} had no answer when the run ended; make `settle` longer");
+        Some(Doubt { at_most: Value::Duration(at_worst.figure(quantity)?), why })
+    }
+
     fn of_reads(&self, table: &ConsumerPlan, quantity: &Quantity) -> Option<Doubt> {
         let (measured, name) = (self.facts.measured, &table.name);
+        let known =
+            measured.missed.get(name).map(|missed| &missed.at_worst).or(measured.end_to_end.get(name));
+        if let Some(doubt) = known.and_then(|known| self.of_open(self.sent_for(table), known, quantity)) {
+            return Some(doubt);
+        }
         if let Some(missed) = measured.missed.get(name) {
+            let mut undelivered = self.facts.run.history.undelivered().filter_map(Send::acknowledged);
+            let is_undelivered = undelivered.any(|(partition, _)| table.topics.contains(&partition.topic));
             let lacked =
                 format!("{name} lacked {} when the run ended", format::plural(missed.records, "record"));
             let why = match (missed.skipped, &table.group) {
+                _ if is_undelivered => UNDELIVERED.to_owned(),
                 (1.., _) => format!(
                     "{name} skipped {}, and those have no latency",
                     format::plural(missed.skipped, "record")
@@ -154,10 +189,13 @@ impl Doubts<'_> {
 
     /// The sends to the topics of a consumer.
     fn sent_for(&self, table: &ConsumerPlan) -> impl Iterator<Item = &Send> {
-        let is_its =
-            |name: &str| self.plan.writers().any(|one| one.name == name && table.topics.contains(one.topic));
-        let sends = self.facts.run.history.measured_sends();
-        sends.filter(move |(by, _)| by.table.as_deref().is_some_and(is_its)).map(|(_, send)| send)
+        let writers = self.plan.writers().filter(|one| table.topics.contains(one.topic));
+        let writers: BTreeSet<&str> = writers.map(|one| one.name).collect();
+        let history = &self.facts.run.history;
+        let clients = history.producers.iter().zip(&history.sends);
+        let own =
+            clients.filter(move |(by, _)| by.table.as_deref().is_some_and(|name| writers.contains(name)));
+        own.flat_map(|(_, sends)| sends).filter(|send| !history.is_probe(send.record))
     }
 
     /// With `auto.offset.reset=latest` a group has no position to count from before it has read.
@@ -244,8 +282,6 @@ impl Doubts<'_> {
     }
 
     fn of_loss(&self, at_most: Value) -> Option<Doubt> {
-        let history = &self.facts.run.history;
-        let (partition, _) = in_unread(history).find_map(Send::acknowledged)?;
-        Some(Doubt { at_most, why: format!("{partition} could not be read at the end") })
+        Some(Doubt { at_most, why: self.facts.run.history.why_unseen()? })
     }
 }

@@ -6,10 +6,9 @@
 //! would be the fastest. Left out are the records of a producer's start, those before the first that the table had unless a fault
 //! struck before it had that, and those that were lost or compacted away.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::unread::is_on_its_way;
@@ -83,14 +82,6 @@ fn at_worst(
     latencies
 }
 
-/// The records that were acknowledged by partitions which could not be read at the end.
-pub(super) fn in_unread(history: &History) -> impl Iterator<Item = &Send> {
-    let unread: BTreeSet<&TopicPartition> = history.unread.iter().collect();
-    let sends =
-        (!unread.is_empty()).then(|| history.measured_sends()).into_iter().flatten().map(|(_, send)| send);
-    sends.filter(move |send| send.acknowledged().is_some_and(|(partition, _)| unread.contains(partition)))
-}
-
 /// Calls `note` with each record that counts for a table, and the moment that counts.
 pub(super) fn each_of(
     plan: &Plan,
@@ -153,7 +144,7 @@ fn meant_for<'a>(table: &'a ConsumerPlan, run: &'a RunOutcome) -> impl Iterator<
         run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
     });
     let hidden = if table.config.read_committed { history.uncommitted() } else { BTreeMap::new() };
-    kept.chain(deleted).chain(in_unread(history)).filter(move |send| {
+    kept.chain(deleted).chain(history.in_unread()).chain(history.undelivered()).filter(move |send| {
         send.acknowledged().is_some_and(|(partition, _)| table.topics.contains(&partition.topic))
             && !hidden.contains_key(&send.record)
     })

@@ -41,7 +41,7 @@ impl RunFacts<'_> {
         time.map(Value::Duration)
     }
 
-    fn of_writes(&self, window: Option<&Window>) -> Option<&Latencies> {
+    pub(super) fn of_writes(&self, window: Option<&Window>) -> Option<&Latencies> {
         match window {
             None | Some(Window::ByEnd) => Some(&self.measured.latency.all),
             Some(Window::OutsideFaults) => Some(&self.measured.latency.outside_faults),

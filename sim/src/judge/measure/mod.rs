@@ -2,7 +2,8 @@
 //!
 //! **Latency** is of acknowledged sends, from the intended start to the acknowledgement; as the client thread saw it,
 //! it counts from the real call. A send that failed has no latency: it is counted beside. **Outside faults** are the
-//! sends whose whole time, from intended start to acknowledgement, overlaps with no fault and with no time in which the cluster
+//! sends whose whole time, from when they were wanted (the intended start, or the end of their client's last `wait`) to the
+//! acknowledgement, overlaps with no fault and with no time in which the cluster
 //! recovered from one: until writes go on, also where they stopped only after a while, every replica is in sync again, and the
 //! fetches that were under way then have returned. All others are **during faults**. So a send that was on its way when the fault struck counts as hit by
 //! it, and one that was wanted while the cluster was still coming back does, too. So does one that waited for its turn in a
@@ -25,6 +26,7 @@ mod held_up;
 pub(crate) mod in_sync;
 mod late_answers;
 mod latency;
+mod lingering;
 mod loss;
 mod outage_setting;
 mod pauses;
@@ -57,6 +59,7 @@ pub use recovery::{FaultRecovery, leaders_at};
 pub use transactions::TransactionCounts;
 
 use held_up::Turns;
+use lingering::Lingering;
 use pauses::Pauses;
 
 use crate::checker::Finding;
@@ -274,11 +277,13 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let load = Span { start, end: load_end };
     let end = end_of(run);
     let pauses = Pauses::of(plan, run, end);
+    let lingering = Lingering::of(plan, &run.history);
     let started = started(plan, run);
     let usual = recovery::usual(run);
-    let (partitions, clients) = availability::measure(plan, run, (load, usual), &pauses, &started);
+    let (partitions, clients) =
+        availability::measure(plan, run, (load, usual), (&pauses, &lingering), &started);
     let steps = in_sync::steps(&run.view, |partition| !partition.topic.is_internal());
-    let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &partitions, &steps));
+    let at_once = recovery::measure(plan, run, (end, usual), (&pauses, &lingering), (&partitions, &steps));
     let recoveries = blame::with_late_outages(plan, run, at_once, (&partitions, &steps), usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
     let (end_to_end, missed) = end_to_end::measure(plan, run, &started, end);

@@ -20,6 +20,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
 
 use super::in_sync::{Step, Steps};
+use super::lingering::Lingering;
 use super::pauses::Pauses;
 use super::sends::Sends;
 use super::strikes::{
@@ -117,14 +118,15 @@ pub(super) fn measure<'a>(
     plan: &Plan,
     run: &'a RunOutcome,
     (end, usual): (Instant, Duration),
-    (pauses, outages, steps): (&Pauses, &BTreeMap<TopicPartition, Availability>, &Steps<'_>),
+    clients: (&Pauses, &Lingering),
+    (outages, steps): (&BTreeMap<TopicPartition, Availability>, &Steps<'_>),
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
     let lost = lost(plan, run);
     let starts = run.faults.iter().filter_map(|fault| fault.began).collect();
     let known = Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run) };
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
-    let sends = Sends::since_each(plan, run, fired.clone().map(|(_, began)| began), (usual, &lost, pauses));
+    let sends = Sends::since_each(run, fired.clone().map(|(_, began)| began), (usual, &lost), clients);
     fired.map(|(fault, began)| (fault, known.of_fault(fault, began, &sends[&began]))).unzip()
 }
 

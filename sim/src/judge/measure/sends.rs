@@ -6,10 +6,10 @@ use std::time::Duration;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
+use super::lingering::Lingering;
 use super::pauses::Pauses;
 use crate::evidence::history::RecordId;
 use crate::run::RunOutcome;
-use crate::scenario::Plan;
 
 /// What became of the sends that were wanted from some time on.
 #[derive(Clone, Default)]
@@ -23,14 +23,12 @@ pub(super) struct Sends<'a> {
 impl<'a> Sends<'a> {
     /// From each of these times on. A long run has hundreds of faults, so all are worked out in one walk through its sends.
     pub(super) fn since_each(
-        plan: &Plan,
         run: &'a RunOutcome,
         times: impl Iterator<Item = Instant>,
-        (usual, lost, pauses): (Duration, &BTreeSet<RecordId>, &Pauses),
+        (usual, lost): (Duration, &BTreeSet<RecordId>),
+        (pauses, lingering): (&Pauses, &Lingering),
     ) -> BTreeMap<Instant, Sends<'a>> {
         let mut all: BTreeMap<_, _> = times.map(|at| (at, Sends::default())).collect();
-        let lingers: BTreeMap<&str, Duration> =
-            plan.writers().map(|writer| (writer.name, writer.config.linger)).collect();
         for (producer, send) in run.history.load_sends() {
             let wanted = run.history.wanted(send);
             let Some((_, sends)) = all.range_mut(..=wanted).next_back() else { continue };
@@ -43,7 +41,7 @@ impl<'a> Sends<'a> {
             }
             if let Some(((partition, _), at)) = send.acknowledged().zip(send.completed) {
                 let wanted = pauses.since(&producer.name, send, wanted);
-                let linger = lingers.get(table).copied().unwrap_or_default();
+                let linger = lingering.at_most(send);
                 sends.add_back(partition, Back { acked: is_written.then_some(at), wanted, linger });
             }
         }
@@ -75,7 +73,7 @@ pub(super) struct Back {
     pub(super) acked: Option<Instant>,
     /// Since when somebody had wanted to write.
     pub(super) wanted: Instant,
-    /// The `linger.ms` of that client.
+    /// For how long that record may have lingered.
     linger: Duration,
 }
 

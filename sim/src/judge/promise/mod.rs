@@ -22,6 +22,7 @@
 //! | | the same, and that later record was lost as above, or a marker was, so that one of the two counts as aborted | allowed: what allows that loss |
 //! | | in a transaction, taken for the retry of an older batch because the coordinator had lost that epoch as below | allowed: what allows that loss |
 //! | | a leader still has it, above the high watermark of a cluster that has not recovered | not judged |
+//! | | its partition cannot be read at the end, or it still waits in a connection (acks=0) | undecided |
 //! | | any acks, deleted when it was older than `retention.ms`, or with `retention.bytes` set | not lost if every group and consumer of the partition had read it; else allowed: that setting |
 //! | order reversed | idempotence, one session of the producer | broken, but after an unclean election or a loss with the power as above |
 //! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
@@ -116,9 +117,9 @@ pub enum Verdict {
         /// Why, in a sentence for each setting.
         sentence: String,
     },
-    /// The run was too short to tell.
+    /// The run was too short to tell, or logs could not be read at the end.
     Undecided {
-        /// What was still pending, and which key of the scenario to raise.
+        /// What was still pending, and which key of the scenario to raise; or which log.
         reason: String,
     },
     /// The run says nothing about it.

@@ -65,8 +65,8 @@ fn nothing_seen_is_not_tested_and_says_why() {
     sample.acked(producer, 0);
     sample.history.unread.push(sample.partition.clone());
     assert_eq!(
-        reason(&sample, Guarantee::NoAckedRecordLost),
-        "the final read did not reach the end of orders/0"
+        verdict(&sample, Guarantee::NoAckedRecordLost),
+        Verdict::Undecided { reason: "orders/0 could not be read at the end".to_owned() }
     );
 }
 

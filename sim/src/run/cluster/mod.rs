@@ -279,6 +279,15 @@ impl Cluster {
         (self.simulation.trace_hash(), self.simulation.event_count())
     }
 
+    /// Whether brokers have yet to get to requests of a client. They always hold a fetch of one that also `reads`, so of that one only
+    /// what waits in their sockets counts.
+    pub(crate) fn has_backlog_of(&self, client: &str, reads: bool) -> bool {
+        match reads {
+            true => self.simulation.waits_in_a_socket(self.client(client)),
+            false => self.simulation.keeps_a_peer_busy(self.client(client)),
+        }
+    }
+
     fn client(&self, name: &str) -> HostId {
         *self.clients.get(name).unwrap_or_else(|| panic!("no client host {name}"))
     }

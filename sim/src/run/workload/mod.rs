@@ -12,11 +12,12 @@ mod producer;
 mod transactions;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
 pub use members::{Members, SlowWork};
@@ -155,6 +156,16 @@ impl Load {
     /// Whether a member runs of a group for which this is true.
     pub fn has_member(&self, of: impl Fn(&str) -> bool) -> bool {
         self.history.borrow().members.iter().any(|life| life.ended.is_none() && of(&life.group))
+    }
+
+    /// The producing clients with acks=0 whose requests still wait for a broker. No answer tells when these are done.
+    pub(super) fn backlogged(&self, cluster: &Cluster, plan: &Plan) -> BTreeSet<u32> {
+        let history = self.history.borrow();
+        let waits = |info: &ProducerInfo| {
+            let reads = || plan.consumers.iter().any(|table| info.table.as_ref() == Some(&table.name));
+            info.acks == Acks::None && cluster.has_backlog_of(&info.name, reads())
+        };
+        (0..).zip(&history.producers).filter(|(_, info)| waits(info)).map(|(index, _)| index).collect()
     }
 
     /// Adds a producing client; returns its index.

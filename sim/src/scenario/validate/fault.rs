@@ -21,6 +21,7 @@ pub(super) struct Context<'a> {
     pub(super) names: &'a Names<'a>,
     pub(super) run: Option<&'a RunSettings>,
     cluster: Option<&'a ClusterPlan>,
+    load: &'a Load,
     /// Names of every fault of the file, right or wrong.
     pub(super) faults: &'a [String],
 }
@@ -35,7 +36,7 @@ pub(super) fn faults(
     let names = Names::of(cluster.as_ref(), load);
     let entries = top.objects(sink, "fault");
     let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();
-    let context = Context { names: &names, run, cluster: cluster.as_ref(), faults: &all };
+    let context = Context { names: &names, run, cluster: cluster.as_ref(), load, faults: &all };
     let (mut faults, mut heads) = (Vec::new(), Vec::new());
     for entry in entries {
         check_name(sink, entry, "a fault");
@@ -61,6 +62,7 @@ fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Conte
     let strikes = strike::strikes(sink, section, context.names);
     if let (Some(strikes), Some(run)) = (&strikes, context.run) {
         too_long(sink, section, trigger.as_ref(), strikes, run);
+        late_turns(sink, section, trigger.as_ref(), strikes, context);
     }
     if let (Some(strikes), Some(cluster)) = (&strikes, context.cluster) {
         hasty_restart(sink, section, strikes, cluster);
@@ -93,6 +95,51 @@ fn too_long(
             format!("`{}` lasts until {}, load ends after {}", section.path, show(end), show(run.duration));
         let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
         sink.push(node.span, problem.help("everything heals when load ends; leave `for` out to mean that"));
+    }
+}
+
+/// A `stagger` with which the last targets are never struck.
+fn late_turns(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    trigger: Option<&Trigger>,
+    strikes: &[Strike],
+    context: &Context<'_>,
+) {
+    let last_turn = |strike: &Strike| {
+        // Targets may name the same machine, so only the largest counts.
+        let machines = strike.targets.0.iter().filter_map(|target| machines(target, context)).max()?;
+        Some((strike.stagger?.min.saturating_mul(machines.saturating_sub(1)), machines))
+    };
+    let Some((after, machines)) = strikes.iter().filter_map(last_turn).max() else { return };
+    let node = section.node("stagger").or_else(|| section.node("pick"));
+    let (Some(from), Some(run), Some(node)) = (trigger.map(trigger::earliest), context.run, node) else {
+        return;
+    };
+    let last = from.saturating_add(after);
+    if from < run.duration && run.duration <= last {
+        let (path, last, end) = (section.path, show(last), show(run.duration));
+        let message = format!(
+            "`{path}` comes to the last of its {machines} targets after {last}, load ends after {end}"
+        );
+        let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
+        sink.push(
+            node.span,
+            problem.help("nobody is struck after the load; shorten `stagger`, or raise `duration` in [run]"),
+        );
+    }
+}
+
+/// How many machines a target is, if that does not depend on the run.
+fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Option<u32> {
+    match target {
+        Target::AllBrokers => cluster.map(|cluster| cluster.brokers.into()),
+        Target::AllControllers => cluster.map(|cluster| cluster.controllers.into()),
+        Target::Producer(name) => Some(load.producers.iter().find(|table| table.name == *name)?.count),
+        Target::Consumer(name) => {
+            Some(load.consumers.iter().find(|table| table.name == *name)?.group.as_ref()?.members)
+        }
+        _ => None,
     }
 }
 

@@ -92,6 +92,65 @@ fn what_a_group_skips_because_it_starts_late_counts() {
 }
 
 #[test]
+fn what_holds_in_other_partitions_says_nothing_of_one_that_cannot_be_read() {
+    let rot = r#"fault.rot = { at = "5s", action = "disk-corrupt", target = "disk(all-brokers)", partition = "orders/1", files = "log" }"#;
+    let bounds = ["holds no-acked-record-lost", "holds no-duplicates", "count(order-per-partition) == 0"];
+    let single = [
+        ALONE,
+        ("partitions = 1\nreplication = 3", "partitions = 3\nreplication = 1"),
+        ("= 2 }", "= 1 }"),
+        ("\"50/s\"", "\"50/s\"\nkeys = 100"),
+    ];
+    let artifact = bounded(&bounds, rot, &single, &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive; 3]);
+    assert_eq!(headline(&artifact).word, "UNDECIDED");
+    assert_says(&headline(&artifact).sentence, "orders/1 could not be read at the end");
+}
+
+/// The producer sends three times its quota, so its last record is written about half a minute after the load.
+fn over_quota(bounds: &[&str], acks: &str, settle: &str) -> RunArtifact {
+    let producer =
+        format!("\"50/s\"\nvalue-size = \"1kB\"\nquota = \"18kB/s\"\nconfig = {{ acks = \"{acks}\" }}");
+    let run = format!("\"20s\", settle = \"{settle}\"");
+    bounded(bounds, "", &[ALONE, ("\"50/s\"", &producer), ("\"20s\"", &run)], &[1])
+}
+
+#[test]
+fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
+    let bounds =
+        ["max(end-to-end) < 25s", "lost == 0", "holds no-acked-record-lost", "max(end-to-end) < 60s"];
+    let whole = over_quota(&bounds, "0", "2m");
+    assert_eq!(statuses(&whole), [NotMet, Met, Met, Met]);
+    assert_says(&headline(&whole).cause, "on average to be written");
+    let cut_short = over_quota(&bounds, "0", "3s");
+    assert_eq!(statuses(&cut_short), [Inconclusive; 4]);
+    cut_short.expectations.iter().for_each(|one| assert_says(&one.sentence, "still waited for their broker"));
+}
+
+#[test]
+fn sends_without_an_answer_at_the_end_may_be_the_slowest() {
+    let bounds = ["max(produce) < 25s", "p99(end-to-end) < 25s", "max(produce) < 1s"];
+    assert_eq!(statuses(&over_quota(&bounds, "1", "2m")), [NotMet; 3]);
+    let cut_short = over_quota(&bounds, "1", "3s");
+    assert_eq!(statuses(&cut_short), [Inconclusive, Inconclusive, NotMet]);
+    assert_says(&cut_short.expectations[0].sentence, "had no answer when the run ended");
+}
+
+#[test]
+fn a_linger_that_no_record_waits_for_hides_no_outage() {
+    let pause = r#"fault.p = { at = "10s", for = "2s", action = "pause", target = "leader(orders/0)" }"#;
+    let bounds = ["unavailable(orders/0) > 1800ms", "unavailable(orders/0) < 2200ms"];
+    for sooner in ["value-size = \"6kB\"", "transaction = { records = 2 }"] {
+        let producer = format!("\"50/s\"\n{sooner}\nconfig = {{ \"linger.ms\" = 5000 }}");
+        assert_eq!(
+            statuses(&bounded(&bounds, pause, &[ALONE, ("\"50/s\"", &producer)], &[1])),
+            [Met; 2],
+            "{sooner}"
+        );
+    }
+}
+
+#[test]
 fn a_partition_that_cannot_be_read_at_the_end_hides_neither_losses_nor_what_a_consumer_lacks() {
     let faults = r#"fault.cut = { at = "5s", action = "partition", side-a = "consumer billing", side-b = "rest" }
 fault.rot = { at = "19s", action = "disk-corrupt", target = "disk(all-brokers)", partition = "orders/0", files = "log" }"#;

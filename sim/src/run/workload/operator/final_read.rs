@@ -28,7 +28,9 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
     let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
     let partitions = Load::partitions_of(plan, &names);
     {
+        let backlogged = load.backlogged(cluster, plan);
         let mut history = load.history.borrow_mut();
+        history.backlogged = backlogged;
         history.final_read_began = Some(load.handle.now());
         history.unread.clone_from(&partitions);
         history.final_reads = partitions.iter().map(|partition| (partition.clone(), Vec::new())).collect();
