@@ -1,5 +1,6 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions, topics or producers, and always its 40
-//! records a second; more partitions for batches to linger in, or to wait in during an outage; more groups, or one with more partitions
+//! records a second; more partitions for batches to linger in, to wait in during an outage, or to be polled from record by
+//! record; more requests in flight; more groups, or one with more partitions
 //! or members; and as a run gets longer, with more power losses, pauses, restarts of clients or deleted segments. A run is timed whole:
 //! boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
 
@@ -18,8 +19,9 @@ use tribunal_engine::id::TopicName;
 use tribunal_sim::judge::{self, promise::Verdict};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
+use tribunal_sim::scenario::distribution::Distribution;
 use tribunal_sim::scenario::plan::{Action, TopicPlan};
-use tribunal_sim::scenario::units::Rate;
+use tribunal_sim::scenario::units::{DurationRange, Rate};
 
 /// Of so many runs the median counts.
 const ROUNDS: usize = 3;
@@ -30,7 +32,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 14] = [
+const AXES: [Axis; 16] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -72,6 +74,20 @@ const AXES: [Axis; 14] = [
         name: "partitions in an outage",
         sizes: &[10, 100, 1_000, 10_000],
         grow: |plan, size| *plan = with_partitions("outage.toml", size),
+    },
+    Axis {
+        name: "requests in flight",
+        sizes: &[10, 100, 1_000, 4_000],
+        grow: |plan, size| {
+            *plan = steady::plan_of("in-flight.toml");
+            let one_way = Duration::from_micros(50) * size.into();
+            plan.cluster.network.latency = Distribution::Range(DurationRange { min: one_way, max: one_way });
+        },
+    },
+    Axis {
+        name: "partitions polled singly",
+        sizes: &[10, 100, 1_000, 10_000],
+        grow: |plan, size| *plan = with_partitions("one-by-one.toml", size),
     },
     Axis {
         name: "partitions of a group",
@@ -176,7 +192,7 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (2800, 640)).into_drawing_area();
+    let picture = SVGBackend::new(file, (3200, 640)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
     for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {

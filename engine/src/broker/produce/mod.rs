@@ -193,7 +193,8 @@ impl Broker {
         }
         let has_outcome =
             |appended: &Appended, acks| appended.outcome(self.replicas.get(partition), acks).is_some();
-        for id in self.produces.due(partition, has_outcome) {
+        let is_written = |appended: &Appended| !appended.is_unwritten(self.replicas.get(partition));
+        for id in self.produces.due(partition, has_outcome, is_written) {
             if let Some(waiting) = self.produces.get(id)
                 && let Some((_, appended)) = waiting.open.get(partition)
                 && let Some(answer) = judge(self.replicas.get(partition), waiting.acks, appended, effects)

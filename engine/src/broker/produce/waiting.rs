@@ -37,7 +37,7 @@ struct Lines {
     written: Line,
     /// For the high watermark.
     committed: Line,
-    /// Past their time. They may give up after any change.
+    /// Past their time. They may give up once they are written.
     late: Line,
 }
 
@@ -91,16 +91,19 @@ impl ParkedProduces {
         self.requests.get(id)
     }
 
-    /// The requests whose records in this partition have an outcome, and the late ones; oldest first.
+    /// The requests whose records in this partition have an outcome, and the late ones whose records there are written; oldest first.
     pub(super) fn due(
         &self,
         partition: &TopicPartition,
         has_outcome: impl Fn(&Appended, Acks) -> bool,
+        is_written: impl Fn(&Appended) -> bool,
     ) -> Vec<ParkId> {
         let Some(lines) = self.lines.get(partition) else { return Vec::new() };
         let is_due = |id: &ParkId| {
             self.requests.get(*id).is_some_and(|Waiting { acks, open, is_late, .. }| {
-                *is_late || open.get(partition).is_some_and(|(_, appended)| has_outcome(appended, *acks))
+                open.get(partition).is_some_and(|(_, appended)| {
+                    has_outcome(appended, *acks) || *is_late && is_written(appended)
+                })
             })
         };
         let mut due = Vec::new();
@@ -212,9 +215,11 @@ mod tests {
 
     fn due(parked: &ParkedProduces, written: i64, committed: i64) -> Vec<u64> {
         parked.invariants();
-        let due = parked.due(&orders(), |appended, acks| {
-            appended.last.0 < if acks == Acks::All { committed } else { written }
-        });
+        let due = parked.due(
+            &orders(),
+            |appended, acks| appended.last.0 < if acks == Acks::All { committed } else { written },
+            |appended| appended.last.0 < written,
+        );
         due.into_iter().map(|id| parked.get(id).unwrap().context.connection.0).collect()
     }
 
@@ -230,17 +235,18 @@ mod tests {
     }
 
     #[test]
-    fn a_late_request_is_looked_at_after_every_change() {
+    fn a_late_request_is_due_as_soon_as_it_is_written() {
         let mut parked = parked([(Acks::All, 7), (Acks::All, 5)]);
         assert!(parked.expire(Instant::from_nanos(0)).is_some());
         assert_eq!(parked.expire(Instant::from_nanos(0)), None);
-        assert_eq!(due(&parked, 0, 0), [0]);
+        assert_eq!(due(&parked, 7, 0), [0; 0]);
+        assert_eq!(due(&parked, 8, 0), [0]);
     }
 
     #[test]
     fn who_has_left_holds_nobody_up_and_leaves_nothing_behind() {
         let mut parked = parked((0..4).map(|last| (Acks::All, last)));
-        let ids = parked.due(&orders(), |_, _| true);
+        let ids = parked.due(&orders(), |_, _| true, |_| true);
         parked.forget(ConnectionId(0));
         parked.settle(ids[1], ProducedPartition::new(orders()));
         parked.take(ids[2]);
@@ -254,10 +260,14 @@ mod tests {
     #[test]
     fn a_change_looks_no_further_than_the_first_that_keeps_waiting() {
         let (parked, looks) = (parked((0..1000).map(|last| (Acks::All, last))), Cell::new(0));
-        let due = parked.due(&orders(), |appended, _| {
-            looks.update(|looks| looks + 1);
-            appended.last < Offset(3)
-        });
+        let due = parked.due(
+            &orders(),
+            |appended, _| {
+                looks.update(|looks| looks + 1);
+                appended.last < Offset(3)
+            },
+            |_| true,
+        );
         let of_the_assertion = if cfg!(debug_assertions) { 1000 } else { 0 };
         assert_eq!((due.len(), looks.get() - of_the_assertion), (3, 4));
     }

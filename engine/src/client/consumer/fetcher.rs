@@ -103,8 +103,6 @@ fn validation_request(state: &State, partitions: &[(TopicPartition, LeaderEpoch)
 struct Needs {
     /// Partitions whose positions are to be asked about.
     questions: SortedMap<(Purpose, NodeId), Vec<(TopicPartition, LeaderEpoch)>>,
-    /// A broker is not asked for more while records of it wait here: Kafka's consumer spares its fetch session so.
-    full: SortedSet<NodeId>,
     /// When a pause after a failure ends.
     next: Option<Instant>,
 }
@@ -378,7 +376,7 @@ impl<P: Platform> Shared<P> {
         if !self.config.client_rack.is_empty() {
             self.leave_unreachable_followers(state, now);
         }
-        let Needs { questions, full, mut next } = self.needs(state, now);
+        let Needs { questions, mut next } = self.needs(state, now);
         for ((purpose, broker), partitions) in questions {
             cold_path();
             let Some(connection) = self.free_connection(state, broker, purpose, &mut next) else { continue };
@@ -398,7 +396,7 @@ impl<P: Platform> Shared<P> {
         let purpose = Purpose::Fetch;
         let mut free = Vec::new();
         for broker in state.sessions.brokers() {
-            if !full.contains(&broker)
+            if !state.sessions.has_waiting(broker)
                 && let Some(connection) = self.free_connection(state, broker, purpose, &mut next)
             {
                 push_sparingly(&mut free, (broker, connection));
@@ -436,6 +434,7 @@ impl<P: Platform> Shared<P> {
         }
         assignment.look_at_changed(|partition, assigned| {
             let Some(assigned) = assigned else {
+                sessions.note_waiting(partition, None);
                 sessions.forget(partition);
                 return false;
             };
@@ -445,11 +444,13 @@ impl<P: Platform> Shared<P> {
             let follower = assigned
                 .preferred_replica(epoch, now)
                 .filter(|follower| metadata.endpoint(*follower).is_some());
-            let Some(purpose) = Purpose::next_of(assigned, epoch) else {
-                let is_full = assigned.has_records() && !assigned.paused;
-                needs.full.extend(follower.or(leader).filter(|_| is_full));
+            let purpose = Purpose::next_of(assigned, epoch);
+            let waits = purpose.is_none() && assigned.has_records() && !assigned.paused;
+            sessions.note_waiting(partition, follower.or(leader).filter(|_| waits));
+            let Some(purpose) = purpose else {
                 sessions.forget(partition);
-                return is_full;
+                // The choice of a follower expires.
+                return waits && follower.is_some();
             };
             let offset = assigned.fetch_offset().filter(|_| purpose == Purpose::Fetch);
             match (offset.and(follower).or(leader), offset) {

@@ -12,6 +12,11 @@ pub(super) struct Sessions {
     read_at: SortedMap<TopicPartition, (NodeId, u64)>,
     /// Answers have only the ids.
     names: SortedMap<TopicId, TopicName>,
+    /// The partitions with records that wait to be returned, and their brokers. With a small `max.poll.records` thousands may wait for
+    /// many polls, so they are counted as they come and go.
+    waiting: SortedMap<TopicPartition, NodeId>,
+    /// How many of them each broker has.
+    waiting_of: SortedMap<NodeId, usize>,
 }
 
 impl Sessions {
@@ -38,6 +43,22 @@ impl Sessions {
         {
             session.forget(partition);
         }
+    }
+
+    /// Notes the broker of a partition whose records wait to be returned, or that none wait.
+    pub(super) fn note_waiting(&mut self, partition: &TopicPartition, broker: Option<NodeId>) {
+        if let Some(before) = self.waiting.remove(partition) {
+            *self.waiting_of.get_or_default(&before) -= 1;
+        }
+        if let Some(broker) = broker {
+            self.waiting.insert(partition.clone(), broker);
+            *self.waiting_of.get_or_default(&broker) += 1;
+        }
+    }
+
+    /// A broker is not asked for more while records of it wait here: Kafka's consumer spares its fetch session so.
+    pub(super) fn has_waiting(&self, broker: NodeId) -> bool {
+        self.waiting_of.get(&broker).is_some_and(|partitions| *partitions > 0)
     }
 
     /// The brokers at which something is to be read.

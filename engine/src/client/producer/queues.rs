@@ -32,8 +32,10 @@ impl Queue {
     /// True if no batch with a number comes before the one of that first record.
     pub(super) fn is_next(&self, first_record: u64) -> bool {
         let before = |first: u64| first < first_record;
+        // Where batches get numbers, they wait in the order of their records.
+        let mut earlier = self.batches.iter().take_while(|batch| before(batch.first_record));
         !self.under_way.first().is_some_and(|first| before(*first))
-            && !self.batches.iter().any(|batch| batch.number.is_some() && before(batch.first_record))
+            && !earlier.any(|batch| batch.number.is_some())
     }
 }
 
