@@ -288,16 +288,22 @@ impl<'a> Decision<'a> {
     /// Whether the best one only looks so, or something else has to be said first.
     fn would_mislead(&self) -> bool {
         let Decision { measure, variants, best, .. } = self;
-        // Whoever asks about the rest wants to know first that records were lost with all of them.
-        let loses = self.with_any_fault().any(|variant| lost_records(variant) > 0);
+        // Whoever asks about the rest wants to know first that records were lost with all of them, or may be.
+        let may_lose = |variant: &Variant| variant.verdict(FIRST_QUESTION).is_some_and(|it| it.undecided > 0);
+        let loses = self.with_any_fault().any(|variant| lost_records(variant) > 0 || may_lose(variant));
         // A send that fails early does not wait, and gives readers nothing to do: that makes nobody faster.
         let fails_less =
             |one: &Variant| failed_share(&one.figures) + FAILED_MIN <= failed_share(&best.figures);
         // Nor is a group that stands still ever behind.
         let goes_on = |one: &Variant| readers::stands_still(best) && !readers::stands_still(one);
         // What has heaped up with it may be of an outage or of too much load: nobody can say that it keeps up.
-        let is_in_doubt = heaped_up(best.figures.acked_late, best.figures.acked) && backlog(best) == 0;
-        let is_no_worse = |one: &&Variant| fails_less(one) || goes_on(one) || is_in_doubt && backlog(one) > 0;
+        let heaps = |one: &Variant| heaped_up(one.figures.acked_late, one.figures.acked);
+        let is_in_doubt = heaps(best) && backlog(best) == 0;
+        let is_no_worse = |one: &&Variant| {
+            fails_less(one)
+                || goes_on(one)
+                || is_in_doubt && (backlog(one) > 0 || !measure.is_harm && !heaps(one))
+        };
         // Nor does it count that somebody waits less who does much more harm.
         let does_more_harm = !measure.is_harm && self.harms().any(|(_, harm)| self.is_worse_in(harm));
         loses || measure.guarantee.is_none() && variants.iter().any(is_no_worse) || does_more_harm

@@ -405,6 +405,23 @@ fn left_out(artifact: &RunArtifact) -> Option<String> {
     ))
 }
 
+/// Replication that is too slow for the load. Nothing else need show it: with fewer copies writes and reads are faster.
+fn out_of_sync(artifact: &RunArtifact) -> Option<String> {
+    let all = artifact
+        .variants
+        .iter()
+        .filter_map(|one| Some((one, one.figures.costs.longest_out_of_sync.as_ref()?)));
+    let (variant, time) =
+        all.filter(|(_, time)| length(time) >= OUTAGE_MIN).max_by_key(|(_, time)| length(time))?;
+    Some(format!(
+        "Replication was too slow{}: without any fault a follower of {} was out of the ISR for {} (seed {}), so records had fewer copies.",
+        with(variant),
+        time.who,
+        format::duration(length(time)),
+        time.seed
+    ))
+}
+
 /// What somebody had to wait for although everything held: a partition that could not be written, or a group that stood still, or
 /// missed a dead member, for much longer than that.
 fn waits(artifact: &RunArtifact) -> String {
@@ -439,6 +456,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .map(stopped)
         .into_iter()
         .chain(left_out(artifact))
+        .chain(out_of_sync(artifact))
         .chain(costs::slowed(artifact))
         .chain(backlog::falls_behind(artifact))
         .chain(given_up)

@@ -102,6 +102,9 @@ pub struct Costs {
     /// The longest time in which one client waited and had no acknowledgement; absent in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub longest_client_outage: Option<LongestOutage>,
+    /// The longest time before any fault in which a follower was too far behind for the ISR; absent if none was, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_out_of_sync: Option<LongestOutage>,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

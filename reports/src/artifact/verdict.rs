@@ -99,7 +99,7 @@ pub struct GuaranteeVerdict {
     pub allowed_by: Option<String>,
     /// Some occurrences, smallest and most severe first, one sentence each.
     pub examples: Vec<String>,
-    /// Seeds that were too short to tell; `explanation` says what to raise.
+    /// Seeds that were too short to tell, or whose logs could not be read at the end; `explanation` says which.
     #[serde(default)]
     pub undecided: u64,
     /// The setting because of which nothing is promised, if it held all the same: `acks=1`.

@@ -318,6 +318,7 @@ fn a_run_that_ended_before_its_sends_is_too_short_and_not_unavailable() {
     variant.figures.refusals = vec![Refusal { why: Refusal::UNTIL_THE_END.to_owned(), sends: 600 }];
     let verdict = &mut variant.verdicts[0];
     (verdict.outcome, verdict.undecided) = (Outcome::NotTested, 40);
+    verdict.guarantee = "recovers".to_owned();
     verdict.explanation = "raise `settle`".to_owned();
     let headline = headline(&artifact);
     assert_eq!((headline.word, headline.outcome), ("UNDECIDED", Outcome::NotTested));

@@ -90,6 +90,9 @@ pub struct Totals {
     /// The longest time in which one client could not write.
     #[serde(default)]
     pub longest_client_outage: Option<OutageFound>,
+    /// The longest time before any fault in which a follower was too far behind for the ISR.
+    #[serde(default)]
+    pub longest_out_of_sync: Option<OutageFound>,
     /// The longest time in which a consumer without a group read nothing.
     pub longest_read_outage: Option<OutageFound>,
     /// The most records that a consumer without a group had not read when a run ended, by consumer.
@@ -129,6 +132,10 @@ impl Totals {
         let longest_client_outage = measured
             .longest_client_outage()
             .map(|(who, span)| OutageFound { fault: None, ..found(who.clone(), span, None) });
+        let longest_out_of_sync = measured
+            .out_of_sync
+            .as_ref()
+            .map(|(who, span)| OutageFound { fault: None, ..found(who.to_string(), *span, None) });
         let longest_read_outage =
             measured.longest_read_outage().map(|(who, span)| found(who.clone(), span, None));
         let mut recovery: BTreeMap<String, Vec<Duration>> = BTreeMap::new();
@@ -146,6 +153,7 @@ impl Totals {
             latency: measured.latency,
             longest_outage,
             longest_client_outage,
+            longest_out_of_sync,
             longest_read_outage,
             unread: measured.unread,
             end_to_end: measured.end_to_end,
@@ -184,6 +192,7 @@ impl Totals {
         self.transactions.add(&other.transactions);
         longer(&mut self.longest_outage, other.longest_outage.as_ref());
         longer(&mut self.longest_client_outage, other.longest_client_outage.as_ref());
+        longer(&mut self.longest_out_of_sync, other.longest_out_of_sync.as_ref());
         longer(&mut self.longest_read_outage, other.longest_read_outage.as_ref());
         for (consumer, records) in &other.unread {
             let most = self.unread.entry(consumer.clone()).or_default();

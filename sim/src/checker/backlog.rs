@@ -10,6 +10,7 @@ use tribunal_engine::time::Instant;
 use super::{FinishedRun, Pending};
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{PartitionView, Phase, holds};
+use crate::scenario::plan::Action;
 
 /// How it stood with writes that still got through when the time to settle was over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,8 +68,24 @@ impl<'a, 'r> Ending<'a, 'r> {
             Pending::OutOfSync(partition, follower) => {
                 self.run.partition(partition).is_some_and(|state| self.catches_up(state, *follower))
             }
-            Pending::NoLeader(_) | Pending::Rebalance(_) | Pending::Operation(_) => false,
+            Pending::Operation(_) => self.reassignments_move(),
+            Pending::NoLeader(_) | Pending::Rebalance(_) => false,
         }
+    }
+
+    /// Whether all that the operator has not ended are reassignments, each with a new replica that copies.
+    fn reassignments_move(&self) -> bool {
+        let unfinished =
+            self.run.faults.iter().filter(|fault| fault.began.is_some() && fault.ended.is_none());
+        let copies =
+            unfinished.map(|fault| match fault.planned(self.run.plan).map(|(_, strike)| &strike.action) {
+                Some(Action::Reassign { partition, replicas }) => self
+                    .run
+                    .partition(partition)
+                    .is_some_and(|state| replicas.iter().any(|replica| self.catches_up(state, *replica))),
+                _ => false,
+            });
+        copies.min() == Some(true)
     }
 
     /// A lag is no standstill if the high watermark has moved, or if the first batch that waits has only just been written.
@@ -118,7 +135,8 @@ impl<'a, 'r> Ending<'a, 'r> {
                 run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
             served.extend(beside.map(|it| (*producer, Some(it.partition))));
         }
-        let waits_for_a_follower = pending.iter().any(|what| matches!(what, Pending::OutOfSync(..)));
+        let waits_for_a_follower =
+            pending.iter().any(|what| matches!(what, Pending::OutOfSync(..) | Pending::Operation(_)));
         let mut state = if waits_for_a_follower { Writes::HeapedUp } else { Writes::KeepUp };
         let mut stuck = BTreeSet::new();
         for send in waiting_within_quota(run) {

@@ -352,6 +352,19 @@ mod tests {
     }
 
     #[test]
+    fn with_a_backlog_of_acks_0_only_what_an_election_may_have_taken_is_lost() {
+        let mut sample = Sample::new();
+        let producer = sample.producer(Acks::None);
+        sample.acked_without_offset(producer);
+        let elected = sample.tick();
+        (0..3).for_each(|_| _ = sample.acked_without_offset(producer));
+        sample.log_is(&[(0, 0, 2)]);
+        assert_eq!(finding(&sample).violated(), 3);
+        sample.history.backlogged.insert((0, sample.partition.clone()), elected);
+        assert_eq!((finding(&sample).checked, finding(&sample).violated()), (2, 1));
+    }
+
+    #[test]
     fn what_is_acknowledged_during_the_final_read_is_not_judged() {
         let mut sample = Sample::new();
         let producer = sample.producer(Acks::All);

@@ -10,7 +10,8 @@
 //! `rto`). Nothing is demanded while faults last.
 //!
 //! No setting says how long a backlog of writes takes. If nothing else is pending and they still get through, to the leader or to a
-//! follower, the run is undecided, too. Sends that were only just made are no backlog: a group that works off its input may always have some.
+//! follower, the run is undecided, too. So it is while the new replica of a reassignment copies.
+//! Sends that were only just made are no backlog: a group that works off its input may always have some.
 //!
 //! [`Plan::recovery_time`]: crate::scenario::Plan::recovery_time
 
@@ -25,7 +26,7 @@ use super::found::Found;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation, rule};
 use crate::evidence::view::{GroupView, Phase, What};
 use crate::scenario::Guarantee;
-use crate::scenario::plan::{ConsumerPlan, RECORD_BYTES};
+use crate::scenario::plan::{Action, ConsumerPlan, RECORD_BYTES};
 
 /// The syncs that close a segment: of its records, its two indexes and the snapshot of producers.
 const SYNCS_TO_ROLL: i64 = 4;
@@ -61,6 +62,7 @@ impl Checker for Recovers {
         if let Some(first) = pending.first().filter(|_| given < needed || writes(&pending).is_some()) {
             let why = match given < needed {
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
+                false if matches!(first, Pending::Operation(_)) => "a new replica still copies".to_owned(),
                 false => "writes have heaped up and are still being worked off".to_owned(),
             };
             let reason = format!("after {} s {first}; {why}: raise `settle` in [run]", given.as_secs());
@@ -156,8 +158,16 @@ fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) ->
 /// such copy is pending.
 fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     let throttle = &run.plan.cluster.config.throttle;
-    let copies: BTreeMap<_, _> =
-        run.plan.topics.iter().filter(|it| it.is_throttled()).map(|it| (&it.name, it.replication)).collect();
+    let throttled = run.plan.topics.iter().filter(|it| it.is_throttled());
+    let mut copies: BTreeMap<_, u64> =
+        throttled.map(|it| (&it.name, it.replication.unsigned_abs().into())).collect();
+    for strike in run.plan.faults.iter().flat_map(|fault| &fault.strikes) {
+        if let Action::Reassign { partition, replicas } = &strike.action
+            && let Some(copies) = copies.get_mut(&partition.topic)
+        {
+            *copies = (*copies).max(replicas.len() as u64);
+        }
+    }
     let is_copied = |what: &Pending| match what {
         Pending::OutOfSync(partition, _) => copies.contains_key(&partition.topic),
         Pending::Operation(_) => true,
@@ -168,7 +178,7 @@ fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     }
     let bytes = run.history.load_sends().filter_map(|(_, send)| {
         let copies = copies.get(run.producer(send.record.producer)?.topic)?;
-        Some((send.size as u64 + RECORD_BYTES) * u64::from(copies.unsigned_abs()))
+        Some((send.size as u64 + RECORD_BYTES) * copies)
     });
     Duration::from_secs(bytes.sum::<u64>() / throttle.leader_rate.min(throttle.follower_rate).max(1))
 }

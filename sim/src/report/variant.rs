@@ -104,6 +104,7 @@ fn costs(totals: &Totals, plan: &Plan) -> Costs {
         end_to_end_ns: spread(&totals.costs.end_to_end),
         requests: spread(&totals.costs.requests),
         slowed: slowed.collect(),
+        longest_out_of_sync: totals.longest_out_of_sync.as_ref().map(outage),
         longest_client_outage: totals.longest_client_outage.as_ref().map(outage),
     }
 }

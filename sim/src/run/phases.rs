@@ -175,7 +175,7 @@ impl<'a> Run<'a> {
         let mut is_writing = false;
         self.cluster.run_while(deadline, |cluster| {
             // What was taken last has to be replicated, too.
-            is_writing = !load.backlogged(cluster, self.plan).is_empty() || is_writing && is_pending(cluster);
+            is_writing = load.has_backlog(cluster, self.plan) || is_writing && is_pending(cluster);
             is_writing
                 || load.counts().has_work_in_hand()
                 || groups_lag(cluster)

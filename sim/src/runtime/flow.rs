@@ -309,6 +309,11 @@ impl Flow {
         !self.incoming.borrow().waits || self.outstanding.get() > 0 && !self.cut_short.get()
     }
 
+    /// Whether something that was sent lies unread in the receiver's socket, or waits to be sent again after a fault.
+    pub(super) fn is_held_up(&self, now: u64) -> bool {
+        self.is_unread() || now < self.barrier.get() && !self.cut_short.get()
+    }
+
     /// Whether the receiver has closed its socket.
     pub(super) fn is_closed(&self) -> bool {
         self.incoming.borrow().closed

@@ -416,9 +416,15 @@ impl Network {
         }
     }
 
-    /// Whether something is true of a flow from a host that somebody may still read.
-    pub(super) fn any_from(&self, host: HostId, is_so: fn(&Flow) -> bool) -> bool {
-        self.transit.borrow().flows.open_from(host).any(is_so)
+    /// The receivers of those open flows from a host of which something is true.
+    pub(super) fn peers_of(&self, host: HostId, is_so: impl Fn(&Flow) -> bool) -> Vec<HostId> {
+        self.transit
+            .borrow()
+            .flows
+            .open_from(host)
+            .filter(|flow| is_so(flow))
+            .map(|flow| flow.to.host)
+            .collect()
     }
 
     /// Holds all that is, or will be, on its way over the connections that stand between the two sides now. New ones pass.

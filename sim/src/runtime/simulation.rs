@@ -241,14 +241,14 @@ impl Simulation {
         self.runtime.network.stall(one, other)
     }
 
-    /// Whether another host is not done with what this one has sent: some is on its way, or it has not asked for more yet.
-    pub(crate) fn keeps_a_peer_busy(&self, host: HostId) -> bool {
-        self.runtime.network.any_from(host, Flow::is_busy)
+    /// Who is not done with what a host has sent: some is on its way, or they have not asked for more yet.
+    pub(crate) fn busy_with(&self, host: HostId) -> Vec<HostId> {
+        self.runtime.network.peers_of(host, Flow::is_busy)
     }
 
-    /// Whether something that a host has sent lies unread in a socket.
-    pub(crate) fn waits_in_a_socket(&self, host: HostId) -> bool {
-        self.runtime.network.any_from(host, Flow::is_unread)
+    /// Only those of them for whom something lies unread in a socket, or waits to be sent again.
+    pub(crate) fn behind_with(&self, host: HostId) -> Vec<HostId> {
+        self.runtime.network.peers_of(host, |flow| flow.is_held_up(self.runtime.now_nanos()))
     }
 
     /// Ends a network fault. Held packets arrive in order, once the retransmission timeout that is running is over.

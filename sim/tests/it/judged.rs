@@ -3,6 +3,8 @@
 mod after_the_load;
 mod bounds;
 mod fleet;
+mod overload;
+mod slow_copies;
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;

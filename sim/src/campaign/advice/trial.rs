@@ -230,11 +230,14 @@ impl Trial<'_> {
         // A partition that nobody can read any more shows no loss either.
         let is_hidden = |run: &Run| {
             let first = self.problem.about.first().and_then(|guarantee| run.summary.judged(*guarantee));
-            first.is_some_and(|judged| matches!(judged.verdict, Verdict::NotTested { .. }))
-                && run
+            first.is_some_and(|judged| match judged.verdict {
+                Verdict::Undecided { .. } => true,
+                Verdict::NotTested { .. } => run
                     .summary
                     .judged(Guarantee::Recovers)
-                    .is_some_and(|judged| judged.verdict != Verdict::Held)
+                    .is_some_and(|judged| judged.verdict != Verdict::Held),
+                Verdict::Held | Verdict::Broken | Verdict::Allowed { .. } => false,
+            })
         };
         let is_gone = runs.iter().all(|run| ended(run) && !is_there(run) && !is_hidden(run));
         let solved = has_ended && is_gone;

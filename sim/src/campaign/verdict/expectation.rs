@@ -2,7 +2,8 @@
 //!
 //! - `holds G`: no seed violates it, allowed or not, and some seed tested it. Not tested is not met; if a seed could
 //!   not tell, it is undecided.
-//! - `breaks G in some|every seed`: it is violated, allowed or not. A lesson must stay true.
+//! - `breaks G in some|every seed`: it is violated, allowed or not. A lesson must stay true. It is undecided if that depends on
+//!   seeds that could not tell.
 //! - `may break G`: met either way.
 //! - `happens E`: true at the end of one seed at least. False everywhere is not met, not known anywhere is
 //!   inconclusive.
@@ -180,6 +181,12 @@ impl Tally {
         format!("{} of {}", format::count(count), format::plural(self.seeds, "seed"))
     }
 
+    fn undecided(&self, label: &str, guarantee: Guarantee) -> Answer {
+        let (seeds, why) = (self.in_seeds(self.undecided), self.reason.trim_end_matches('.'));
+        let sentence = format!("{guarantee} is undecided{} in {seeds}: {why}.", with(label));
+        Answer::new(ExpectationStatus::Inconclusive, sentence, Some(self.share()))
+    }
+
     fn share(&self) -> String {
         self.in_seeds(self.violated)
     }
@@ -228,15 +235,7 @@ fn holds(label: &str, guarantee: Guarantee, result: &VariantResult) -> Answer {
             ExpectationStatus::NotMet,
             format!("{guarantee} did not hold{} in {}, first in seed {first}.", with(label), tally.share()),
         ),
-        (None, _) if tally.undecided > 0 => (
-            ExpectationStatus::Inconclusive,
-            format!(
-                "{guarantee} is undecided{} in {}: {}.",
-                with(label),
-                tally.in_seeds(tally.undecided),
-                why(guarantee, result, &tally.reason)
-            ),
-        ),
+        (None, _) if tally.undecided > 0 => return tally.undecided(label, guarantee),
         (None, 0) => (
             ExpectationStatus::NotMet,
             format!("{guarantee} was not tested{}: {}.", with(label), why(guarantee, result, &tally.reason)),
@@ -251,10 +250,14 @@ fn holds(label: &str, guarantee: Guarantee, result: &VariantResult) -> Answer {
 
 fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResult) -> Answer {
     let tally = tally(guarantee, result);
-    let enough = match seeds {
-        Seeds::Some => tally.violated > 0,
-        Seeds::Every => tally.seeds > 0 && tally.violated == tally.seeds,
+    let needed = match seeds {
+        Seeds::Some => 1,
+        Seeds::Every => tally.seeds.max(1),
     };
+    let enough = tally.violated >= needed;
+    if !enough && tally.violated + tally.undecided >= needed {
+        return tally.undecided(label, guarantee);
+    }
     let status = if enough { ExpectationStatus::Met } else { ExpectationStatus::NotMet };
     let sentence = match (tally.first, tally.tested) {
         (Some(first), _) => {

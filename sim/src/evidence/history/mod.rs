@@ -249,12 +249,15 @@ pub struct History {
     pub final_read_began: Option<Instant>,
     /// Partitions the final read could not read to their end.
     pub unread: Vec<TopicPartition>,
-    /// The producing clients with acks=0 whose requests still waited for a broker when the final read began.
-    pub backlogged: BTreeSet<u32>,
+    /// The producing clients with acks=0 whose requests still waited for the leader of a partition when the final read began. With each,
+    /// since when nothing else happened to the partition that would explain a missing record.
+    pub backlogged: BTreeMap<(u32, TopicPartition), Instant>,
     /// The first record of each later session of a producing client: it died and came back as another producer.
     pub sessions: BTreeMap<u32, Vec<u64>>,
     /// When producing clients went on after the `wait` of a transaction, in order.
     pub rested: BTreeMap<u32, Vec<Instant>>,
+    /// When clients that write without transactions flushed their producers, in order.
+    pub flushed: BTreeMap<u32, Vec<Instant>>,
     /// The partitions of which a replica was compacted: a record there may have made way for a later one of its key.
     pub compacted: BTreeSet<TopicPartition>,
     /// Topics whose brokers set the timestamps of records.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
 
 use super::{History, Send};
 
@@ -15,20 +16,28 @@ impl History {
         sends.filter(move |send| send.acknowledged().is_some_and(|(partition, _)| unread.contains(partition)))
     }
 
-    /// Those with acks=0 that may still have waited in a connection: nothing later of their client was found in their partition.
+    /// Those with acks=0 that may still have waited in a connection. Mostly they come after the last that was found of their client,
+    /// but a connection that it gave up is served beside the new one.
     pub(crate) fn undelivered(&self) -> impl Iterator<Item = &Send> {
-        let mut last = BTreeMap::new();
-        for (partition, records) in self.final_reads.iter().filter(|_| !self.backlogged.is_empty()) {
-            for record in records.iter().filter_map(|(_, record)| *record) {
-                let known = last.entry((record.producer, partition)).or_insert(record);
-                *known = record.max(*known);
+        let mut found: BTreeMap<(u32, &TopicPartition), (Instant, Vec<u64>)> = BTreeMap::new();
+        for ((client, partition), since) in &self.backlogged {
+            if !self.unread.contains(partition) {
+                found.insert((*client, partition), (*since, Vec::new()));
             }
         }
-        let unread: BTreeSet<&TopicPartition> = self.unread.iter().collect();
-        self.backlogged.iter().flat_map(|client| &self.sends[*client as usize]).filter(move |send| {
-            send.acknowledged().is_some_and(|(partition, _)| {
-                !unread.contains(partition)
-                    && last.get(&(send.record.producer, partition)) < Some(&send.record)
+        for (partition, records) in self.final_reads.iter().filter(|_| !self.backlogged.is_empty()) {
+            for record in records.iter().filter_map(|(_, record)| *record) {
+                found.entry((record.producer, partition)).and_modify(|(_, its)| its.push(record.sequence));
+            }
+        }
+        found.values_mut().for_each(|(_, its)| its.sort_unstable());
+        let clients: BTreeSet<u32> = found.keys().map(|(client, _)| *client).collect();
+        clients.into_iter().flat_map(|client| &self.sends[client as usize]).filter(move |send| {
+            let known =
+                send.acknowledged().and_then(|(partition, _)| found.get(&(send.record.producer, partition)));
+            known.is_some_and(|(since, its)| {
+                its.binary_search(&send.record.sequence)
+                    .is_err_and(|place| place == its.len() || Some(*since) <= send.completed)
             })
         })
     }

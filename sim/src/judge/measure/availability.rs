@@ -1,7 +1,8 @@
 //! When partitions and clients could not write, and when consumers could not read.
 //!
 //! An outage begins with the first send that was wanted after the last acknowledgement, and ends with the next
-//! acknowledgement. The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
+//! acknowledgement. If no send comes for a tenth of a second while earlier ones still wait, it begins with the last acknowledgement.
+//! The end of the load ends it for readers; writers wait on for the answers to what they have sent. So a client that
 //! rests has no outage, and one that waits has. A send that has failed is still wanted. But if a long rest follows and the next
 //! send gets through, the outage ends with the failure, or when there was a leader again: nothing shows how much longer it lasted.
 //! If no send follows at all, it ends when the faults were over. An answer from before the outage ends the wait for it, but not the
@@ -53,6 +54,8 @@ pub struct Availability {
 struct Observed {
     /// From when to when somebody wanted something, if nothing came.
     wanted: Vec<Span>,
+    /// The waits of a tenth of a second or more, each until its own answer: an answer to another send does not end them.
+    long: Vec<Span>,
     acked: Vec<Instant>,
     /// These are not in `acked`.
     late: Vec<Late>,
@@ -74,6 +77,14 @@ impl Observed {
                 self.last_answer = self.last_answer.max(send.completed.or_else(|| Some(run.end())));
             }
             self.wanted.push(*span);
+            let own = Span { end: span.end.min(send.completed.unwrap_or_else(|| run.end())), ..*span };
+            match self.long.last_mut() {
+                _ if own.length() < KEPT_MIN => {}
+                Some(last) if (last.start..=last.end).contains(&own.start) => {
+                    last.end = last.end.max(own.end);
+                }
+                _ => self.long.push(own),
+            }
             if let Some(failed) = failed.filter(|_| *span == lasting(span.start)) {
                 self.failed.push((span.start, Reverse(failed)));
             }
@@ -151,8 +162,32 @@ impl Observed {
         self.availability(Span { end, ..load })
     }
 
+    /// What still waits after an acknowledgement is wanted anew, if no new send shows that soon: its client may wait for all answers
+    /// before it sends more, as in a commit. The lists are sorted before and after.
+    fn renew_long_waits(&mut self) {
+        self.long.sort_unstable();
+        let (mut long, mut until) = (self.long.iter().peekable(), Instant::START);
+        let mut renewed = Vec::new();
+        for (place, ack) in self.acked.iter().enumerate() {
+            while let Some(one) = long.next_if(|one| one.start < *ack) {
+                until = until.max(one.end);
+            }
+            let next_wish = || self.wanted.get(self.wanted.partition_point(|one| one.start < *ack));
+            let is_far = |at: Instant| at.since(*ack) >= KEPT_MIN;
+            if is_far(until)
+                && self.acked.get(place + 1).is_none_or(|next| is_far(*next))
+                && next_wish().is_none_or(|one| is_far(one.start))
+            {
+                renewed.push(Span { start: *ack, end: until });
+            }
+        }
+        self.wanted.append(&mut renewed);
+        self.wanted.sort();
+    }
+
     fn availability(mut self, load: Span) -> Availability {
         self.sort();
+        self.renew_long_waits();
         let mut found = Availability::default();
         let mut wanted = self.wanted.into_iter().peekable();
         let mut failures = self.failed.into_iter().peekable();

@@ -170,7 +170,8 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
             .any(|other| (&other.name, other.firing) != (&fault.name, fault.firing) && lasts(other))
 }
 
-/// The longest outage that began with a fault or while it lasted, and that no other is more suspected of, and its partition.
+/// The longest outage that began with a fault, while it lasted, or before all replicas were in sync again, and that no other is more
+/// suspected of, and its partition.
 fn stopped_later<'a>(
     fault: &FaultRecord,
     recovery: &FaultRecovery,
@@ -191,7 +192,9 @@ fn stopped_later<'a>(
         // The fault may hold up a send that was under way, and none follows it: a group that is cut off gets no input either.
         let was_under_way = !recovery.stopped && recovery.began <= outage.start.after(UNDER_WAY);
         (recovery.began < outage.start || was_under_way)
-            && fault.ended.is_none_or(|ended| outage.start < ended)
+            && fault
+                .ended
+                .is_none_or(|ended| outage.start < recovery.isr_full.map_or(ended, |full| full.max(ended)))
     });
     let own = during.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
     own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })

@@ -127,7 +127,7 @@ fn of_reads(plan: &Plan, facts: RunFacts<'_>, table: &ConsumerPlan, figure: Dura
     } else if most == transaction {
         "for the end of their transaction (isolation.level=read_committed)".to_owned()
     } else {
-        at_the_reader(table, each)
+        at_the_reader(plan, table, each)
     };
     let fault =
         fault_on(run, &ways, measured.end).map(|fault| format!(" Most of them met the fault `{fault}`."));
@@ -166,7 +166,7 @@ fn appended(run: &RunOutcome) -> BTreeMap<RecordId, Instant> {
 }
 
 /// What written records may have waited for so long.
-fn at_the_reader(table: &ConsumerPlan, time_each: Duration) -> String {
+fn at_the_reader(plan: &Plan, table: &ConsumerPlan, time_each: Duration) -> String {
     let (config, wait) = (&table.config, table.config.fetch_max_wait);
     let work = table.group.as_ref().map_or(Duration::ZERO, |group| group.work.max());
     let of_a_poll = work.saturating_mul(u32::try_from(config.max_poll_records).unwrap_or(u32::MAX));
@@ -178,7 +178,7 @@ fn at_the_reader(table: &ConsumerPlan, time_each: Duration) -> String {
         )
     } else if of_a_poll >= time_each / 2 {
         format!("to be read and processed, with up to {} of work on each", format::time(work))
-    } else if config.read_committed {
+    } else if config.read_committed && plan.has_transactions() {
         "to be read, or for the end of an earlier transaction (isolation.level=read_committed)".to_owned()
     } else {
         "to be read, after they were written".to_owned()

@@ -13,14 +13,15 @@ use tribunal_reports::format;
 
 use super::facts::is_about;
 use super::strikes::{barrier, brokers, writers};
+use super::transactions::unsent;
 use super::{Latencies, ON_ITS_WAY, RunFacts, Span, active, by_firing, leaders_at};
 use crate::evidence::fault::Sides;
-use crate::evidence::history::{ProducerInfo, Send, SendOutcome, UNDELIVERED};
+use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
 use crate::run::FaultRecord;
-use crate::scenario::Plan;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::{Action, ConsumerPlan};
+use crate::scenario::plan::{Action, ConsumerPlan, ProducerPlan};
+use crate::scenario::{Guarantee, Plan};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
 ///
@@ -69,6 +70,11 @@ struct Doubts<'a> {
 impl Doubts<'_> {
     /// The values that a term may have, and why it is in doubt, if it is.
     fn range(&self, term: &Term, window: Option<&Window>) -> (Option<RangeInclusive<Value>>, Option<String>) {
+        if let Term::Quantity(Quantity::Rto(fault)) = term
+            && let Some((so_far, why)) = self.recovery_cut_short(fault)
+        {
+            return (Some(Value::Duration(so_far)..=WITHOUT_END), Some(why));
+        }
         let doubt = match term {
             Term::Quantity(quantity) => self.doubt(quantity, window),
             Term::Constant(_) => None,
@@ -104,11 +110,16 @@ impl Doubts<'_> {
     fn of_writes(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Doubt> {
         let RunFacts { run, measured } = self.facts;
         if self.facts.value(quantity, window).is_some() {
-            // Who still waits at the end is taken to be held up by the faults, if there were any.
-            let may_count = window != Some(&Window::OutsideFaults) || measured.recoveries.is_empty();
-            let is_own = |by: &ProducerInfo| by.table.as_deref().is_some_and(|table| is_about(window, table));
-            let sends = run.history.measured_sends().filter(|(by, _)| may_count && is_own(by));
-            return self.of_open(sends.map(|(_, send)| send), self.facts.of_writes(window)?, quantity);
+            // What was never sent was due last.
+            let is_meant = |table: &ProducerPlan| {
+                !matches!(window, Some(Window::During(_))) && is_about(window, &table.name)
+            };
+            return self.of_unfinished(
+                measured.latency.within(window)?,
+                measured.unanswered.within(window),
+                is_meant,
+                quantity,
+            );
         }
         let is_hit = |send: &Send, name: Option<&String>| {
             let own = Span { start: send.intended, end: send.completed.unwrap_or(measured.end) };
@@ -136,23 +147,33 @@ impl Doubts<'_> {
         })
     }
 
-    /// Sends that had no answer when the run ended may be the slowest of all, unless all of them were only just made.
-    fn of_open<'s>(
+    /// The slowest records of all may be missing from the `known` ones: sends that were `open` when the run ended, unless they were
+    /// only just made, and records that producers with transactions never got to.
+    fn of_unfinished<'o>(
         &self,
-        sends: impl Iterator<Item = &'s Send>,
         known: &Latencies,
+        open: impl IntoIterator<Item = &'o Latencies>,
+        is_meant: impl Fn(&ProducerPlan) -> bool,
         quantity: &Quantity,
     ) -> Option<Doubt> {
-        let open: Vec<&Send> = sends.filter(|send| send.outcome == SendOutcome::Pending).collect();
-        let waited = self.facts.measured.end.since(open.iter().map(|send| send.intended).min()?);
         let linger = self.plan.writers().map(|writer| writer.config.linger).max()?;
-        if waited <= ON_ITS_WAY + linger + self.plan.round_trip() * 2 {
-            return None;
-        }
+        let just_made = ON_ITS_WAY + linger + self.plan.round_trip() * 2;
+        let open =
+            open.into_iter().filter(|waits| waits.max() > Some(just_made)).map(Latencies::samples).sum();
+        let unsent = unsent(self.plan, self.facts.run, self.facts.measured.load, is_meant);
+        let why = match (open, unsent) {
+            (0, 0) => return None,
+            (_, 0) => format!(
+                "{} had no answer when the run ended; make `settle` longer",
+                format::plural(open, "send")
+            ),
+            _ => format!(
+                "transactions were too slow for the load, and about {} were never sent",
+                format::plural(unsent, "record")
+            ),
+        };
         let mut at_worst = known.clone();
-        open.iter().for_each(|_| at_worst.record(Duration::MAX));
-        let sends = format::plural(open.len() as u64, "send");
-        let why = format!("{sends} had no answer when the run ended; make `settle` longer");
+        (0..open + unsent).for_each(|_| at_worst.record(Duration::MAX));
         Some(Doubt { at_most: Value::Duration(at_worst.figure(quantity)?), why })
     }
 
@@ -160,7 +181,11 @@ impl Doubts<'_> {
         let (measured, name) = (self.facts.measured, &table.name);
         let known =
             measured.missed.get(name).map(|missed| &missed.at_worst).or(measured.end_to_end.get(name));
-        if let Some(doubt) = known.and_then(|known| self.of_open(self.sent_for(table), known, quantity)) {
+        let writers = self.plan.writers().filter(|one| table.topics.contains(one.topic));
+        let open =
+            writers.filter_map(|one| measured.unanswered.within(Some(&Window::Of(one.name.to_owned()))));
+        let is_meant = |producer: &ProducerPlan| table.topics.contains(&producer.topic);
+        if let Some(doubt) = known.and_then(|known| self.of_unfinished(known, open, is_meant, quantity)) {
             return Some(doubt);
         }
         if let Some(missed) = measured.missed.get(name) {
@@ -219,6 +244,17 @@ impl Doubts<'_> {
         let may_have_stopped = || is_lossy || run.faults.iter().any(|fault| self.holds_up(fault, partition));
         self.of_refusals([partition])
             .or_else(|| self.of_unanswered(&partition.topic).filter(|_| may_have_stopped()))
+    }
+
+    /// The recovery time so far, if it is without end only because the run ended while sends waited; and what to do.
+    fn recovery_cut_short(&self, name: &str) -> Option<(Duration, String)> {
+        let RunFacts { run, measured } = self.facts;
+        let is_too_short =
+            run.finding(Guarantee::Recovers)?.undecided.is_some() && measured.unanswered.all.samples() > 0;
+        let own = measured.recoveries.iter().filter(|one| one.fault == name);
+        let so_far = own.filter_map(|one| Some(one.rto()?.min(measured.end.since(one.counts_from)))).max()?;
+        let why = "writes still waited when the run ended; make `settle` longer";
+        (is_too_short && measured.rto(name) == Some(Duration::MAX)).then(|| (so_far, why.to_owned()))
     }
 
     fn of_recovery(&self, name: &str) -> Option<Doubt> {

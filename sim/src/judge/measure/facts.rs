@@ -34,22 +34,11 @@ impl RunFacts<'_> {
         let figure = |all: &Latencies| all.figure(quantity);
         let of_readers = &self.measured.end_to_end;
         let time = match (metric, window) {
-            (Metric::Produce, _) => figure(self.of_writes(window)?),
+            (Metric::Produce, _) => figure(self.measured.latency.within(window)?),
             (Metric::EndToEnd, Some(Window::Of(consumer))) => figure(of_readers.get(consumer)?),
             (Metric::EndToEnd, _) => of_readers.values().filter_map(figure).max(),
         };
         time.map(Value::Duration)
-    }
-
-    pub(super) fn of_writes(&self, window: Option<&Window>) -> Option<&Latencies> {
-        match window {
-            None | Some(Window::ByEnd) => Some(&self.measured.latency.all),
-            Some(Window::OutsideFaults) => Some(&self.measured.latency.outside_faults),
-            Some(Window::During(fault)) => self.measured.latency.during.get(fault),
-            // The only one that writes has no figures apart.
-            Some(Window::Of(_)) if self.measured.latency.of.is_empty() => Some(&self.measured.latency.all),
-            Some(Window::Of(producer)) => self.measured.latency.of.get(producer),
-        }
     }
 
     /// `None` if nobody wrote to the partition or wanted to.

@@ -6,6 +6,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
+use super::Span;
 use crate::evidence::view::{ClusterView, Happening, What};
 
 /// So soon a broker hears that it has lost a partition.
@@ -90,4 +91,21 @@ pub(crate) fn steps(view: &ClusterView, is_wanted: impl Fn(&TopicPartition) -> b
         steps.push(Step { at: happening.at, leader, isr, is_election: elected.is_some(), gone });
     }
     found
+}
+
+/// The longest time before `calm_until` for which a follower was out of the ISR because it had fallen behind, and its partition.
+pub(super) fn longest_behind(all: &Steps<'_>, calm_until: Instant) -> Option<(TopicPartition, Span)> {
+    let mut times = Vec::new();
+    for (partition, steps) in all {
+        for (place, step) in steps.iter().enumerate().take_while(|(_, step)| step.at < calm_until) {
+            for (follower, _) in step.gone.iter().filter(|(_, why)| *why == Gone::Lagging) {
+                let back = steps[place..].iter().find(|later| later.isr.contains(follower));
+                times.push((
+                    *partition,
+                    Span { start: step.at, end: back.map_or(calm_until, |back| back.at.min(calm_until)) },
+                ));
+            }
+        }
+    }
+    times.into_iter().max_by_key(|(_, time)| time.length()).map(|(partition, time)| (partition.clone(), time))
 }

@@ -1,7 +1,7 @@
 //! For how long clients may have kept records back for others to join them. That time is no wait for the cluster.
 //!
-//! A record lingers for `linger.ms` at most. Its batch is ready sooner when `batch.size` bytes have come for its partition, or when its
-//! transaction is committed. It may also go along with another partition's batch, which the history does not show.
+//! A record lingers for `linger.ms` at most. Its batch is ready sooner when `batch.size` bytes have come for its partition, when its
+//! transaction is committed, or with a flush. And whatever the reason was, it lingered no more when the next batch began.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -44,6 +44,13 @@ impl Lingering {
                 .filter_map(|sequence| history.sends[index].get(sequence as usize));
             sends.for_each(|send| clients[index].note_ready(send, asked));
         }
+        for (index, flushes) in &history.flushed {
+            for send in &history.sends[*index as usize] {
+                if let Some(next) = flushes.get(flushes.partition_point(|at| *at < send.invoked)) {
+                    clients[*index as usize].note_ready(send, *next);
+                }
+            }
+        }
         Lingering(clients)
     }
 
@@ -71,6 +78,11 @@ impl Client {
         for send in sends {
             let Some(partition) = send.placed else { continue };
             let (size, waiting) = open.entry(partition).or_default();
+            // The records of a batch end in the same instant.
+            if waiting.back().is_some_and(|last| last.completed != send.completed) {
+                waiting.drain(..).for_each(|earlier| client.note_ready(earlier, send.invoked));
+                *size = 0;
+            }
             *size += bytes(send);
             waiting.push_back(send);
             while *size >= config.batch_size as u64

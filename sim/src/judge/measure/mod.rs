@@ -63,9 +63,10 @@ use lingering::Lingering;
 use pauses::Pauses;
 
 use crate::checker::Finding;
-use crate::evidence::history::{ProducerInfo, Send};
+use crate::evidence::history::{ProducerInfo, Send, SendOutcome};
 use crate::evidence::view::Phase;
 use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::expr::Window;
 use crate::scenario::{Guarantee, Plan};
 
 /// How long before a fault a send that it hits may have been wanted.
@@ -133,6 +134,18 @@ pub struct ProduceLatency {
 }
 
 impl ProduceLatency {
+    /// Those that a quantity with this window is about.
+    fn within(&self, window: Option<&Window>) -> Option<&Latencies> {
+        match window {
+            None | Some(Window::ByEnd) => Some(&self.all),
+            Some(Window::OutsideFaults) => Some(&self.outside_faults),
+            Some(Window::During(fault)) => self.during.get(fault),
+            // The only one that writes has no figures apart.
+            Some(Window::Of(_)) if self.of.is_empty() => Some(&self.all),
+            Some(Window::Of(producer)) => self.of.get(producer),
+        }
+    }
+
     /// Adds the values of `other`. The order of additions does not matter.
     pub fn add(&mut self, other: &ProduceLatency) {
         self.all.add(&other.all);
@@ -159,6 +172,8 @@ pub struct Measured {
     pub counts: Counts,
     /// Produce latency.
     pub latency: ProduceLatency,
+    /// For how long the sends had waited that had no answer when the run ended.
+    pub unanswered: ProduceLatency,
     /// From the moment a record was due until a consumer had it, by the name of the consumer's table.
     pub end_to_end: BTreeMap<String, Latencies>,
     /// What consumers did not have when the run ended, by the same name. For those records `end_to_end` has only a lower limit.
@@ -171,6 +186,8 @@ pub struct Measured {
     pub left_in_outage: Vec<NodeId>,
     /// The labels of the faults of the network that no write got past in it.
     pub in_the_way_in_outage: Vec<String>,
+    /// The longest time before any fault in which a follower was too far behind for the ISR, and its partition.
+    pub out_of_sync: Option<(TopicPartition, Span)>,
     /// When clients could not write, by client.
     pub clients: BTreeMap<String, Availability>,
     /// When consumers without a group read nothing although there was something to read, by consumer.
@@ -287,17 +304,23 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
     let recoveries = blame::with_late_outages(plan, run, at_once, (&partitions, &steps), usual);
     let losses = run.finding(Guarantee::NoAckedRecordLost).filter(|finding| finding.checked > 0);
     let (end_to_end, missed) = end_to_end::measure(plan, run, &started, end);
+    let (latency, unanswered) = latency_of(plan, run, end, (&recoveries, &partitions), &started);
     let mut measured = Measured {
         load,
         end,
         counts: counts::measure(plan, run, &pauses, &started),
-        latency: latency_of(plan, run, end, (&recoveries, &partitions), &started),
+        latency,
+        unanswered,
         end_to_end,
         missed,
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),
         in_the_way_in_outage: Vec::new(),
+        out_of_sync: in_sync::longest_behind(
+            &steps,
+            run.faults.iter().filter_map(|fault| fault.began).fold(end, Instant::min),
+        ),
         clients,
         readers: availability::readers(plan, run, load),
         unread: unread::measure(plan, &run.history, end),
@@ -381,20 +404,21 @@ fn started(plan: &Plan, run: &RunOutcome) -> Started {
     started
 }
 
+/// Of acknowledged sends, and so far of those without an answer.
 fn latency_of(
     plan: &Plan,
     run: &RunOutcome,
     end: Instant,
     (recoveries, outages): (&[FaultRecovery], &Outages),
     started: &Started,
-) -> ProduceLatency {
+) -> (ProduceLatency, ProduceLatency) {
     let recovery = by_firing(recoveries);
     let faults: Vec<(&str, Span)> = run
         .faults
         .iter()
         .filter_map(|fault| Some((fault.name.as_str(), felt(plan, fault, end, (recovery(fault), outages))?)))
         .collect();
-    let mut latency = ProduceLatency::default();
+    let (mut latency, mut unanswered) = (ProduceLatency::default(), ProduceLatency::default());
     for (fault, _) in &faults {
         latency.during.entry((*fault).to_owned()).or_default();
     }
@@ -404,7 +428,13 @@ fn latency_of(
     let mut turns = Turns::new(&spans);
     for (info, send) in run.history.measured_sends() {
         let hit = turns.hit(send, run.history.wanted(send), end);
-        let Some(span) = acknowledged(send) else { continue };
+        let (latency, span) = match acknowledged(send) {
+            Some(span) => (&mut latency, span),
+            None if send.outcome == SendOutcome::Pending => {
+                (&mut unanswered, Span { start: send.intended, end })
+            }
+            None => continue,
+        };
         if started.get(&send.record.producer).is_some_and(|started| send.intended < *started) {
             continue;
         }
@@ -423,7 +453,7 @@ fn latency_of(
         let side = if hit.is_empty() { &mut latency.outside_faults } else { &mut latency.during_faults };
         side.record(span.length());
     }
-    latency
+    (latency, unanswered)
 }
 
 #[cfg(test)]

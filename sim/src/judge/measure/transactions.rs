@@ -51,7 +51,8 @@ impl TransactionCounts {
 
 pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span) -> TransactionCounts {
     let finished = run.finished(plan);
-    let mut counts = TransactionCounts { unsent: unsent(plan, run, load), ..TransactionCounts::default() };
+    let mut counts =
+        TransactionCounts { unsent: unsent(plan, run, load, |_| true), ..TransactionCounts::default() };
     for one in &run.history.transactions {
         let why = match &one.end {
             TransactionEnd::Committed => {
@@ -79,7 +80,12 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span) -> TransactionC
 }
 
 /// What producers with transactions did not get to, if it is more than the chance in their arrivals.
-fn unsent(plan: &Plan, run: &RunOutcome, load: Span) -> u64 {
+pub(super) fn unsent(
+    plan: &Plan,
+    run: &RunOutcome,
+    load: Span,
+    is_meant: impl Fn(&ProducerPlan) -> bool,
+) -> u64 {
     // One that was down or paused is not slow.
     let is_hit = |table: &ProducerPlan| {
         let clients: Vec<String> = table.hosts().iter().map(|host| format!("client {host}")).collect();
@@ -88,7 +94,10 @@ fn unsent(plan: &Plan, run: &RunOutcome, load: Span) -> u64 {
             .filter(|fault| !fault.planned(plan).is_some_and(|(_, strike)| strike.action.only_slows()))
             .any(|fault| fault.began.is_some() && fault.targets.iter().any(|one| clients.contains(one)))
     };
-    let in_transactions = plan.producers.iter().filter(|table| table.transaction.is_some() && !is_hit(table));
+    let in_transactions = plan
+        .producers
+        .iter()
+        .filter(|table| table.transaction.is_some() && is_meant(table) && !is_hit(table));
     let missing = in_transactions.map(|table| {
         let due = table.rate.per_second() * f64::from(table.count) * load.length().as_secs_f64();
         let own = run.history.measured_sends().filter(|(info, _)| info.table.as_ref() == Some(&table.name));

@@ -279,13 +279,14 @@ impl Cluster {
         (self.simulation.trace_hash(), self.simulation.event_count())
     }
 
-    /// Whether brokers have yet to get to requests of a client. They always hold a fetch of one that also `reads`, so of that one only
-    /// what waits in their sockets counts.
-    pub(crate) fn has_backlog_of(&self, client: &str, reads: bool) -> bool {
-        match reads {
-            true => self.simulation.waits_in_a_socket(self.client(client)),
-            false => self.simulation.keeps_a_peer_busy(self.client(client)),
-        }
+    /// The brokers that have yet to get to requests of a client. They always hold a fetch of one that also `reads`, so of that one
+    /// only what is held up counts.
+    pub(crate) fn with_backlog_of(&self, client: &str, reads: bool) -> Vec<NodeId> {
+        let hosts = match reads {
+            true => self.simulation.behind_with(self.client(client)),
+            false => self.simulation.busy_with(self.client(client)),
+        };
+        self.nodes.iter().filter(|(_, host)| hosts.contains(host)).map(|(node, _)| *node).collect()
     }
 
     fn client(&self, name: &str) -> HostId {

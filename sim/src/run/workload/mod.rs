@@ -3,6 +3,7 @@
 //! Load is open: each producer has a schedule drawn from its own random stream, and a send that comes late (the
 //! client was paused, the buffer was full) still counts from its intended start. Nothing is judged here.
 
+mod backlog;
 mod consumer;
 mod group;
 mod keys;
@@ -12,12 +13,12 @@ mod producer;
 mod transactions;
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use tribunal_engine::client::Producer;
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
 pub use members::{Members, SlowWork};
@@ -28,7 +29,7 @@ pub use operator::{
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
 use crate::run::cluster::Cluster;
-use crate::runtime::SimHandle;
+use crate::runtime::{SimHandle, SimPlatform};
 use crate::scenario::Plan;
 use crate::scenario::plan::{ConsumerPlan, ProducerPlan, TopicPlan};
 
@@ -158,16 +159,6 @@ impl Load {
         self.history.borrow().members.iter().any(|life| life.ended.is_none() && of(&life.group))
     }
 
-    /// The producing clients with acks=0 whose requests still wait for a broker. No answer tells when these are done.
-    pub(super) fn backlogged(&self, cluster: &Cluster, plan: &Plan) -> BTreeSet<u32> {
-        let history = self.history.borrow();
-        let waits = |info: &ProducerInfo| {
-            let reads = || plan.consumers.iter().any(|table| info.table.as_ref() == Some(&table.name));
-            info.acks == Acks::None && cluster.has_backlog_of(&info.name, reads())
-        };
-        (0..).zip(&history.producers).filter(|(_, info)| waits(info)).map(|(index, _)| index).collect()
-    }
-
     /// Adds a producing client; returns its index.
     fn add_producer(&self, info: ProducerInfo) -> u32 {
         let mut history = self.history.borrow_mut();
@@ -193,6 +184,12 @@ impl Load {
         let sends = &mut history.sends[send.record.producer as usize];
         assert_eq!(sends.len() as u64, send.record.sequence, "sends are numbered in order");
         sends.push(send);
+    }
+
+    /// A client sends what lingers, and waits for all answers.
+    async fn flush(&self, client: u32, producer: &Producer<SimPlatform>) {
+        self.history.borrow_mut().flushed.entry(client).or_default().push(self.handle.now());
+        producer.flush().await;
     }
 
     /// The client has chosen a partition for a record.

@@ -101,7 +101,7 @@ impl Client {
         }
         let flush = async {
             self.members.leave_asked(&self.name).await;
-            producer.flush().await;
+            self.load.flush(self.index, &producer).await;
         };
         let answers = async {
             while let Some((record, outcome)) = sends.next().await {

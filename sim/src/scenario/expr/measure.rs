@@ -210,7 +210,7 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Duration,
         false,
-        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer while the fault lasts, from then on; where nobody had to wait, the fault only slows, or the first such record came when the partition was well again, the latency of that record, and of several partitions the longest. If the fault fires several times, the longest"
+        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer, before the fault is over and all replicas are in sync, from then on; where nobody had to wait, the fault only slows, or the first such record came when the partition was well again, the latency of that record, and of several partitions the longest. If the fault fires several times, the longest"
     ),
     row!(
         "unavailable",

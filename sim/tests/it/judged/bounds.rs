@@ -6,17 +6,17 @@ use tribunal_reports::headline;
 
 use super::{assert_says, judged};
 
-const ALONE: (&str, &str) = ("members = 1\n", "");
+pub(super) const ALONE: (&str, &str) = ("members = 1\n", "");
 
 /// `quiet.toml` for 20 s at 50 records a second, with these expectations and further keys.
-fn bounded(bounds: &[&str], keys: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
+pub(super) fn bounded(bounds: &[&str], keys: &str, changes: &[(&str, &str)], seeds: &[u64]) -> RunArtifact {
     let bounds: Vec<String> = bounds.iter().map(|bound| format!("{{ that = \"{bound}\" }}")).collect();
     let keys = format!("expect = [{}]\n{keys}\n[topic.orders]", bounds.join(", "));
     let always = [("5m", "20s"), ("20/m", "50/s"), ("[topic.orders]", &keys)];
     judged("quiet.toml", &[&always, changes].concat(), seeds)
 }
 
-fn statuses(artifact: &RunArtifact) -> Vec<ExpectationStatus> {
+pub(super) fn statuses(artifact: &RunArtifact) -> Vec<ExpectationStatus> {
     artifact.expectations.iter().map(|one| one.status).collect()
 }
 
@@ -107,35 +107,6 @@ fn what_holds_in_other_partitions_says_nothing_of_one_that_cannot_be_read() {
     assert_says(&headline(&artifact).sentence, "orders/1 could not be read at the end");
 }
 
-/// The producer sends three times its quota, so its last record is written about half a minute after the load.
-fn over_quota(bounds: &[&str], acks: &str, settle: &str) -> RunArtifact {
-    let producer =
-        format!("\"50/s\"\nvalue-size = \"1kB\"\nquota = \"18kB/s\"\nconfig = {{ acks = \"{acks}\" }}");
-    let run = format!("\"20s\", settle = \"{settle}\"");
-    bounded(bounds, "", &[ALONE, ("\"50/s\"", &producer), ("\"20s\"", &run)], &[1])
-}
-
-#[test]
-fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
-    let bounds =
-        ["max(end-to-end) < 25s", "lost == 0", "holds no-acked-record-lost", "max(end-to-end) < 60s"];
-    let whole = over_quota(&bounds, "0", "2m");
-    assert_eq!(statuses(&whole), [NotMet, Met, Met, Met]);
-    assert_says(&headline(&whole).cause, "on average to be written");
-    let cut_short = over_quota(&bounds, "0", "3s");
-    assert_eq!(statuses(&cut_short), [Inconclusive; 4]);
-    cut_short.expectations.iter().for_each(|one| assert_says(&one.sentence, "still waited for their broker"));
-}
-
-#[test]
-fn sends_without_an_answer_at_the_end_may_be_the_slowest() {
-    let bounds = ["max(produce) < 25s", "p99(end-to-end) < 25s", "max(produce) < 1s"];
-    assert_eq!(statuses(&over_quota(&bounds, "1", "2m")), [NotMet; 3]);
-    let cut_short = over_quota(&bounds, "1", "3s");
-    assert_eq!(statuses(&cut_short), [Inconclusive, Inconclusive, NotMet]);
-    assert_says(&cut_short.expectations[0].sentence, "had no answer when the run ended");
-}
-
 #[test]
 fn a_linger_that_no_record_waits_for_hides_no_outage() {
     let pause = r#"fault.p = { at = "10s", for = "2s", action = "pause", target = "leader(orders/0)" }"#;
@@ -148,6 +119,9 @@ fn a_linger_that_no_record_waits_for_hides_no_outage() {
             "{sooner}"
         );
     }
+    let packed =
+        "\"500/s\"\nconfig = { \"linger.ms\" = 5000, \"batch.size\" = 500, \"compression.type\" = \"lz4\" }";
+    assert_eq!(statuses(&bounded(&bounds, pause, &[ALONE, ("\"50/s\"", packed)], &[1])), [Met; 2]);
 }
 
 #[test]

@@ -169,7 +169,7 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
             answers.expect(record, output.send(&platform, producer, record));
         }
         loop {
-            answers.during(producer.flush()).await;
+            answers.during(output.flush(producer)).await;
             let unwritten = answers.rest().await;
             if !insists || unwritten.is_empty() {
                 return;

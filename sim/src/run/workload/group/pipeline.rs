@@ -75,6 +75,11 @@ impl Output {
         (record, wanted, placed)
     }
 
+    /// Sends what lingers, and waits for all answers.
+    pub(super) async fn flush(&self, producer: &Producer<SimPlatform>) {
+        self.load.flush(self.index, producer).await;
+    }
+
     /// Sends what comes of a record.
     pub(super) fn send(
         &self,

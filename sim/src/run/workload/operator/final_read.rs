@@ -13,7 +13,7 @@ use tribunal_engine::time::Duration;
 use super::task::{LOOK_AGAIN, Progress, admin, run_long};
 use crate::evidence::history::{CommittedRead, History};
 use crate::run::cluster::{Cluster, OPERATOR};
-use crate::run::workload::Load;
+use crate::run::workload::{Load, backlog};
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
 
@@ -28,9 +28,8 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
     let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
     let partitions = Load::partitions_of(plan, &names);
     {
-        let backlogged = load.backlogged(cluster, plan);
         let mut history = load.history.borrow_mut();
-        history.backlogged = backlogged;
+        history.backlogged = backlog::by_partition(&history, cluster, plan);
         history.final_read_began = Some(load.handle.now());
         history.unread.clone_from(&partitions);
         history.final_reads = partitions.iter().map(|partition| (partition.clone(), Vec::new())).collect();
