@@ -48,6 +48,8 @@ Partitions linger in `bench/linger.toml`, with 2 000 records a second; the outag
 The group is that of `bench/group.toml`, in which a broker crashes and a member restarts; each member has at least one partition.
 Power losses are those of `bench/losses.toml`, one every 30 seconds. `restarts.toml` and `deletions.toml` have one a second.
 Topics beyond the first are idle. Groups, and members that restart, are those of `bench/deploy.toml`; `pauses.toml` has ten pauses a second.
+Requests are in flight in `in-flight.toml`, and partitions are polled singly in `one-by-one.toml`. Producers are done in `work-off.toml`,
+whose group works for five more minutes; only the time of the load counts as simulated seconds.
 
 ```text
 {scale}

@@ -1,6 +1,6 @@
 //! What a run costs as the cluster grows: `scenarios/steady.toml` with more brokers, partitions, topics or producers, and always its 40
 //! records a second; more partitions for batches to linger in, to wait in during an outage, or to be polled from record by
-//! record; more requests in flight; more groups, or one with more partitions
+//! record; more requests in flight; more producers that are done while a group works on; more groups, or one with more partitions
 //! or members; and as a run gets longer, with more power losses, pauses, restarts of clients or deleted segments. A run is timed whole:
 //! boot, load, final read, checkers, verdicts and figures. Prints a table and draws the cost of an event.
 
@@ -32,7 +32,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 16] = [
+const AXES: [Axis; 17] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -57,12 +57,13 @@ const AXES: [Axis; 16] = [
             plan.topics.extend((1..size).map(idle));
         },
     },
+    Axis { name: "producers", sizes: &[1, 10, 100, 250, 1_000], grow: spread_over_producers },
     Axis {
-        name: "producers",
-        sizes: &[1, 10, 100, 250, 1_000],
+        name: "producers that are done",
+        sizes: &[1, 10, 100, 1_000],
         grow: |plan, size| {
-            plan.producers[0].count = size.into();
-            plan.producers[0].rate = Rate { records: 40, per: Duration::from_secs(size.into()) };
+            *plan = steady::plan_of("work-off.toml");
+            spread_over_producers(plan, size);
         },
     },
     Axis {
@@ -122,6 +123,12 @@ const AXES: [Axis; 16] = [
         grow: |plan, size| *plan = lasting("deletions.toml", Duration::from_secs(size.into())),
     },
 ];
+
+/// So many producers send 40 records a second between them.
+fn spread_over_producers(plan: &mut Plan, producers: u16) {
+    plan.producers[0].count = producers.into();
+    plan.producers[0].rate = Rate { records: 40, per: Duration::from_secs(producers.into()) };
+}
 
 /// The plan of a scenario of `bench/`, with a load of this length.
 fn lasting(file: &str, duration: Duration) -> Plan {
@@ -192,10 +199,12 @@ fn median(axis: &Axis, size: u16) -> Point {
 
 /// Sizes have a logarithmic scale: a cost that grows with their logarithm is a straight line.
 fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
-    let picture = SVGBackend::new(file, (3200, 640)).into_drawing_area();
+    const COLUMNS: usize = 4;
+    let rows = AXES.len().div_ceil(COLUMNS);
+    let picture = SVGBackend::new(file, (1600, 320 * u32::try_from(rows)?)).into_drawing_area();
     picture.fill(&WHITE)?;
     let top = curves.iter().flatten().map(|point| point.micros_per_event).fold(0.0, f64::max) * 1.1;
-    for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((2, AXES.len() / 2))) {
+    for ((axis, curve), area) in AXES.iter().zip(curves).zip(picture.split_evenly((rows, COLUMNS))) {
         let sizes = f64::from(axis.sizes[0])..f64::from(axis.sizes[axis.sizes.len() - 1]);
         let mut chart = ChartBuilder::on(&area)
             .margin(20)

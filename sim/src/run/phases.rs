@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::convergence::Convergence;
@@ -168,20 +169,36 @@ impl<'a> Run<'a> {
             return Recovery::Pending(reasons);
         }
         let recovered = self.cluster.now().since(healed);
-        // Groups may work off what has heaped up. Whether they can is a matter of their work, not of recovery.
-        // So may clients that write one transaction after the other, and brokers that have requests with acks=0 in their sockets.
-        let (load, counts) = (self.load.clone(), self.load.clone());
-        self.cluster.run_while(deadline, |_| counts.counts().has_transactions_to_write());
-        let mut is_writing = false;
+        self.work_off(deadline, is_pending);
+        Recovery::After(recovered)
+    }
+
+    /// Groups may work off what has heaped up. Whether they can is a matter of their work, not of recovery.
+    /// So may clients that write one transaction after the other, and brokers that have requests with acks=0 in their sockets.
+    fn work_off(&mut self, deadline: Instant, mut is_pending: impl FnMut(&Cluster) -> bool) {
+        let (load, plan) = (&self.load, self.plan);
+        self.cluster.run_while(deadline, |_| load.counts().has_transactions_to_write());
+        let mut outputs = plan.consumers.iter().filter_map(|table| table.output.as_ref());
+        // Such a group commits before its last results are replicated.
+        let commits_early = outputs.any(|output| output.config.acks != Acks::All);
+        let mut writing = load.with_backlog(&self.cluster, plan, 0);
         self.cluster.run_while(deadline, |cluster| {
             // What was taken last has to be replicated, too.
-            is_writing = load.has_backlog(cluster, self.plan) || is_writing && is_pending(cluster);
-            is_writing
+            if let Some(client) = writing.filter(|_| !is_pending(cluster)) {
+                writing = load.with_backlog(cluster, plan, client);
+            }
+            if writing.is_some()
                 || load.counts().has_work_in_hand()
                 || groups_lag(cluster)
-                || members_return(cluster, &load)
+                || members_return(cluster, load)
+                || commits_early && is_pending(cluster)
+            {
+                return true;
+            }
+            // Groups may have written since. To find no backlog takes a look at every connection, so it comes last.
+            writing = load.with_backlog(cluster, plan, 0);
+            writing.is_some()
         });
-        Recovery::After(recovered)
     }
 
     fn finish(

@@ -15,9 +15,12 @@ use crate::run::cluster::Cluster;
 use crate::scenario::Plan;
 
 impl Load {
-    /// Whether there are any.
-    pub(in crate::run) fn has_backlog(&self, cluster: &Cluster, plan: &Plan) -> bool {
-        self.history.borrow().producers.iter().any(|client| !awaited(client, cluster, plan).is_empty())
+    /// A client that has some. The search begins with `first`: who had some a moment ago mostly still has.
+    pub(in crate::run) fn with_backlog(&self, cluster: &Cluster, plan: &Plan, first: usize) -> Option<usize> {
+        let clients = &self.history.borrow().producers;
+        (first..clients.len())
+            .chain(0..first)
+            .find(|index| !awaited(&clients[*index], cluster, plan).is_empty())
     }
 }
 
