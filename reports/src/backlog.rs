@@ -2,7 +2,7 @@
 
 use crate::artifact::{Figures, RunArtifact, Variant};
 use crate::format;
-use crate::variant::{was_down, with};
+use crate::variant::{outage, was_down, with};
 
 /// Whether so many of the acknowledged records wait, for their answer or for a reader, that it counts: a twentieth.
 #[must_use]
@@ -46,4 +46,18 @@ pub(crate) fn falls_behind(artifact: &RunArtifact) -> Option<String> {
         others => format!(" {} did not keep up either.", format::plural(others as u64, "other variant")),
     };
     Some(format!("Producers{} {}.{others}", with(worst), gets_through(worst)))
+}
+
+/// What heaped up with a variant that had an outage, too, if writes waited far longer than that lasted.
+pub(crate) fn outlasts_an_outage(artifact: &RunArtifact) -> Option<String> {
+    let slow = |variant: &&Variant| variant.figures.latency.all.p99_ns;
+    let heaped = artifact.variants.iter().filter(|one| heaped_up(one.figures.acked_late, one.figures.acked));
+    let worst = heaped.filter(|one| was_down(one) && slow(one) / 2 > outage(one)).max_by_key(slow)?;
+    let (left, all) = left_of(&worst.figures);
+    Some(format!(
+        "Writes{} took far longer than any outage: {} at p99, and {} were still waiting when the load ended.",
+        with(worst),
+        format::duration(slow(&worst)),
+        format::share(left, all)
+    ))
 }

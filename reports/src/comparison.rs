@@ -216,7 +216,11 @@ const MEASURES: &[Measure] = &[
         guarantee: None,
         value: read_wait,
         differ: |best, worst| much_longer(worst, best),
-        says: |variant| format!("kept readers waiting for {} at most", format::duration(read_wait(variant))),
+        says: |variant| {
+            let is_cut = readers::wait(variant).is_some_and(|wait| wait.ends_with_the_load);
+            let when = if is_cut { " during the load" } else { "" };
+            format!("kept readers waiting for {} at most{when}", format::duration(read_wait(variant)))
+        },
         decided_by: |variant| readers::wait(variant)?.setting,
         has_price: false,
         names_failed: false,

@@ -666,7 +666,7 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "unread at the end",
         also: &["unread at the end, without a group"],
-        meaning: "The records that a group, or a consumer without one, had not read when the run ended, in the worst seed.",
+        meaning: "The records that a group had not processed, or a consumer without one had not read, when the run ended, in the worst seed.",
         kafka: "consumer lag",
     },
     Word {
@@ -692,7 +692,7 @@ pub const WORDS: &[Word] = &[
         also: &["longest wait for a readable record"],
         meaning: "Time in which a consumer without a group got nothing, although a record for it was acknowledged, \
                   and committed if it reads only such. With acks=0 or 1 that includes the wait for the replicas: \
-                  brokers hand out only what all in sync have.",
+                  brokers hand out only what all in sync have. It counts until the load ends.",
         kafka: "",
     },
     Word {

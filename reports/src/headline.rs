@@ -459,6 +459,7 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(out_of_sync(artifact))
         .chain(costs::slowed(artifact))
         .chain(backlog::falls_behind(artifact))
+        .chain(backlog::outlasts_an_outage(artifact))
         .chain(given_up)
         .chain(died_with_their_clients(artifact))
         .chain(uncommitted)

@@ -16,6 +16,8 @@ pub(crate) struct Wait<'a> {
     pub(crate) nanos: u64,
     /// The timeout that decided how long: `session.timeout.ms=45000`.
     pub(crate) setting: Option<&'a str>,
+    /// Whether only the time until the end of the load counts, as for consumers without a group.
+    pub(crate) ends_with_the_load: bool,
     sentence: String,
 }
 
@@ -53,7 +55,7 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         let why = setting.map_or_else(String::new, |setting| format!(": it waited for {setting}"));
         let sentence =
             format!("Group {} stood still for {}{with}{why}.", group.group, format::duration(nanos));
-        Some(Wait { nanos, setting, sentence })
+        Some(Wait { nanos, setting, ends_with_the_load: false, sentence })
     });
     let silent = variant.figures.longest_read_outage.as_ref().map(|outage| {
         // `audit: request.timeout.ms=30000`, if that decided it.
@@ -63,7 +65,7 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         let (name, time) = (name.unwrap_or(&outage.who), format::duration(nanos));
         let sentence =
             format!("Consumer {name} read nothing for {time}{with} although records were there{why}.");
-        Wait { nanos, setting, sentence }
+        Wait { nanos, setting, ends_with_the_load: true, sentence }
     });
     let orphaned = groups().filter(|group| group.takeover.samples > 0).map(|group| {
         let nanos = group.takeover.max_ns;
@@ -83,7 +85,7 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
             group.group,
             format::duration(nanos)
         );
-        Wait { nanos, setting, sentence }
+        Wait { nanos, setting, ends_with_the_load: false, sentence }
     });
     still.chain(silent).chain(orphaned).reduce(longer)
 }
@@ -103,7 +105,7 @@ fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
         };
         let sentence =
             format!("A rebalance of group {} took {}{with}: {why}.", group.group, format::duration(nanos));
-        Wait { nanos, setting: None, sentence }
+        Wait { nanos, setting: None, ends_with_the_load: false, sentence }
     });
     rebalanced.reduce(longer)
 }

@@ -60,7 +60,13 @@ impl Checker for Recovers {
             run.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
         );
         if let Some(first) = pending.first().filter(|_| given < needed || writes(&pending).is_some()) {
+            let is_copy = |what: &Pending| matches!(what, Pending::OutOfSync(..) | Pending::Operation(_));
+            let has_backlog = || !pending.iter().any(is_copy) && writes(&pending) == Some(Writes::HeapedUp);
             let why = match given < needed {
+                true if has_backlog() => format!(
+                    "with these settings recovery may take {} s, and writes that have heaped up may take longer",
+                    needed.as_secs() + 1
+                ),
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
                 false if matches!(first, Pending::Operation(_)) => "a new replica still copies".to_owned(),
                 false => "writes have heaped up and are still being worked off".to_owned(),

@@ -5,6 +5,7 @@ mod bounds;
 mod fleet;
 mod overload;
 mod slow_copies;
+mod slow_groups;
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;

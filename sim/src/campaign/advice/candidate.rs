@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::{Scope, key};
 
-use super::problem::{IDEMPOTENT, Kind, LARGER_BATCHES, Problem};
+use super::problem::{IDEMPOTENT, Kind, LARGER_BATCHES, Problem, SMALLER_TRANSACTIONS};
 use crate::campaign::VariantResult;
 use crate::judge::promise::Verdict;
 use crate::judge::summary::RunSummary;
@@ -40,7 +40,7 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    /// False if it raises a limit at which no send has failed.
+    /// False if it is about a limit at which no send has failed.
     pub(super) fn answers(&self, refusals: &BTreeMap<String, u64>) -> bool {
         let said = |words: &[&str]| refusals.keys().any(|why| words.iter().any(|word| why.contains(word)));
         self.names().all(|name| match name {
@@ -49,6 +49,7 @@ impl Candidate {
             }
             "max.block.ms" | "message.timestamp.before.max.ms" => said(&[name]),
             "batch.size" => said(&["earlier records waited"]),
+            _ if self.changes == [SMALLER_TRANSACTIONS] => said(&["transaction.timeout.ms"]),
             "segment.bytes" => said(&["RECORD_LIST_TOO_LARGE"]),
             _ => true,
         })
@@ -68,8 +69,8 @@ impl Candidate {
 
 /// What may help in a plan: first what is `named`, with Kafka's default where the problem has no better value.
 pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String>) -> Vec<Candidate> {
-    let mut groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
-    let never_commits = problem.kind == Kind::Happens && groups.any(|group| group.commit == Commit::Never);
+    let groups = || plan.consumers.iter().filter_map(|table| table.group.as_ref());
+    let never_commits = problem.kind == Kind::Happens && groups().any(|group| group.commit == Commit::Never);
     let known = problem.changes.iter().map(|(label, changes)| {
         let one =
             Candidate { label: in_full(label, changes, plan), changes: changes.to_vec(), is_named: false };
@@ -108,6 +109,9 @@ pub(super) fn candidates(problem: &Problem, plan: &Plan, named: &BTreeSet<String
     }
     if plan.writers().all(|writer| writer.config.transactional_id.is_none()) {
         all.retain(|one| !one.names().any(|name| name == "transaction.timeout.ms"));
+    }
+    if groups().all(|group| group.commit != Commit::InTransaction) {
+        all.retain(|one| one.changes != [SMALLER_TRANSACTIONS]);
     }
     // The change is made for all who write.
     let batches = || plan.writers().map(|writer| writer.config.batch_size.cmp(&16_384));

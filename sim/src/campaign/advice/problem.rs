@@ -109,6 +109,9 @@ pub(super) const IDEMPOTENT: &[Change] = &[
 /// Kafka's default, for who has less.
 pub(super) const LARGER_BATCHES: Change = Change::Producer("batch.size", "16384");
 
+/// A group writes the results of one poll in one transaction.
+pub(super) const SMALLER_TRANSACTIONS: Change = Change::Consumer("max.poll.records", "10");
+
 /// Long enough for any run, and the default.
 const RETENTION: &[(&str, &[Change])] = &[
     ("retention.bytes=-1", &[Change::Topic("retention.bytes", "-1")]),
@@ -328,6 +331,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         },
         changes: &[
             ("transaction.timeout.ms=60000", &[Change::Producer("transaction.timeout.ms", "60000")]),
+            ("max.poll.records=10", &[SMALLER_TRANSACTIONS]),
             THREE_REPLICAS,
             THREE_BROKERS,
             ("min.insync.replicas=2", &[Change::Topic("min.insync.replicas", "2")]),

@@ -6,7 +6,7 @@ use tribunal_reports::format;
 use super::expectation::Answer;
 use super::with;
 use crate::campaign::{ClaimAnswer, VariantResult};
-use crate::scenario::expr::{Comparison, Expr, Quantity, Term, Value};
+use crate::scenario::expr::{Comparison, Expr, Metric, Quantity, Term, Value};
 use crate::scenario::units::percent;
 
 /// The answers of the seeds to a condition.
@@ -79,8 +79,11 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
                 "no record was acknowledged, or the partitions could not be read at the end"
             }
             [(Quantity::Unavailable(_), _)] => "nobody wrote to that partition",
-            [(quantity, None)] if quantity.metric().is_some() => {
+            [(quantity, None)] if quantity.metric() == Some(Metric::Produce) => {
                 "nothing was written after a client's first answer, and its start does not count"
+            }
+            [(quantity, _)] if quantity.metric() == Some(Metric::EndToEnd) => {
+                "nothing was sent to the topics of such a consumer"
             }
             _ => "nothing of the kind happened",
         };

@@ -19,6 +19,7 @@
 //!
 //! Why not stricter: while members, links or disks are broken on purpose a group may stand still, and nothing says how
 //! fast it has to catch up. That is measured as its lag. So a standstill is judged at its end, and before each fault that follows a long calm.
+//! If the run ends before a standstill is long enough to count, and a transaction has timed out in it with no fault at work, it is undecided.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,7 @@ use super::super::found::Found;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
 use super::Group;
 use super::gaps::{Gap, gaps, steps};
-use super::hindrance::{calm, reason};
+use super::hindrance::{calm, outlived, reason};
 use super::lag::Lag;
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -60,19 +61,21 @@ impl Checker for GroupsProgress {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let mut checked = 0;
+        let (mut checked, mut too_short) = (0, None);
         let mut found = Found::default();
         for group in run.groups() {
             checked += steps(group).len() as u64;
             let lag = Lag::waiting(group, false);
             let left = lag.at(run.end);
             let for_good = never_taken(group, run, left).or_else(|| given_up(group, run, left));
-            for standstill in standstills(group, run, &lag).into_iter().chain(for_good) {
+            let gaps = gaps(group, &lag, run.end, false);
+            too_short = too_short.or_else(|| times_out_at_the_end(group, run, gaps.last()?));
+            for standstill in standstills(group, run, &lag, &gaps).into_iter().chain(for_good) {
                 checked += 1;
                 found.add(|| violation(standstill));
             }
         }
-        found.finding_of_load(run, self.guarantee(), checked, "steps of groups")
+        found.finding_of_load(run, self.guarantee(), checked, "steps of groups").undecided_if(too_short)
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -107,12 +110,12 @@ impl Checker for GroupsProgress {
 }
 
 /// The times in which a group stood still although nothing on purpose held it up.
-fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Standstill> {
+fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag, gaps: &[Gap]) -> Vec<Standstill> {
     let (mut all, recovery) = (Vec::new(), run.recovery_time());
-    for gap in gaps(group, lag, run.end, false) {
+    for gap in gaps {
         let mut found: Vec<Standstill> = Vec::new();
         // A fault may end a standstill, as a restart does, or give it a reason. That makes the time before it no better.
-        for until in ends_of_long_calms(group, run, &gap, recovery).into_iter().chain([gap.until]) {
+        for until in ends_of_long_calms(group, run, gap, recovery).into_iter().chain([gap.until]) {
             let Some(reason) = reason(group, run, gap.from, until) else { continue };
             // Without a known reason each part needs an excuse of its own.
             found.pop_if(|earlier| earlier.reason == reason && reason != Reason::Unknown);
@@ -128,6 +131,31 @@ fn standstills(group: &Group<'_>, run: &FinishedRun<'_>, lag: &Lag) -> Vec<Stand
         all.append(&mut found);
     }
     all
+}
+
+/// Whether a group has got no further since it took too long for a poll: it joins again, and begins anew with what is not committed.
+pub(crate) fn ends_in_a_slow_poll(group: &Group<'_>, run: &FinishedRun<'_>) -> bool {
+    let last = gaps(group, &Lag::waiting(group, false), run.end, false).pop();
+    last.filter(|gap| gap.until == run.end).is_some_and(|gap| {
+        times_out_at_the_end(group, run, &gap).is_some()
+            || reason(group, run, gap.from, gap.until) == Some(Reason::SlowPoll)
+    })
+}
+
+/// Why the run cannot tell whether a group gets further: its next transaction may be in time, or none ever.
+fn times_out_at_the_end(group: &Group<'_>, run: &FinishedRun<'_>, last: &Gap) -> Option<String> {
+    let length = run.end.since(last.from);
+    if last.until < run.end || length < group.table.output.as_ref()?.config.transaction_timeout {
+        return None;
+    }
+    let healed = last.from.after(length.saturating_sub(calm(group, run, last.from, run.end)));
+    let timeout = outlived(group.table, run, (healed, run.end))?;
+    Some(format!(
+        "group {} had got no further for {} s when the run ended, and a transaction of it took longer than transaction.timeout.ms={}: raise `settle` in [run]",
+        group.table.name,
+        length.as_secs(),
+        timeout.as_millis()
+    ))
 }
 
 /// The last moment before each fault that came after more calm within a gap than recovery may take, by time.

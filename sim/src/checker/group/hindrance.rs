@@ -150,18 +150,20 @@ pub(crate) fn open_transactions<'a>(
 }
 
 /// The timeout that a transaction of the group's own members exceeded between the two: its records begin anew.
-fn outlived(
+pub(super) fn outlived(
     table: &ConsumerPlan,
     run: &FinishedRun<'_>,
     (from, until): (Instant, Instant),
 ) -> Option<Duration> {
-    let mut own = run.history.transactions.iter().filter(|one| from <= one.began && one.began < until);
-    own.find_map(|one| {
-        let writer = run.producer(one.producer).filter(|writer| writer.name == table.name)?;
-        let timeout = writer.config.transaction_timeout;
-        let ended = one.asked.or(one.ended).unwrap_or(until);
-        (one.end != TransactionEnd::Committed && ended.since(one.began) >= timeout).then_some(timeout)
-    })
+    let timeout = table.output.as_ref()?.config.transaction_timeout;
+    // The times first: to find the writer takes a look at all tables.
+    let was_too_long = |one: &Transaction| {
+        (from..until).contains(&one.began)
+            && one.end != TransactionEnd::Committed
+            && one.asked.or(one.ended).unwrap_or(until).since(one.began) >= timeout
+            && run.producer(one.producer).is_some_and(|writer| writer.name == table.name)
+    };
+    run.history.transactions.iter().any(was_too_long).then_some(timeout)
 }
 
 /// How long the group had no coordinator between the two, because its offsets have fewer copies than there are brokers.
@@ -195,7 +197,11 @@ fn has_slow_poll(
     };
     let pauses: Vec<_> = run.faults.iter().filter_map(pause_of_it).collect();
     let last = life.ended.unwrap_or(until).min(until);
-    let during = life.deliveries.iter().filter(|delivery| from <= delivery.at && delivery.at < until);
+    // Who commits first makes its last step after the poll that then keeps it busy.
+    let during = life.deliveries.iter().filter(|delivery| {
+        delivery.at < until
+            && (from <= delivery.at || delivery.processed.unwrap_or(last).since(from) >= interval)
+    });
     let mut times = during.map(|delivery| {
         let processed = delivery.processed.unwrap_or(last);
         let next = life.commits.partition_point(|commit| commit.sent < processed);

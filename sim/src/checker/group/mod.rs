@@ -105,6 +105,12 @@ impl<'a> Group<'a> {
 }
 
 impl Group<'_> {
+    /// How many records its members were still working off when the run ended.
+    pub(crate) fn in_hand(&self) -> usize {
+        let living = self.lives.iter().filter(|life| life.ended.is_none());
+        living.flat_map(|life| life.deliveries.iter().rev().take_while(|one| one.processed.is_none())).count()
+    }
+
     /// Whether it rebalances in two rounds (KIP-429): a classic group does if all its assignors are cooperative.
     pub(crate) fn is_cooperative(&self) -> bool {
         self.table.config.membership.as_ref().is_some_and(|member| {

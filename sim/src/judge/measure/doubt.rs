@@ -9,18 +9,22 @@ use std::time::Duration;
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
+use tribunal_engine::time::Instant;
 use tribunal_reports::format;
 
 use super::facts::is_about;
 use super::strikes::{barrier, brokers, writers};
 use super::transactions::unsent;
-use super::{Latencies, ON_ITS_WAY, RunFacts, Span, active, by_firing, leaders_at};
+use super::{FaultRecovery, Latencies, ON_ITS_WAY, RunFacts, Span, active, by_firing, leaders_at};
+use crate::checker::Recovery;
+use crate::checker::group::groups;
+use crate::checker::group::groups_progress::ends_in_a_slow_poll;
 use crate::evidence::fault::Sides;
 use crate::evidence::history::{ProducerInfo, Send, UNDELIVERED};
 use crate::run::FaultRecord;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::{Comparison, Expr, Facts, MaxOf, Metric, Quantity, Term, Value, Window};
-use crate::scenario::plan::{Action, ConsumerPlan, ProducerPlan};
+use crate::scenario::plan::{Action, Commit, ConsumerPlan, ProducerPlan};
 use crate::scenario::{Guarantee, Plan};
 
 /// Whether a condition holds; `None` if nothing of the kind happened.
@@ -95,6 +99,9 @@ impl Doubts<'_> {
             }
             (_, Quantity::Max(MaxOf::Quantity(inner))) => self.doubt(inner, None),
             (_, Quantity::Lag(table)) => self.of_lag(table),
+            (_, Quantity::Repeated(table) | Quantity::Rebalances(table)) => {
+                self.of_new_attempts(table, quantity)
+            }
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost) => self.of_loss(ANY_NUMBER),
@@ -238,6 +245,19 @@ impl Doubts<'_> {
         Some(Doubt { at_most: ANY_NUMBER, why })
     }
 
+    /// A group that cannot commit a poll in time joins again and begins anew, for as long as the run lasts.
+    fn of_new_attempts(&self, name: &str, quantity: &Quantity) -> Option<Doubt> {
+        let (plan, run) = (self.plan, self.facts.run);
+        self.facts.measured.groups.get(name).filter(|figures| figures.lag_at_end > Some(0))?;
+        let group = groups(plan, &run.history, &run.view).find(|group| group.table.name == name)?;
+        let never_repeats = group.table.group.as_ref()?.commit == Commit::BeforeProcessing;
+        let may_grow = !(never_repeats && matches!(quantity, Quantity::Repeated(_)));
+        (may_grow && ends_in_a_slow_poll(&group, &run.finished(plan))).then(|| Doubt {
+            at_most: ANY_NUMBER,
+            why: format!("{name} had taken too long for a poll when the run ended, and was not done; make `settle` longer"),
+        })
+    }
+
     fn of_outage(&self, partition: &TopicPartition) -> Option<Doubt> {
         let RunFacts { run, measured } = self.facts;
         let is_lossy = !measured.recoveries.is_empty() && measured.lost != Some(0);
@@ -246,15 +266,32 @@ impl Doubts<'_> {
             .or_else(|| self.of_unanswered(&partition.topic).filter(|_| may_have_stopped()))
     }
 
-    /// The recovery time so far, if it is without end only because the run ended while sends waited; and what to do.
+    /// The recovery time so far, if it may be without end only because the run ended while sends waited, or the load before the
+    /// cluster was back; and what to do.
     fn recovery_cut_short(&self, name: &str) -> Option<(Duration, String)> {
         let RunFacts { run, measured } = self.facts;
-        let is_too_short =
+        measured.rto(name).filter(|time| *time == Duration::MAX)?;
+        let still_waited =
             run.finding(Guarantee::Recovers)?.undecided.is_some() && measured.unanswered.all.samples() > 0;
-        let own = measured.recoveries.iter().filter(|one| one.fault == name);
-        let so_far = own.filter_map(|one| Some(one.rto()?.min(measured.end.since(one.counts_from)))).max()?;
-        let why = "writes still waited when the run ended; make `settle` longer";
-        (is_too_short && measured.rto(name) == Some(Duration::MAX)).then(|| (so_far, why.to_owned()))
+        let (seen_until, why) = match run.recovery {
+            Recovery::After(_) => (
+                measured.load.end,
+                "the cluster recovered, but no write of the load got through to show when; make `duration` longer, or end the fault sooner",
+            ),
+            _ if still_waited => {
+                (measured.end, "writes still waited when the run ended; make `settle` longer")
+            }
+            _ => return None,
+        };
+        let own = measured.recoveries.iter().filter(|one| one.fault == name && one.rto().is_some());
+        // Sends may wait in vain beyond the load.
+        let out_until = |one: &FaultRecovery| {
+            let last = one.partitions.iter().filter_map(|name| measured.partitions.get(name)?.outages.last());
+            last.map(|outage| outage.end).fold(seen_until, Instant::max)
+        };
+        let so_far =
+            own.map(|one| one.first_ack.unwrap_or_else(|| out_until(one)).since(one.counts_from)).max()?;
+        Some((so_far, why.to_owned()))
     }
 
     fn of_recovery(&self, name: &str) -> Option<Doubt> {

@@ -112,13 +112,8 @@ fn firsts<'a>(
     let in_groups =
         groups(plan, history, &run.view).filter(move |group| is_wanted(group.table)).map(|group| {
             let given = group.lives.iter().flat_map(|life| &life.deliveries);
-            let living = group
-                .lives
-                .iter()
-                .filter(|life| life.ended.is_none())
-                .flat_map(|life| life.deliveries.iter().rev().take_while(|one| one.processed.is_none()));
             let firsts = Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed)));
-            (group.table, Firsts { in_hand: living.count(), ..firsts })
+            (group.table, Firsts { in_hand: group.in_hand(), ..firsts })
         });
     alone.chain(in_groups).map(move |(table, mut firsts)| {
         let first = firsts.all().map(|(send, had)| (send.intended, had)).min();

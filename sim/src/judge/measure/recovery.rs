@@ -12,6 +12,7 @@
 //! send waited where it led, one may have waited for it as a follower: that counts then. A fault on producers or on their links hits
 //! the partitions of their topics. Any other fault hits every partition.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -123,7 +124,8 @@ pub(super) fn measure<'a>(
 ) -> (Vec<&'a FaultRecord>, Vec<FaultRecovery>) {
     let lost = lost(plan, run);
     let starts = run.faults.iter().filter_map(|fault| fault.began).collect();
-    let known = Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run) };
+    let known =
+        Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run), last_acks: OnceCell::new() };
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(run, fired.clone().map(|(_, began)| began), (usual, &lost), clients);
@@ -188,6 +190,7 @@ struct Known<'a> {
     /// When faults began.
     starts: BTreeSet<Instant>,
     isrs: Vec<Isr<'a>>,
+    last_acks: OnceCell<BTreeMap<&'a TopicPartition, Option<Instant>>>,
 }
 
 /// One firing of a fault, while its recovery is looked for.
@@ -306,9 +309,25 @@ impl Known<'_> {
             })
         };
         // A partition that records without a key avoid to the end was wanted all the same.
-        let mut last = partitions.iter().filter_map(|name| self.outages_of(name).last());
-        last.any(|outage| outage.start <= until && outage.end >= load_end)
-            || firing.sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table))
+        let mut last = partitions.iter().filter_map(|name| Some((name, self.outages_of(name).last()?)));
+        last.any(|(name, outage)| {
+            outage.start <= until && outage.end >= load_end && self.last_ack(name) < Some(outage.end)
+        }) || firing.sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table))
+    }
+
+    /// When a partition last acknowledged a send of the load.
+    fn last_ack(&self, partition: &TopicPartition) -> Option<Instant> {
+        let of_all = self.last_acks.get_or_init(|| {
+            let mut found = BTreeMap::new();
+            for (_, send) in self.run.history.load_sends() {
+                if let Some((name, _)) = send.acknowledged() {
+                    let last = found.entry(name).or_default();
+                    *last = send.completed.max(*last);
+                }
+            }
+            found
+        });
+        *of_all.get(partition)?
     }
 
     /// When a partition took sends again; nothing if it never did, or if they waited for a later fault.

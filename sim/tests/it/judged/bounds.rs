@@ -344,3 +344,32 @@ fn a_figure_that_looks_like_its_bound_is_shown_in_full() {
     let in_full = format!("was {}.{:06}", slowest / 1_000_000, slowest % 1_000_000);
     assert_says(&artifact.expectations[0].sentence, &in_full);
 }
+
+#[test]
+fn a_consumer_of_a_topic_that_nobody_writes_to_has_no_latency() {
+    let idle = ("[\"orders\"]", "[\"idle\"]");
+    let artifact = bounded(&["p99(end-to-end) < 1s"], "topic.idle = { replication = 3 }", &[idle], &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive]);
+    assert_says(&artifact.expectations[0].sentence, "nothing was sent to the topics");
+}
+
+#[test]
+fn a_recovery_that_comes_after_the_last_write_has_failed_is_not_without_end() {
+    let crash = r#"fault.k = { at = "17s", for = "2s", action = "crash", target = "leader(orders/0)" }"#;
+    let impatient = r#""50/s"
+config = { "request.timeout.ms" = 500, "delivery.timeout.ms" = 1000 }"#;
+    let artifact =
+        bounded(&["rto(k) < 30s", "rto(k) < 3100ms"], crash, &[ALONE, ("\"50/s\"", impatient)], &[1]);
+    assert_eq!(statuses(&artifact), [Inconclusive, NotMet]);
+    assert_says(&artifact.expectations[0].sentence, "make `duration` longer");
+}
+
+#[test]
+fn a_flush_ends_lingering_and_so_hides_no_outage() {
+    let keys = r#"topic.invoices = { replication = 3 }
+fault.p = { at = "10s", for = "2s", action = "pause", target = "all-brokers" }"#;
+    let writes =
+        "members = 1\nwork = \"19ms\"\nto = { topic = \"invoices\", config = { \"linger.ms\" = 5000 } }";
+    let bounds = ["unavailable(invoices/0) > 1s", "unavailable(invoices/0) < 2200ms"];
+    assert_eq!(statuses(&bounded(&bounds, keys, &[("members = 1", writes)], &[1])), [Met; 2]);
+}

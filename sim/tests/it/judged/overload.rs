@@ -48,6 +48,7 @@ fn a_variant_that_does_not_keep_up_is_not_recommended_for_a_shorter_outage() {
 matrix = { quota = ["18kB/s", "1MB/s"], set.quota."18kB/s".cluster.config = { "broker.session.timeout.ms" = 3000 } }"#;
     let artifact = overloaded(&[], keys, &over_quota("all").replace("18kB/s", "${quota}"), "2m");
     assert_eq!(headline(&artifact).word, "HELD");
+    assert_says(&headline(&artifact).cause, "Writes with quota=18kB/s took far longer than any outage");
 }
 
 #[test]
@@ -87,4 +88,11 @@ fault.k = { at = "10s", for = "5s", action = "crash", target = "leader(orders/0)
     };
     assert_eq!(with("5s"), [Inconclusive, NotMet]);
     assert_eq!(with("5m"), [Met, NotMet]);
+}
+
+#[test]
+fn the_time_that_recovery_may_take_is_not_said_to_be_enough_for_a_backlog() {
+    let slow = r#"cluster = { disk.fsync = "50ms", config = { "log.flush.interval.messages" = 1 } }"#;
+    let artifact = overloaded(&["holds recovers"], slow, r#"config = { "batch.size" = 1 }"#, "20s");
+    assert_says(&artifact.expectations[0].sentence, "writes that have heaped up may take longer");
 }

@@ -77,7 +77,7 @@ pub struct GroupFigures {
     pub max_lag: Option<(u64, Duration)>,
     /// The lag at the end, in records; of many runs the largest.
     pub lag_at_end: Option<u64>,
-    /// The same without what is processed and only waits for auto-commit.
+    /// The same without what is processed and only waits for auto-commit, and with what is committed and still worked on.
     #[serde(default)]
     pub unread_at_end: Option<u64>,
     /// Records by which it fell behind with no fault left; `None` if faults, or the wait for dead members, lasted for most of the
@@ -252,9 +252,11 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     let at_end = |lag: &Lag| lag.steps.last().map(|step| step.records);
     figures.lag_at_end = at_end(&lag);
     let commit = group.table.group.as_ref().map(|group| group.commit);
-    // What is processed has been read, though its commit is not due yet.
-    let by_work = matches!(commit, Some(Commit::Auto | Commit::AutoAsync)).then(|| Lag::of_work(group));
-    let unread = figures.lag_at_end.min(at_end(by_work.as_ref().unwrap_or(&lag)));
+    // What is processed has been read, though its commit is not due yet. What a member still works on has not, though it is committed.
+    let by_work = matches!(commit, Some(Commit::Auto | Commit::AutoAsync | Commit::BeforeProcessing))
+        .then(|| Lag::of_work(group));
+    let at_most = figures.lag_at_end.map(|records| records + group.in_hand() as u64);
+    let unread = at_most.min(at_end(by_work.as_ref().unwrap_or(&lag)));
     figures.unread_at_end = unread;
     let lag = by_work.filter(|_| commit == Some(Commit::AutoAsync)).unwrap_or(lag);
     let overload = capacity::overload(group, run);

@@ -1,5 +1,6 @@
 //! What fresh clients find when all is over: every record, the committed ones, and the offsets of groups.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
@@ -34,40 +35,62 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
         history.unread.clone_from(&partitions);
         history.final_reads = partitions.iter().map(|partition| (partition.clone(), Vec::new())).collect();
     }
+    // The question for their ends waits for all partitions, so one that never gets a leader would hide what the others hold.
+    let (led, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|partition| {
+        cluster
+            .recorder()
+            .view()
+            .partitions
+            .get(partition)
+            .is_some_and(|state| state.legitimate_leader().is_some())
+    });
     let (load, bootstrap, rng) = (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/read"));
     run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let earliest: Properties = [("auto.offset.reset".to_owned(), "earliest".to_owned())].into();
         let config = ConsumerConfig::from_properties(&earliest).expect("a valid setting");
-        let consumer = Consumer::start(platform.clone(), bootstrap.clone(), "final", config, rng.clone());
-        consumer.assign(partitions.clone());
-        let ends = all_ends(&consumer, &partitions).await;
-        make_room(&mut load.history.borrow_mut(), &ends);
-        loop {
-            let position =
-                |partition: &TopicPartition| consumer.position(partition).map(|position| position.offset);
-            let behind = |partition: &TopicPartition| {
-                ends.get(partition)
-                    .is_some_and(|end| end.0 > 0 && position(partition).is_none_or(|at| at < *end))
+        // Until a part knows its ends, it has more left than any log holds.
+        let left = [const { Cell::new(u64::MAX / 2) }; 2];
+        let read = async |part: usize, partitions: &[TopicPartition]| {
+            let rng = if part == 0 { rng.clone() } else { rng.fork("leaderless") };
+            let consumer = Consumer::start(platform.clone(), bootstrap.clone(), "final", config.clone(), rng);
+            let has_left = |offsets| {
+                left[part].set(offsets);
+                progress.has_left(left[0].get().saturating_add(left[1].get()), load.handle.now());
             };
-            load.history.borrow_mut().unread.retain(behind);
-            if load.history.borrow().unread.is_empty() {
-                return;
-            }
-            let left = load
-                .history
-                .borrow()
-                .unread
-                .iter()
-                .map(|one| left_in(&consumer, one, ends[one]))
-                .fold(0, u64::saturating_add);
-            progress.has_left(left, load.handle.now());
-            for record in consumer.poll(POLL).await {
-                let mut history = load.history.borrow_mut();
-                let id = history.recognise(&record);
-                history.read_at_the_end(record.partition, record.offset, id);
-            }
-        }
+            read_to_their_ends(&consumer, partitions, &load, has_left).await;
+        };
+        let parts = [&led, &leaderless].into_iter().filter(|partitions| !partitions.is_empty());
+        join_all(parts.enumerate().map(|(part, partitions)| read(part, partitions))).await;
     })
+}
+
+/// Writes down what these partitions hold, and takes each off the list of unread ones when it has come to its end.
+async fn read_to_their_ends(
+    consumer: &Consumer<SimPlatform>,
+    partitions: &[TopicPartition],
+    load: &Load,
+    has_left: impl Fn(u64),
+) {
+    consumer.assign(partitions.to_vec());
+    let ends = all_ends(consumer, partitions).await;
+    make_room(&mut load.history.borrow_mut(), &ends);
+    loop {
+        let mut left = 0_u64;
+        load.history.borrow_mut().unread.retain(|partition| {
+            let own = ends.get(partition).map(|end| left_in(consumer, partition, *end));
+            left = left.saturating_add(own.unwrap_or(0));
+            own != Some(0)
+        });
+        has_left(left);
+        if left == 0 {
+            return;
+        }
+        for record in consumer.poll(POLL).await {
+            let mut history = load.history.borrow_mut();
+            let id = history.recognise(&record);
+            history.read_at_the_end(record.partition, record.offset, id);
+        }
+    }
 }
 
 /// How many offsets lie between a consumer and an end.
