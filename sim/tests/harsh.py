@@ -261,7 +261,7 @@ def thin_out(draw, tables):
         tables["consumer"]["billing"]["config"]["isolation.level"] = "read_committed"
 
 
-def scenario(number, load, duration, wide, calm, sparse, far):
+def scenario(number, load, times, wide, calm, sparse, far):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -293,7 +293,7 @@ def scenario(number, load, duration, wide, calm, sparse, far):
         thin_out(draw, tables)
     if far:
         cluster["latency"] = draw.choice(["10ms", "5ms..30ms", "40ms", "20ms..80ms", "100ms"])
-    text = f'format = 1\nname = "Harsh {number}"\n' + table("run", {"duration": duration}) + table("cluster", cluster)
+    text = f'format = 1\nname = "Harsh {number}"\n' + table("run", times) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
 
@@ -321,6 +321,7 @@ def main():
     parser.add_argument("--seeds", default="1..4", help="seeds of each scenario (default: %(default)s)")
     parser.add_argument("--load", type=int, default=1, help="so many times as many records and keys (default: %(default)s)")
     parser.add_argument("--duration", help="time under load (default: 10s, with --calm 90s, with --sparse 5m)")
+    parser.add_argument("--settle", help="time to settle; with 100ms a run ends before its cluster has recovered")
     parser.add_argument("--wide", action="store_true", help="add rare settings, more clients and rare faults")
     parser.add_argument("--calm", action="store_true", help="end the faults after 10s, go on under a light load, and perhaps add some after 70s")
     parser.add_argument("--sparse", action="store_true", help="like --calm, but with a few records a minute")
@@ -332,6 +333,7 @@ def main():
         if not shutil.which(program):
             parser.error(f"there is no program {program}")
     duration = asked.duration or ("5m" if asked.sparse else "90s" if asked.calm else "10s")
+    times = {"duration": duration} | ({"settle": asked.settle} if asked.settle else {})
     asked.out.mkdir(parents=True, exist_ok=True)
 
     def run(program, file, out):
@@ -345,7 +347,7 @@ def main():
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
         calm = asked.calm or asked.sparse
-        file.write_text(scenario(number, asked.load, duration, asked.wide, calm, asked.sparse, asked.far))
+        file.write_text(scenario(number, asked.load, times, asked.wide, calm, asked.sparse, asked.far))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"

@@ -204,9 +204,16 @@ fn compare(
     let counts = |ack: &Sighting<'_>| {
         !ack.record.is_some_and(|it| record::never_counted(run, partition, ack.offset, it))
     };
+    // In a cluster that has not recovered, a log may be given up and written anew even after the final read.
+    let follows_the_final_read = |ack: &Sighting<'_>| {
+        let there =
+            run.partition(partition).and_then(|state| state.legitimate_leader()?.1.batch_at(ack.offset));
+        run.history.final_read_began.is_some_and(|began| Some(began) < given(ack).0)
+            && there.is_some_and(|batch| Some(batch.epoch) == epochs(ack).1)
+    };
     let later = |ack: &&Sighting<'_>| {
         last_read.is_none_or(|read| {
-            let Witness::Reader(_, old) = read.witness else { return false };
+            let Witness::Reader(_, old) = read.witness else { return follows_the_final_read(ack) };
             read.at < given(ack).0
                 || epochs(ack).1.is_some_and(|new| record::superseded(run, partition, ack.offset, (old, new)))
         })

@@ -28,7 +28,7 @@ use tribunal_engine::time::Instant;
 
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::view::{ClusterView, Happening, PartitionView, ReplicaView, What};
+use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What};
 use crate::scenario::Guarantee;
 
 /// Up to where each pair (lower id first) is known to agree.
@@ -144,10 +144,13 @@ impl ReplicasIdentical {
         let present = |broker: &NodeId| {
             let (replica, log) = (state.replicas.get(broker)?, disk(*broker)?);
             let end = committed_end(replica)?;
-            // Outside the ISR, what a replica has fetched may still wait for its disk.
+            // Outside the ISR, what a replica has fetched or cut may still wait for its disk.
             let lags = state.committed.as_ref().is_some_and(|committed| !committed.isr.contains(broker));
             let written = if lags { sound_end(log) } else { None };
-            Some((*broker, replica, written.map_or(end, |written| end.min(written)), log))
+            let is_recent = |cut: &&Cut| lags && run.end.since(cut.at) < run.recovery_time();
+            let cut =
+                state.cuts.iter().rfind(|cut| cut.broker == *broker).filter(is_recent).map(|cut| cut.to);
+            Some((*broker, replica, written.into_iter().chain(cut).fold(end, Offset::min), log))
         };
         let leader = state.legitimate_leader().map(|(leader, _)| leader);
         let reference = leader.iter().chain(state.replicas.keys()).find_map(present);

@@ -3,7 +3,7 @@
 use tribunal_engine::id::TopicPartition;
 
 use crate::checker::Pending;
-use crate::evidence::view::ClusterView;
+use crate::evidence::view::{ClusterView, PartitionView};
 
 #[derive(Default)]
 pub(super) struct Convergence {
@@ -20,6 +20,11 @@ impl Convergence {
         Pending::in_coordination(view).next().is_some() || self.any(view.partitions.keys(), is_unsettled)
     }
 
+    /// Whether the replicas of a partition do not agree yet on whose log counts.
+    pub(super) fn is_disputed(&mut self, view: &ClusterView) -> bool {
+        self.any(view.partitions.keys(), |name| view.partitions.get(name).is_some_and(is_disputed))
+    }
+
     /// Whether any of `all` is unsettled. While one of those it knows still is, it looks at no other.
     fn any<'a>(
         &mut self,
@@ -32,6 +37,17 @@ impl Convergence {
         }
         !self.unsettled.is_empty()
     }
+}
+
+/// Whether it has no leader, or a replica has not heard that it leads no more, or has yet to cut what the leader does not have.
+fn is_disputed(state: &PartitionView) -> bool {
+    let Some((leader, log)) = state.legitimate_leader() else { return true };
+    state.replicas.iter().filter(|(broker, _)| **broker != leader).any(|(_, replica)| {
+        let last = replica.log.last().and_then(|own| Some((own.epoch, log.batch_at(own.last)?.epoch)));
+        replica.up && replica.leads.is_some()
+            || replica.end() > log.end()
+            || last.is_some_and(|(own, of_leader)| own != of_leader)
+    })
 }
 
 #[cfg(test)]

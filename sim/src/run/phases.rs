@@ -47,8 +47,12 @@ impl<'a> Run<'a> {
         }
         let schedule = self.work();
         let faults = schedule.records();
+        let healed = self.cluster.now();
         let recovery = self.settle(&schedule);
         self.enter(Phase::FinalRead);
+        if matches!(recovery, Recovery::Pending(_)) {
+            self.wait_for_leaders(healed);
+        }
         let reading = workload::read_everything(&self.load, &mut self.cluster, self.plan);
         self.wait_for(&reading, FINAL_READ);
         let asking = workload::committed_offsets(&self.load, &mut self.cluster, self.plan);
@@ -62,6 +66,14 @@ impl<'a> Run<'a> {
             self.wait_for(&reading, patience);
         }
         self.finish(faults, recovery, None)
+    }
+
+    /// After a short time to settle, a leader may not have heard that it was deposed. Whoever read from it would miss records that
+    /// are not lost.
+    fn wait_for_leaders(&mut self, healed: Instant) {
+        let deadline = healed.after(self.plan.bearable(self.plan.recovery_time()));
+        let mut convergence = Convergence::default();
+        self.cluster.run_while(deadline, |cluster| convergence.is_disputed(&cluster.recorder().view()));
     }
 
     /// Until the task is done, or stuck after it has had so much time.
