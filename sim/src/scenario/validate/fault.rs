@@ -1,5 +1,6 @@
 //! `[fault.X]`: its keys, and what faults mean together.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::super::codes;
@@ -107,8 +108,15 @@ fn late_turns(
     context: &Context<'_>,
 ) {
     let last_turn = |strike: &Strike| {
-        // Targets may name the same machine, so only the largest counts.
-        let machines = strike.targets.0.iter().filter_map(|target| machines(target, context)).max()?;
+        // Targets may name the same machine, so only the largest counts, or the brokers that are named by their ids.
+        let targets = || strike.targets.0.iter();
+        let named: BTreeSet<_> = targets()
+            .filter_map(|target| if let Target::Broker(id) = target { Some(id) } else { None })
+            .collect();
+        let machines = targets()
+            .filter_map(|target| machines(target, context))
+            .chain(u32::try_from(named.len()))
+            .max()?;
         Some((strike.stagger?.min.saturating_mul(machines.saturating_sub(1)), machines))
     };
     let Some((after, machines)) = strikes.iter().filter_map(last_turn).max() else { return };
