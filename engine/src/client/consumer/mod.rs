@@ -138,8 +138,10 @@ impl<P: Platform> Consumer<P> {
         Consumer { shared, group, owner: true }
     }
 
-    /// Another handle of the same consumer.
-    fn handle(&self) -> Self {
+    /// Another handle of the same consumer, such as callbacks get. Dropping it ends nothing. With it [`Consumer::take_events`] can be
+    /// called while another owner polls.
+    #[must_use]
+    pub fn handle(&self) -> Self {
         Consumer { shared: self.shared.clone(), group: self.group.clone(), owner: false }
     }
 

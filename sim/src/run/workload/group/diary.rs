@@ -2,10 +2,12 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::ops::Range;
+use std::pin::pin;
 use std::rc::Rc;
 
-use tribunal_engine::client::{ConsumedRecord, ConsumerEvent, GroupMetadata, Offsets, Outcome};
+use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent, GroupMetadata, Offsets, Outcome};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -15,6 +17,7 @@ use super::super::{Busy, Load};
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
+use crate::runtime::SimPlatform;
 
 /// Writes down one boot of a member. Clones write the same one.
 #[derive(Clone)]
@@ -212,6 +215,22 @@ impl Diary {
     /// Whether the group has refused the member for good.
     pub(super) fn was_refused(&self) -> bool {
         self.refused.get()
+    }
+
+    /// Waits for a poll, and writes down at once what happens meanwhile: a position that was reset may be committed in a poll that
+    /// never returns.
+    pub(super) async fn during<T>(
+        &self,
+        consumer: &Consumer<SimPlatform>,
+        poll: impl Future<Output = T>,
+    ) -> T {
+        let mut polled = pin!(poll);
+        poll_fn(|context| {
+            let step = polled.as_mut().poll(context);
+            self.note_events(consumer.take_events());
+            step
+        })
+        .await
     }
 
     /// What the consumer went through besides.

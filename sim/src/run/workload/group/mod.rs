@@ -12,7 +12,7 @@ mod tests;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::ops::Range;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
@@ -223,21 +223,13 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
 }
 
 /// The next records; `None` when the member is to leave.
-///
-/// What happens meanwhile is written down at once: auto-commit may commit a position that was reset, in a poll that never returns.
 async fn poll(
     member: &Member,
     consumer: &Consumer<SimPlatform>,
     diary: &Diary,
 ) -> Option<Vec<ConsumedRecord>> {
     let mut leave = pin!(member.members.leave_asked(&member.host).fuse());
-    let mut polled = pin!(consumer.poll(POLL));
-    let mut records = poll_fn(|context| {
-        let step = polled.as_mut().poll(context);
-        diary.note_events(consumer.take_events());
-        step
-    })
-    .fuse();
+    let mut records = pin!(diary.during(consumer, consumer.poll(POLL)).fuse());
     futures_util::select_biased! {
         () = leave => None,
         records = records => Some(records),

@@ -182,6 +182,7 @@ pub(super) async fn exactly_once(
         stream.fork("producer"),
     );
     let mut session = ExactlyOnce::new(consumer, producer);
+    let consumer = session.consumer().handle();
     // Nothing is committed but in transactions.
     let listener = Listener::new(diary.clone(), Rc::default());
     session
@@ -190,12 +191,11 @@ pub(super) async fn exactly_once(
     let worker = Worker::new(member, &diary, platform.clone(), stream.fork("work"));
     let id = output.config.transactional_id.clone().unwrap_or_default();
     while !member.members.must_leave(&member.host) {
-        let polled = session.poll(POLL).await;
-        diary.note_events(session.consumer().take_events());
+        let polled = diary.during(&consumer, session.poll(POLL)).await;
         if diary.was_refused() {
             return Ended::Left;
         }
-        let positions = session.consumer().positions();
+        let positions = consumer.positions();
         let done = RefCell::new(None);
         let work = async |transaction: &Transaction<'_, SimPlatform>, records: Vec<ConsumedRecord>| {
             let number = output.load.began(output.index, &id, transaction);
