@@ -135,9 +135,7 @@ impl<'a, 'r> Ending<'a, 'r> {
                 run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
             served.extend(beside.map(|it| (*producer, Some(it.partition))));
         }
-        let waits_for_a_follower =
-            pending.iter().any(|what| matches!(what, Pending::OutOfSync(..) | Pending::Operation(_)));
-        let mut state = if waits_for_a_follower { Writes::HeapedUp } else { Writes::KeepUp };
+        let mut state = if pending.iter().any(Pending::is_copy) { Writes::HeapedUp } else { Writes::KeepUp };
         let mut stuck = BTreeSet::new();
         for send in waiting_within_quota(run) {
             // An old send must be in a queue that moves. A new one may be its client's first for the partition.

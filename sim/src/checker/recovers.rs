@@ -60,8 +60,8 @@ impl Checker for Recovers {
             run.recovery_time() + time_for_syncs(run) + time_for_throttle(run, &pending),
         );
         if let Some(first) = pending.first().filter(|_| given < needed || writes(&pending).is_some()) {
-            let is_copy = |what: &Pending| matches!(what, Pending::OutOfSync(..) | Pending::Operation(_));
-            let has_backlog = || !pending.iter().any(is_copy) && writes(&pending) == Some(Writes::HeapedUp);
+            let has_backlog =
+                || !pending.iter().any(Pending::is_copy) && writes(&pending) == Some(Writes::HeapedUp);
             let why = match given < needed {
                 true if has_backlog() => format!(
                     "with these settings recovery may take {} s, and writes that have heaped up may take longer",

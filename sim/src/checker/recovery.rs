@@ -55,6 +55,11 @@ pub enum Pending {
 }
 
 impl Pending {
+    /// Whether it ends when a follower has caught up.
+    pub(super) fn is_copy(&self) -> bool {
+        matches!(self, Pending::OutOfSync(..) | Pending::Operation(_))
+    }
+
     /// What keeps a cluster from being at rest: every partition led, every replica in sync and level, no group rebalancing.
     pub(crate) fn in_cluster(view: &ClusterView) -> impl Iterator<Item = Pending> {
         let partitions = view.partitions.iter().flat_map(|(name, state)| Pending::in_partition(name, state));

@@ -28,7 +28,7 @@ use tribunal_engine::time::Instant;
 
 use super::found::Found;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What};
+use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What, holds};
 use crate::scenario::Guarantee;
 
 /// Up to where each pair (lower id first) is known to agree.
@@ -147,9 +147,10 @@ impl ReplicasIdentical {
             // Outside the ISR, what a replica has fetched or cut may still wait for its disk.
             let lags = state.committed.as_ref().is_some_and(|committed| !committed.isr.contains(broker));
             let written = if lags { sound_end(log) } else { None };
-            let is_recent = |cut: &&Cut| lags && run.end.since(cut.at) < run.recovery_time();
+            let is_under_way =
+                |cut: &&Cut| lags && run.end.since(cut.at) < run.recovery_time() && still_holds(log, cut);
             let cut =
-                state.cuts.iter().rfind(|cut| cut.broker == *broker).filter(is_recent).map(|cut| cut.to);
+                state.cuts.iter().rfind(|cut| cut.broker == *broker).filter(is_under_way).map(|cut| cut.to);
             Some((*broker, replica, written.into_iter().chain(cut).fold(end, Offset::min), log))
         };
         let leader = state.legitimate_leader().map(|(leader, _)| leader);
@@ -181,6 +182,13 @@ impl ReplicasIdentical {
             }
         }
     }
+}
+
+/// Whether a log on a disk goes on with a batch that was cut.
+fn still_holds(log: &Bytes, cut: &Cut) -> bool {
+    let next =
+        batches(log.clone()).map_while(Result::ok).map(|batch| batch.id()).find(|batch| cut.to <= batch.last);
+    next.is_some_and(|next| cut.lost.iter().any(|lost| holds(lost, next.base, Some(next.epoch))))
 }
 
 /// Where a log ends, unless it is damaged.
@@ -457,5 +465,24 @@ mod tests {
         assert_eq!(violated(&[1], &["a"]), 0);
         assert_eq!(violated(&[1], &["c"]), 1, "what it has written must agree");
         assert_eq!(violated(&[1, 2], &["a"]), 1);
+    }
+
+    #[test]
+    fn a_recent_cut_excuses_only_the_batches_that_were_cut() {
+        // Broker 2 had a batch of this epoch at offset 1. Its disk has one of epoch 0 there.
+        let violated = |epoch: i32| {
+            let mut sample = two_alike();
+            sample.elect(1, 6, &[1]);
+            for epoch in [epoch, 0] {
+                sample.truncate(2, 1);
+                sample.append(2, 1, 1, epoch, false);
+            }
+            for (broker, log) in [(1, disk(&["a", "b"])), (2, disk(&["a", "c"]))] {
+                sample.replica_logs.insert((sample.partition.clone(), NodeId(broker)), log);
+            }
+            let end = sample.tick();
+            ReplicasIdentical::default().finish(&FinishedRun { end, ..sample.finished() }).violated()
+        };
+        assert_eq!((violated(0), violated(5)), (0, 1));
     }
 }

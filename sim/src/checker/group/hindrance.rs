@@ -64,7 +64,7 @@ fn hindrance(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until: Ins
     // What waits for another task keeps no member from its next poll.
     if commit != Commit::AutoAsync
         && until.since(from) > least
-        && group.lives.iter().any(|life| has_slow_poll(life, run, interval, (from, until)))
+        && group.lives.iter().any(|life| has_slow_poll(life, run, (commit, interval), (from, until)))
     {
         return Some(Reason::SlowPoll);
     }
@@ -179,12 +179,12 @@ fn uncoordinated(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, until:
     within.sum()
 }
 
-/// Whether the records of one poll, and the commit that followed at once, kept a member busy until its next poll came too
+/// Whether the records of one poll, and the commit that followed, kept a member busy until its next poll came too
 /// late. What a fault took of that time is not counted: a pause of the process, and a commit that nobody could answer.
 fn has_slow_poll(
     life: &MemberLife,
     run: &FinishedRun<'_>,
-    interval: Duration,
+    (when, interval): (Commit, Duration),
     (from, until): (Instant, Instant),
 ) -> bool {
     let overlap = |from: Instant, until: Instant, times: &[(Instant, Option<Instant>)]| -> Duration {
@@ -200,15 +200,21 @@ fn has_slow_poll(
     // Who commits first makes its last step after the poll that then keeps it busy.
     let during = life.deliveries.iter().filter(|delivery| {
         delivery.at < until
-            && (from <= delivery.at || delivery.processed.unwrap_or(last).since(from) >= interval)
+            && (from <= delivery.at
+                || when == Commit::BeforeProcessing
+                    && delivery.processed.unwrap_or(last).since(from) >= interval)
     });
     let mut times = during.map(|delivery| {
         let processed = delivery.processed.unwrap_or(last);
         let next = life.commits.partition_point(|commit| commit.sent < processed);
-        let commit = life.commits.get(next).filter(|commit| commit.sent == processed);
-        let commit = commit.filter(|commit| !matches!(commit.outcome, CommitOutcome::Unknown(_)));
-        let answered = commit.and_then(|commit| commit.answered).unwrap_or(processed);
         let worked = processed.since(delivery.at);
+        // Who writes results waits for their answers first. If that takes longer than the work, the work is not the reason.
+        let flush = if when == Commit::AfterProcessing { worked } else { Duration::ZERO };
+        let commit = life.commits.get(next).filter(|commit| commit.sent.since(processed) <= flush);
+        let answered = commit.map_or(processed, |commit| match commit.outcome {
+            CommitOutcome::Unknown(_) => commit.sent,
+            _ => commit.answered.unwrap_or(commit.sent),
+        });
         let committed = answered.since(processed);
         worked.saturating_sub(overlap(delivery.at, processed, &pauses))
             + committed.saturating_sub(overlap(processed, answered, &faults))
