@@ -11,7 +11,7 @@
 //! count as checked, nor do records that were acknowledged when the final read had begun,
 //! or that a leader still had above its high watermark then.
 //! A record of a compacted topic whose key was written again later has made way for that one
-//! (`cleanup.policy=compact`), and one whose transaction was not committed goes for itself. It takes no older record of its key
+//! (`cleanup.policy=compact`), unless it was gone before that. One whose transaction was not committed goes for itself, and takes no older record of its key
 //! along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after everybody who reads the
 //! partition has it, or if its transaction was not committed.
 
@@ -52,7 +52,8 @@ impl<'a> Lost<'a> {
 
 /// How many acknowledged records could be looked for, and those that were not found, by the time of their
 /// acknowledgement.
-fn lost(history: &History) -> (u64, Vec<Lost<'_>>) {
+fn lost<'a>(run: &FinishedRun<'a>) -> (u64, Vec<Lost<'a>>) {
+    let history = run.history;
     let mut checked = 0;
     let mut lost = Vec::new();
     if history.final_reads.is_empty() {
@@ -83,7 +84,7 @@ fn lost(history: &History) -> (u64, Vec<Lost<'_>>) {
     lost.retain(|lost| {
         let is_aborted =
             history.compacted.contains(lost.partition) && uncommitted.contains_key(&lost.send.record);
-        !is_aborted && !is_overwritten(&latest, lost)
+        !is_aborted && (!is_overwritten(&latest, lost) || run.went_before_its_time(lost.send))
     });
     lost.sort_by_key(|lost| (lost.send.completed, lost.send.record));
     (checked, lost)
@@ -150,7 +151,7 @@ fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
 
 /// Whether retention took a record that nobody misses: everybody has read it, or its transaction is not known to count.
 fn is_deleted_and_not_missed(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
-    let deleted = lost.offset.and_then(|offset| run.retention(lost.partition, offset, lost.send));
+    let deleted = record::deleted(run, lost);
     let is_uncommitted =
         || run.transaction_of(lost.send.record).is_some_and(|(_, one)| one.end != TransactionEnd::Committed);
     deleted.is_some() && (run.all_have_read(lost.partition, lost.send.record) || is_uncommitted())
@@ -166,7 +167,7 @@ impl Checker for NoAckedRecordLost {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (mut checked, mut lost) = lost(run.history);
+        let (mut checked, mut lost) = lost(run);
         checked -= lost.extract_if(.., |lost| is_not_readable_yet(run, lost)).count() as u64;
         lost.retain(|lost| !is_deleted_and_not_missed(run, lost));
         let mut found = Found::default();

@@ -3,9 +3,9 @@
 //! Source: Jepsen's `duplicate` (a value at two offsets of one key); O2, O4. "Sent once" means one call of the
 //! client: what the client itself repeats is what this is about.
 //!
-//! Why not stricter: only what is there at the end counts. A copy that was truncated harmed nobody for good, and a
-//! consumer that reads the same offset twice (after a reset) has not met a duplicate in the log. Records with
-//! equal content from two calls are two records: values are unique here.
+//! Why not stricter: what is there at the end counts, and what a consumer was given before retention or compaction removed it.
+//! A copy that was truncated harmed nobody for good, and a consumer that reads the same offset twice (after a reset) has not met a
+//! duplicate in the log. Records with equal content from two calls are two records: values are unique here.
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -13,7 +13,7 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::history::{History, RecordId};
+use crate::evidence::history::RecordId;
 use crate::scenario::{Guarantee, Plan};
 
 /// A further copy of a record.
@@ -27,11 +27,12 @@ pub struct Copy {
     pub again: (TopicPartition, Offset),
 }
 
-/// How many records are there at the end, and every further copy of one.
-fn copies(history: &History) -> (u64, Vec<Copy>) {
+/// How many records were stored, and every further copy of one.
+fn copies(run: &FinishedRun<'_>) -> (u64, Vec<Copy>) {
+    let history = run.history;
     let all = || {
-        let known = history.final_reads.iter().flat_map(|(partition, records)| {
-            records.iter().filter_map(move |(offset, record)| Some(((*record)?, partition, *offset)))
+        let known = history.final_reads.keys().flat_map(|partition| {
+            run.stored_in(partition).map(move |(record, offset)| (record, partition, offset))
         });
         known.filter(|(record, ..)| history.is_load(*record))
     };
@@ -69,7 +70,7 @@ impl Checker for NoDuplicates {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, copies) = copies(run.history);
+        let (checked, copies) = copies(run);
         let mut found = Found::default();
         for copy in copies {
             found.add(|| {

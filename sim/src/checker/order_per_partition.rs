@@ -1,7 +1,8 @@
 //! `order-per-partition`: the records of one producer stand in a partition in the order in which they were sent.
 //!
 //! Source: Jepsen's `nonmonotonic-send`: two successive sends of one process to one key land in reverse order; O1.
-//! The order of the sends is the order of the calls of one client; the order of the log is that of the final read.
+//! The order of the sends is the order of the calls of one client; the order of the log is that of the final read,
+//! with what consumers were given before retention or compaction removed it.
 //!
 //! Why not stricter: a record that is there twice counts where it stands first (the second copy is `no-duplicates`).
 //! Records that are missing are skipped (`no-acked-record-lost`). Nothing is said about records of different
@@ -14,7 +15,7 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use crate::evidence::history::{History, RecordId};
+use crate::evidence::history::RecordId;
 use crate::scenario::{Guarantee, Plan};
 
 /// Two records of one producer in one partition that stand the wrong way round.
@@ -29,15 +30,12 @@ pub struct Inversion {
 }
 
 /// How many pairs of neighbours were compared, and those that stand the wrong way round.
-fn inversions(history: &History) -> (u64, Vec<Inversion>) {
+fn inversions(run: &FinishedRun<'_>) -> (u64, Vec<Inversion>) {
     let mut checked = 0;
     let mut inversions = Vec::new();
-    for (partition, records) in &history.final_reads {
-        let mut placed: Vec<(RecordId, Offset)> = records
-            .iter()
-            .filter_map(|(offset, record)| Some(((*record)?, *offset)))
-            .filter(|(record, _)| history.is_load(*record))
-            .collect();
+    for partition in run.history.final_reads.keys() {
+        let mut placed: Vec<_> =
+            run.stored_in(partition).filter(|(record, _)| run.history.is_load(*record)).collect();
         placed.sort_unstable();
         placed.dedup_by_key(|(record, _)| *record);
         for pair in placed.windows(2) {
@@ -64,7 +62,7 @@ impl Checker for OrderPerPartition {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let (checked, inversions) = inversions(run.history);
+        let (checked, inversions) = inversions(run);
         let mut found = Found::default();
         for inversion in inversions {
             found.add(|| {

@@ -60,7 +60,7 @@ guarantees! {
         name: "no-acked-record-lost",
         title: "No acknowledged record is lost",
         definition: "Every record the cluster acknowledged can still be read when all faults are over, or made way as the topic's settings ask: for a later one of its key, or for its age or size if everybody had read it or no commit of its transaction was acknowledged.",
-        how_checked: "Every acknowledged send is looked up in what fresh consumers read when all faults are over.",
+        how_checked: "Every acknowledged send is looked up in what fresh consumers read when all faults are over. A record that a new leader did not have is lost even if its key was written again; with acks=0 that shows only if consumers got all that was stored.",
         jepsen: "lost-write",
         needs: Needs::Nothing,
     }
@@ -69,7 +69,7 @@ guarantees! {
         name: "order-per-partition",
         title: "Order within a partition",
         definition: "Records that one producer sent to one partition one after the other are stored in that order.",
-        how_checked: "For each producer and partition, the final read is compared with the order of the sends.",
+        how_checked: "For each producer and partition, the final read is compared with the order of the sends. Of what retention or compaction removed, the records that a consumer was given count, too.",
         jepsen: "nonmonotonic-send",
         needs: Needs::Nothing,
     }
@@ -78,7 +78,7 @@ guarantees! {
         name: "no-duplicates",
         title: "No duplicates",
         definition: "A record that was sent once is stored at most once.",
-        how_checked: "Each value is unique; the final read is searched for values that appear twice.",
+        how_checked: "Each value is unique; the final read is searched for values that appear twice. Of what retention or compaction removed, the records that a consumer was given count, too.",
         jepsen: "duplicate",
         needs: Needs::Nothing,
     }

@@ -2,6 +2,7 @@
 
 mod after_the_load;
 mod bounds;
+mod cleaned_logs;
 mod fleet;
 mod overload;
 mod slow_copies;

@@ -2,8 +2,8 @@
 //!
 //! Source: `kafka.md` C6; Jepsen's `poll-skip` for groups, without its exemption for rebalances. The group has passed a
 //! record (it committed or processed a later one, or `auto.offset.reset` set its position behind it), and no member has
-//! processed it. Records that retention has deleted since count like those the final read finds; of a compacted partition only the last
-//! of each key, where the position of the group was set behind it.
+//! processed it. Records that retention has deleted since count like those the final read finds; of a compacted partition those that
+//! were still there when the group passed them, and the last of each key where the position of the group was set behind it.
 //!
 //! Why not stricter: what a member still works on when the run ends is not skipped. With `auto.offset.reset=latest` what lies
 //! below the first position of the group was never asked for, unless it was written later, to a log that had become shorter. A group
@@ -13,6 +13,7 @@
 //! Records that were lost from the log cannot be missed: losing them is another guarantee, and so is a group that never
 //! gets to a record. Processing one twice is what at least once means.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::config::OffsetReset;
@@ -120,19 +121,24 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
             let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
                 *offset < passed.end && passed.asks_for(run, (partition, *offset), *record)
             };
+            let reached = LazyCell::new(|| progress(run, group, partition));
             let mut deleted = match history.compacted.contains(partition) {
-                true => last_of_keys_jumped_over(run, group, partition),
+                true => {
+                    let mut gone =
+                        run.compacted_behind(partition, &reached[0], |one| !passed.processed.contains(one));
+                    gone.extend(last_of_keys_jumped_over(run, group, partition));
+                    gone.into_iter().collect()
+                }
                 false => deleted(run, partition),
             };
             if group.table.config.read_committed {
                 deleted.retain(|(_, record)| record.is_none_or(|record| !uncommitted.contains_key(&record)));
             }
-            let mut reached = None;
             for (offset, record) in deleted.iter().chain(&log).filter(is_passed) {
                 checked += 1;
                 let key = (*offset, *record);
                 if !passed.processed.contains(&key) && !passed.in_work.contains(&key) {
-                    let [lasting, any] = reached.get_or_insert_with(|| progress(run, group, partition));
+                    let [lasting, any] = &*reached;
                     missed.push(Unprocessed {
                         group: group.id.to_owned(),
                         partition: partition.clone(),
@@ -155,10 +161,17 @@ pub(in crate::checker) fn deleted(
     run: &FinishedRun<'_>,
     partition: &TopicPartition,
 ) -> Vec<(Offset, Option<RecordId>)> {
-    match run.history.compacted.contains(partition) {
-        true => Vec::new(),
-        false => deleted_of(run, partition, |_, _| true),
+    if run.history.compacted.contains(partition) {
+        return Vec::new();
     }
+    let mut all = deleted_of(run, partition, |_, _| true);
+    // With acks=0 only consumers know the offset.
+    let is_untold =
+        |record: RecordId| matches!(run.history.send(record).and_then(Send::acknowledged), Some((_, None)));
+    let seen = run.removed(partition).iter().filter(|(record, _)| is_untold(*record));
+    all.extend(seen.map(|(record, offset)| (*offset, Some(*record))));
+    all.sort_unstable();
+    all
 }
 
 /// What a group misses for certain of the deleted records of a compacted partition: its position was set behind them, and no later

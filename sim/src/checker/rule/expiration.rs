@@ -1,10 +1,12 @@
 //! Idempotence lasts as long as a partition knows the producer. It forgets one whose last batch is older than
-//! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51).
+//! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51). Nor does a replica know one whose
+//! last batch retention had deleted before the replica copied the log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -13,12 +15,64 @@ use tribunal_engine::variant::TransactionProtocol;
 use super::super::FinishedRun;
 use super::Excuse;
 use crate::evidence::history::{RecordId, Send};
-use crate::evidence::view::Append;
+use crate::evidence::view::{Append, What};
 
 impl FinishedRun<'_> {
     /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
-    /// producer `within` these offsets, the partition had time to forget the producer.
+    /// producer `within` these offsets, the partition may have forgotten the producer.
     pub(super) fn producer_forgotten(
+        &self,
+        record: RecordId,
+        partition: &TopicPartition,
+        within: &RangeInclusive<Offset>,
+    ) -> Option<Excuse> {
+        self.producer_expired(record, partition, within)
+            .or_else(|| self.producer_never_copied(record, partition, within))
+    }
+
+    fn producer_never_copied(
+        &self,
+        record: RecordId,
+        partition: &TopicPartition,
+        within: &RangeInclusive<Offset>,
+    ) -> Option<Excuse> {
+        let state = self.partition(partition).filter(|state| *within.start() < state.log_start)?;
+        let sent = self.history.send(record)?.invoked;
+        let places = self.places_of_its_session(record, partition, within);
+        let first = first_writes(&state.appends, &places);
+        let deleted = places.iter().zip(places.keys().skip(1)).find_map(|((offset, last), next)| {
+            first
+                .get(next)
+                .filter(|next| sent <= next.at && self.began_anew_behind(partition, *offset, next))?;
+            self.retention(partition, *offset, self.history.send(*last)?)
+        })?;
+        Some(Excuse::new(
+            deleted.setting,
+            "Retention had deleted the last batch of the producer when the next leader copied the log. That one did not know the producer, and took a retry for a new batch. Keep records for longer than delivery.timeout.ms.",
+        ))
+    }
+
+    /// Whether the replica that made an append had leapt to the start of its leader's log before, and that lay behind an offset.
+    fn began_anew_behind(&self, partition: &TopicPartition, offset: Offset, append: &Append) -> bool {
+        let Some(state) = self.partition(partition).filter(|state| state.was_deleted(offset, append.at))
+        else {
+            return false;
+        };
+        let mut opened = (Instant::START, Offset::ZERO);
+        let earlier = self.happenings_of(partition).iter().take_while(|it| it.at <= append.at);
+        earlier.filter(|it| it.node == Some(append.broker)).any(|it| match it.what {
+            What::Event(Event::Recovered { end, .. }) => {
+                opened = (it.at, end);
+                false
+            }
+            What::Event(Event::LogStart { log_start, .. }) if offset < log_start && opened.1 < log_start => {
+                state.held(append.broker, log_start.plus(-1), it.at).is_none_or(|last| last.at < opened.0)
+            }
+            _ => false,
+        })
+    }
+
+    fn producer_expired(
         &self,
         record: RecordId,
         partition: &TopicPartition,
@@ -58,9 +112,10 @@ impl FinishedRun<'_> {
 
     /// Excuses that a record stands twice in a partition, wherever that is.
     pub(super) fn stored_again(&self, record: RecordId) -> Option<Excuse> {
-        self.history.final_reads.iter().find_map(|(partition, log)| {
-            let mut places = log.iter().filter(|(_, one)| *one == Some(record)).map(|(offset, _)| *offset);
-            self.producer_forgotten(record, partition, &(places.next()?..=places.next_back()?))
+        self.history.final_reads.keys().find_map(|partition| {
+            let places = self.stored_in(partition).filter(|(one, _)| *one == record);
+            let mut places: BTreeSet<Offset> = places.map(|(_, offset)| offset).collect();
+            self.producer_forgotten(record, partition, &(places.pop_first()?..=places.pop_last()?))
         })
     }
 
@@ -78,8 +133,7 @@ impl FinishedRun<'_> {
         };
         let acknowledged =
             history.sends.get(record.producer as usize).into_iter().flatten().filter_map(place);
-        let read = history.final_reads.get(wanted).into_iter().flatten();
-        let all = acknowledged.chain(read.filter_map(|(offset, one)| Some((*offset, (*one)?))));
+        let all = acknowledged.chain(self.stored_in(wanted).map(|(one, offset)| (offset, one)));
         let session = |one: RecordId| (one.producer, history.session(one));
         all.filter(|(offset, one)| within.contains(offset) && session(*one) == session(record)).collect()
     }

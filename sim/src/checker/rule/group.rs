@@ -15,10 +15,10 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Pending, Violation};
 use super::{Excuse, compaction, record, transaction};
-use crate::checker::group::Stored;
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::group::lag::{Lag, next_record};
+use crate::checker::group::{Group, Stored};
 use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
 use crate::evidence::view::What;
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
@@ -300,18 +300,25 @@ pub(in crate::checker) fn waits_at_a_hanging_transaction(
     table: &ConsumerPlan,
     until: Instant,
 ) -> Option<Excuse> {
-    let read = run.history.committed_read.as_ref().filter(|_| table.config.read_committed)?;
     let group = run.group_of(table)?;
     // The step that ends a standstill is no part of it.
     let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
-    let held_up = |name: &TopicPartition| {
-        let (begins, _) = *read.open.get(name)?;
-        let next = next_record(group, name, at);
-        (begins <= next).then(|| transaction::hangs(run, name, begins))?
-    };
     let waiting = group.partitions.iter().filter(|name| Lag::in_partition(group, name).at(at) > 0);
-    let excuses: Vec<Excuse> = waiting.map(held_up).collect::<Option<_>>()?;
+    let excuses: Vec<Excuse> =
+        waiting.map(|name| hanging_transaction_ahead(run, group, name, at)).collect::<Option<_>>()?;
     excuses.into_iter().next().map(not_past_an_open_transaction)
+}
+
+/// The same in one partition.
+pub(super) fn hanging_transaction_ahead(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    name: &TopicPartition,
+    at: Instant,
+) -> Option<Excuse> {
+    let read = run.history.committed_read.as_ref().filter(|_| group.table.config.read_committed)?;
+    let (begins, _) = *read.open.get(name)?;
+    (begins <= next_record(group, name, at)).then(|| transaction::hangs(run, name, begins))?
 }
 
 /// Adds what it means for a group to the excuse of a transaction that nobody ends.

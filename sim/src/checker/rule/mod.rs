@@ -21,17 +21,20 @@ mod absence;
 pub(super) mod compaction;
 mod coordinator;
 mod copies;
+mod ending;
 mod expiration;
 pub(super) mod group;
 mod index;
 pub(super) mod late_request;
 mod later_fault;
+mod lineage;
 mod marker;
 mod operator;
 mod quorum;
 mod readership;
 pub(super) mod record;
 mod refused_writes;
+mod removed;
 mod restart;
 mod retention;
 mod rot;
@@ -140,6 +143,14 @@ pub struct Known<'a> {
     given: OnceCell<Given<'a>>,
     /// Who has read what.
     readership: OnceCell<readership::Readership>,
+    /// What consumers saw of the records that retention and compaction have removed.
+    removed: OnceCell<removed::Removed<'a>>,
+    /// The leaders of each partition.
+    lineages: RefCell<BTreeMap<&'a TopicPartition, lineage::Lineage>>,
+    /// When the last record of each partition was written that was removed before anybody had seen it.
+    last_unseen: RefCell<BTreeMap<&'a TopicPartition, Option<Instant>>>,
+    /// How the transactions of each producer ended in each partition.
+    markers: OnceCell<ending::Markers<'a>>,
 }
 
 impl Excuse {

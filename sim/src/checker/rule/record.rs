@@ -24,8 +24,13 @@ use crate::scenario::plan::Writer;
 
 /// Whether an acknowledged record may be gone.
 pub(in crate::checker) fn loss(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
-    let deleted = lost.offset.and_then(|offset| run.retention(lost.partition, offset, lost.send));
-    deleted.or_else(|| gone(run, lost.producer.acks, lost.send, lost.partition, lost.offset))
+    deleted(run, lost).or_else(|| gone(run, lost.producer.acks, lost.send, lost.partition, lost.offset))
+}
+
+/// Whether retention has taken it. With acks=0 only a consumer knows where it stood.
+pub(in crate::checker) fn deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
+    let offset = lost.offset.or_else(|| run.removed_from(lost.partition, lost.send.record))?;
+    run.retention(lost.partition, offset, lost.send)
 }
 
 /// A record that was committed (every in-sync replica had it) would have been acknowledged with any `acks`: then `acks`

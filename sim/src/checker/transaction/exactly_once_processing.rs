@@ -2,22 +2,26 @@
 //!
 //! Source: KIP-98, KIP-447. For a group whose members write a record for each that they read: below the offsets that the group
 //! has committed at the end, a reader of committed records finds exactly one result of each record that counts, and none of
-//! those that were aborted. A result that retention or compaction has removed counts as its producer was told.
+//! those that were aborted. A result that retention or compaction has removed counts as the marker behind it says, or
+//! else as its producer was told. If the offsets of the group have expired, its last commit stands for them.
 //!
 //! Why not stricter: what the group has not committed may be written already, or not. Where it begins is judged as in
-//! `at-least-once-processing`. A record that compaction has removed need not have a result, but must not have two.
+//! `at-least-once-processing`. A record that compaction removed before the group had committed it need not have a result,
+//! but must not have two.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 
 use super::super::found::Found;
+use super::super::group::Group;
 use super::super::group::at_least_once_processing::{Passed, deleted};
 use super::super::rule::transaction;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::is_seen;
-use crate::evidence::history::RecordId;
+use crate::evidence::history::{Progress, RecordId, Send};
 use crate::evidence::view::Cut;
 use crate::scenario::plan::{Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
@@ -49,17 +53,23 @@ impl Checker for ExactlyOnceProcessing {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let uncommitted = run.history.uncommitted();
         let results = results(run, &uncommitted);
-        let mut checked = 0;
+        let (mut checked, mut unseen) = (0, None);
         let mut found = Found::default();
-        let is_read = run.history.has_committed_read();
-        for group in run.groups().iter().filter(|group| is_read && group.table.output.is_some()) {
+        let is_read = |name: &TopicPartition| run.history.has_committed_read_of(name);
+        // A result may lie in any partition of its topic.
+        let unread: BTreeSet<_> =
+            run.history.final_reads.keys().filter(|it| !is_read(it)).map(|it| &it.topic).collect();
+        let has_results =
+            |table: &ConsumerPlan| table.output.as_ref().is_some_and(|to| !unread.contains(&to.topic));
+        for group in run.groups().iter().filter(|group| has_results(group.table)) {
             let table = group.table;
-            for (partition, committed) in committed(run, table) {
+            for (partition, committed) in committed(run, group).filter(|(name, _)| is_read(name)) {
                 let passed = Passed::of(group, partition);
                 let deleted = deleted(run, partition);
                 let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);
-                let compacted = compacted_away(run, partition, &passed, &there);
+                let in_time = compacted_later(run, group, partition);
+                let compacted = &compacted_away(run, partition, &passed, &there) | &in_time;
                 there.extend(deleted.iter().chain(&compacted));
                 there.retain(|(offset, record)| {
                     *offset < committed && passed.asks_for(run, (partition, *offset), *record)
@@ -69,7 +79,10 @@ impl Checker for ExactlyOnceProcessing {
                     let there = results.get(&(table.name.as_str(), &place.0, offset)).into_iter().flatten();
                     let own = there.filter(|(result, _)| !run.history.is_made_of_another(*result, record));
                     let count = own.clone().filter(|(_, is_certain)| *is_certain).count();
+                    let counted = record.and_then(|record| run.counted_at(record, partition, offset));
                     let counts = match gone.contains(&offset) {
+                        _ if counted == Some(false) => counted,
+                        _ if counted.is_some() && in_time.contains(&(offset, record)) => counted,
                         // Retention took it, read or not. Of a commit whose answer nobody heard, one result is right, and so is none.
                         true => record.map(|record| {
                             uncommitted.get(&record).is_none_or(|is_certain| !is_certain && count > 0)
@@ -85,6 +98,9 @@ impl Checker for ExactlyOnceProcessing {
                     let Some(counts) = counts else { continue };
                     // The probe writes, too: its records have results like all others.
                     checked += 1;
+                    if counts && count == 0 && unseen.is_none() {
+                        unseen = own.clone().find_map(|(result, _)| why_unseen(run, *result));
+                    }
                     if (count..=own.count()).contains(&usize::from(counts))
                         || count == 0 && may_be_hidden(run, partition, offset, record)
                     {
@@ -112,7 +128,7 @@ impl Checker for ExactlyOnceProcessing {
         }
         found
             .finding(self.guarantee(), checked, "records that groups have passed")
-            .undecided_if(super::why_unread(run))
+            .undecided_if(super::why_unread(run).or(unseen))
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -145,6 +161,14 @@ impl Checker for ExactlyOnceProcessing {
     }
 }
 
+/// Why nobody knows whether a result that may have been removed was ever stored.
+fn why_unseen(run: &FinishedRun<'_>, result: RecordId) -> Option<String> {
+    let (partition, offset) = run.history.send(result)?.acknowledged()?;
+    offset.or_else(|| run.removed_from(partition, result)).is_none().then(|| {
+        format!("results with acks=0 may have been lost, or removed from {partition} before anybody saw them: give that topic a consumer")
+    })
+}
+
 /// What a group was given of a compacted partition, and the final read has not found `there`.
 fn compacted_away(
     run: &FinishedRun<'_>,
@@ -173,11 +197,20 @@ fn results<'a>(run: &FinishedRun<'a>, uncommitted: &BTreeMap<RecordId, bool>) ->
     for (key, result) in read.filter_map(|(_, record)| key((*record)?).zip(*record)) {
         found.entry(key).or_default().push((result, true));
     }
+    // With acks=0 only readers know where a result stood.
+    let seen: LazyCell<BTreeMap<RecordId, Offset>, _> =
+        LazyCell::new(|| history.final_reads.keys().flat_map(|partition| run.stored_in(partition)).collect());
     // Whether it is certain that the result was in the log until it was removed.
     let was_removed = |result: RecordId| {
         let send = history.send(result)?;
         let (partition, offset) = send.acknowledged()?;
-        let (state, offset) = (run.partition(partition)?, offset?);
+        let state = run.partition(partition).filter(|state| Offset::ZERO < state.whole_from())?;
+        let Some(offset) = offset.or_else(|| (*seen).get(&result).copied()) else {
+            return (!run.went_before_its_time(send)).then_some(false);
+        };
+        if is_known_not_to_count(run, send, partition, offset) {
+            return None;
+        }
         if offset < state.log_start && run.retention(partition, offset, send).is_some() {
             return Some(true);
         }
@@ -195,6 +228,19 @@ fn results<'a>(run: &FinishedRun<'a>, uncommitted: &BTreeMap<RecordId, bool>) ->
         }
     }
     found
+}
+
+/// Whether a result was aborted, or lost, where its log has been cleaned since.
+fn is_known_not_to_count(
+    run: &FinishedRun<'_>,
+    send: &Send,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> bool {
+    match run.counted_at(send.record, partition, offset) {
+        Some(counted) => !counted,
+        None => run.history.compacted.contains(partition) && run.went_before_its_time(send),
+    }
 }
 
 /// Whether a result may be there and not be seen: its topic is compacted or cut, or an open transaction stands before it.
@@ -215,6 +261,14 @@ fn may_be_hidden(
         let Some(place) = acknowledged.map(|(partition, _)| partition).or(placed.as_ref()) else {
             return false;
         };
+        let is_gone = match acknowledged {
+            Some((_, Some(offset))) => is_known_not_to_count(run, send, place, offset),
+            Some((_, None)) => run.history.compacted.contains(place) && run.went_before_its_time(send),
+            None => run.was_fenced_in(send.record, place),
+        };
+        if is_gone {
+            return false;
+        }
         let is_cut = || run.partition(place).is_some_and(|state| state.log_start > Offset::ZERO);
         let is_open =
             || run.history.committed_read.as_ref().is_some_and(|read| read.open.contains_key(place));
@@ -222,13 +276,32 @@ fn may_be_hidden(
     })
 }
 
-/// The offsets that the group has committed at the end.
-fn committed<'a>(
-    run: &FinishedRun<'a>,
-    table: &ConsumerPlan,
-) -> impl Iterator<Item = (&'a TopicPartition, Offset)> + use<'a> {
-    let group = table.group.as_ref().and_then(|group| run.history.committed_at_end.get(&group.id));
-    group.into_iter().flatten().map(|(partition, offset)| (partition, *offset))
+/// The offsets that the group has committed at the end, or had when they expired.
+fn committed<'g>(
+    run: &'g FinishedRun<'_>,
+    group: &'g Group<'_>,
+) -> impl Iterator<Item = (&'g TopicPartition, Offset)> {
+    let at_end = run.history.committed_at_end.get(group.id);
+    group.partitions.iter().filter_map(move |partition| {
+        let expired = || {
+            group.view?.expirations.iter().find(|one| one.partitions.contains(partition))?;
+            Some(group.commits_accepted(partition).next_back()?.offset)
+        };
+        Some((partition, at_end?.get(partition).copied().or_else(expired)?))
+    })
+}
+
+/// The records that compaction has removed only after the group had committed them.
+fn compacted_later(
+    run: &FinishedRun<'_>,
+    group: &Group<'_>,
+    partition: &TopicPartition,
+) -> BTreeSet<(Offset, Option<RecordId>)> {
+    if !run.history.compacted.contains(partition) {
+        return BTreeSet::new();
+    }
+    let commits = Progress::of(group.commits_accepted(partition).map(|one| (one.at, one.offset)));
+    run.compacted_behind(partition, &commits, |_| true)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Checkers of transactions: one property, one file.
 //!
 //! They compare what producers were told of their transactions with what a reader of committed records finds when all is
-//! over. Only records are judged whose place that reader got past.
+//! over. Only records are judged whose place that reader got past. Where retention or compaction has been, the markers tell.
 
 pub mod exactly_once_processing;
 pub mod no_aborted_read;
@@ -36,11 +36,20 @@ pub struct Torn {
     pub counted: Option<(TopicPartition, Offset)>,
 }
 
+/// Whether readers of committed records see a record, or did until it was removed.
+fn counts(
+    run: &FinishedRun<'_>,
+    record: RecordId,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Option<bool> {
+    is_seen(run, partition, offset).or_else(|| run.counted_at(record, partition, offset))
+}
+
 /// Whether readers of committed records see an acknowledged record. `None` if that cannot be known: nobody looked, retention or
 /// compaction has come as far, or an open transaction stands before it.
 fn is_seen(run: &FinishedRun<'_>, partition: &TopicPartition, offset: Offset) -> Option<bool> {
-    let whole_from = |state: &PartitionView| state.log_start.max(state.compacted_before);
-    if offset < run.view.partitions.get(partition).map_or(Offset::ZERO, whole_from) {
+    if offset < run.view.partitions.get(partition).map_or(Offset::ZERO, PartitionView::whole_from) {
         return None;
     }
     let is_shown = run.history.committed_read.as_ref()?.shows(partition, offset)?;
@@ -82,7 +91,14 @@ fn written<'a>(
     })
 }
 
-/// Why committed records were not read at the end, if a log is the reason: one holds up the read of all.
+/// Why some committed records were not read at the end, if a log is the reason.
 fn why_unread(run: &FinishedRun<'_>) -> Option<String> {
-    run.history.why_unread(|_| true).filter(|_| !run.history.has_committed_read())
+    let history = run.history;
+    history.why_unread(|name| !history.has_committed_read_of(name)).or_else(|| {
+        let mut written = history.final_reads.iter().filter(|(_, log)| !log.is_empty());
+        let (name, _) = written.find(|(name, _)| !history.has_committed_read_of(name))?;
+        history
+            .has_committed_read()
+            .then(|| format!("the committed records of {name} could not be read at the end"))
+    })
 }

@@ -20,7 +20,7 @@ use tribunal_engine::time::Instant;
 use super::super::found::Found;
 use super::super::rule::{late_request, transaction};
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use super::{Torn, is_seen};
+use super::{Torn, counts};
 use crate::evidence::history::{RecordId, TransactionEnd};
 use crate::scenario::{Guarantee, Plan};
 
@@ -85,9 +85,12 @@ impl Checker for NoAbortedRead {
             let Some((number, one)) = run.transaction_of(sight.record) else { continue };
             checked += 1;
             let is_early = one.asked.is_none_or(|asked| sight.at < asked);
-            let is_there = is_seen(run, sight.partition, sight.offset);
+            let is_there = counts(run, sight.record, sight.partition, sight.offset);
             let may_count = matches!(one.end, TransactionEnd::Committed | TransactionEnd::Unknown);
-            let is_lost = || !left.contains(&(sight.partition, (sight.offset, Some(sight.record))));
+            let is_lost = || {
+                !left.contains(&(sight.partition, (sight.offset, Some(sight.record))))
+                    && !run.stood_until_cleaned(sight.record, sight.partition, sight.offset)
+            };
             let why = match (is_there, is_early) {
                 (Some(false), _) if !(may_count && is_lost()) => "is of a transaction that is not committed",
                 (Some(_), true) if sight.committed => "was given before its producer asked for the commit",

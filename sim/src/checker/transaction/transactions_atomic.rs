@@ -10,7 +10,7 @@
 use super::super::found::Found;
 use super::super::rule::{late_request, record, transaction};
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
-use super::{Torn, is_seen, written};
+use super::{Torn, counts, written};
 use crate::evidence::history::{Transaction, TransactionEnd};
 use crate::scenario::Guarantee;
 
@@ -31,7 +31,7 @@ impl Checker for TransactionsAtomic {
             let known = written(run, one).filter_map(|(send, partition, offset)| {
                 // Compaction may be why a record is missing, but not why one is read.
                 let is_read = seen.get(&send.record) == Some(&(partition, offset));
-                Some((send, partition, offset, is_read || is_seen(run, partition, offset)?))
+                Some((send, partition, offset, is_read || counts(run, send.record, partition, offset)?))
             });
             let mut known: Vec<_> = known.collect();
             // Also what was not acknowledged may be there.
@@ -92,8 +92,7 @@ impl Checker for TransactionsAtomic {
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match run.history.has_committed_read() {
             true if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
-                "all records of transactions were deleted, compacted, or behind an open transaction"
-                    .to_owned()
+                "all records of transactions were lost, or behind an open transaction".to_owned()
             }
             true => "no record of a transaction was acknowledged".to_owned(),
             false => "committed records were not read at the end".to_owned(),

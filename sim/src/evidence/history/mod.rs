@@ -279,6 +279,17 @@ pub struct History {
 }
 
 impl History {
+    /// All that consumers were given, in groups or alone.
+    pub(crate) fn given(&self) -> impl Iterator<Item = (&TopicPartition, Read)> {
+        let alone = self.readers.iter().flat_map(|one| one.reads.iter().map(|read| (&one.partitions, *read)));
+        let in_groups = self.members.iter().flat_map(|life| {
+            life.deliveries.iter().map(|&Delivery { at, partition, offset, leader_epoch, record, .. }| {
+                (&life.partitions, Read { at, partition, offset, leader_epoch, record })
+            })
+        });
+        alone.chain(in_groups).filter_map(|(names, read)| Some((names.get(read.partition as usize)?, read)))
+    }
+
     /// From when on a send may have waited for the cluster: not before its client's last `wait` was over, however long it was due.
     pub(crate) fn wanted(&self, send: &Send) -> Instant {
         let rested = self.rested.get(&send.record.producer).map_or(&[][..], Vec::as_slice);

@@ -48,7 +48,7 @@ pub enum TransactionEnd {
 pub struct CommittedRead {
     /// The records and their offsets, by partition.
     pub records: BTreeMap<TopicPartition, BTreeMap<Offset, Option<RecordId>>>,
-    /// How far it could read: up to the first open transaction, or the end.
+    /// How far it could read: up to the first open transaction, or the end. A partition is missing if it did not get there.
     pub stable: BTreeMap<TopicPartition, Offset>,
     /// Partitions with an open transaction that did not end: where it begins, and where the log ends.
     pub open: BTreeMap<TopicPartition, (Offset, Offset)>,
@@ -77,10 +77,14 @@ impl History {
         records.collect()
     }
 
-    /// Whether the final read of committed records came to its end. A damaged batch holds it up for good, and then the history only
-    /// says which transactions were open: that it has no record does not mean that there is none.
+    /// Whether the final read of committed records came to the end of any partition.
     pub(crate) fn has_committed_read(&self) -> bool {
         self.committed_read.as_ref().is_some_and(|read| !read.stable.is_empty())
+    }
+
+    /// The same of one partition. A damaged batch holds the read up for good: that it has no record then does not mean that there is none.
+    pub(crate) fn has_committed_read_of(&self, partition: &TopicPartition) -> bool {
+        self.committed_read.as_ref().is_some_and(|read| read.stable.contains_key(partition))
     }
 
     /// Where the next record is for a reader at `position`, as the final read found it; `position` if it found none. Compaction may

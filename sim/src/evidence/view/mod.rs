@@ -444,6 +444,11 @@ impl PartitionView {
         given.filter(move |given| given.base <= offset && offset <= given.last)
     }
 
+    /// From where on neither retention nor compaction has removed anything.
+    pub(crate) fn whole_from(&self) -> Offset {
+        self.log_start.max(self.compacted_before)
+    }
+
     /// Whether a replica was compacted.
     #[must_use]
     pub fn is_compacted(&self) -> bool {

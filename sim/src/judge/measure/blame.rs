@@ -12,7 +12,8 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 
 use super::in_sync::{Step, Steps};
-use super::strikes::{barrier, writers};
+use super::sends::Answers;
+use super::strikes::{barrier, ended, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -119,22 +120,23 @@ pub(super) fn with_late_outages(
     (outages, steps): (&BTreeMap<TopicPartition, Availability>, &Steps<'_>),
     usual: Duration,
 ) -> Vec<FaultRecovery> {
+    let answers = Answers::of(run);
     faults
         .into_iter()
         .zip(all.iter().cloned())
         .map(|(fault, mut recovery)| {
             let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
             if let Some((partition, later)) =
-                stopped_later(fault, &recovery, &all, (outages, steps), longer_than)
+                stopped_later(ended(plan, fault), &recovery, &all, (outages, steps), longer_than)
                 && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
             {
                 recovery.counts_from = later.start.max(recovery.began);
-                recovery.first_ack = first_ack_from(run, later.end, partition);
+                recovery.first_ack = answers.first_from(partition, later.end);
                 recovery.stopped = true;
             }
             if let Some((partition, end)) = stopped_before(&recovery, outages)
                 && end.since(recovery.began) > recovery.rto().unwrap_or(usual).max(usual)
-                && let Some(ack) = first_ack_from(run, end, partition).filter(|ack| ack.since(end) <= AT_ONCE)
+                && let Some(ack) = answers.first_from(partition, end).filter(|ack| ack.since(end) <= AT_ONCE)
             {
                 recovery.counts_from = recovery.began;
                 recovery.first_ack = Some(ack);
@@ -173,7 +175,7 @@ fn owns_second_stop(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, at: Inst
 /// The longest outage that began with a fault, while it lasted, or before all replicas were in sync again, and that no other is more
 /// suspected of, and its partition.
 fn stopped_later<'a>(
-    fault: &FaultRecord,
+    ended: Option<Instant>,
     recovery: &FaultRecovery,
     all: &[FaultRecovery],
     (outages, steps): (&'a BTreeMap<TopicPartition, Availability>, &Steps<'_>),
@@ -192,17 +194,9 @@ fn stopped_later<'a>(
         // The fault may hold up a send that was under way, and none follows it: a group that is cut off gets no input either.
         let was_under_way = !recovery.stopped && recovery.began <= outage.start.after(UNDER_WAY);
         (recovery.began < outage.start || was_under_way)
-            && fault
-                .ended
+            && ended
                 .is_none_or(|ended| outage.start < recovery.isr_full.map_or(ended, |full| full.max(ended)))
     });
     let own = during.filter(|(name, outage)| outage.length() > longer_than && is_own(name, *outage));
     own.reduce(|best, next| if next.1.length() > best.1.length() { next } else { best })
-}
-
-/// The first acknowledgement of a partition from `from` on.
-fn first_ack_from(run: &RunOutcome, from: Instant, partition: &TopicPartition) -> Option<Instant> {
-    let acked =
-        run.history.load_sends().filter_map(|(_, send)| Some((send.acknowledged()?.0, send.completed?)));
-    acked.filter(|(name, at)| *at >= from && *name == partition).map(|(_, at)| at).min()
 }

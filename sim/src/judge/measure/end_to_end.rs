@@ -13,6 +13,7 @@ use tribunal_engine::time::Instant;
 
 use super::unread::is_on_its_way;
 use super::{Latencies, Started, started};
+use crate::checker::FinishedRun;
 use crate::checker::group::groups;
 use crate::evidence::history::{History, RecordId, Send};
 use crate::run::RunOutcome;
@@ -115,29 +116,47 @@ fn firsts<'a>(
             let firsts = Firsts::of(history, given.filter_map(|one| one.record.zip(one.processed)));
             (group.table, Firsts { in_hand: group.in_hand(), ..firsts })
         });
+    let finished = run.finished(plan);
     alone.chain(in_groups).map(move |(table, mut firsts)| {
         let first = firsts.all().map(|(send, had)| (send.intended, had)).min();
         let is_start = |(_, had): &(Instant, Instant)| {
             run.faults.iter().filter_map(|fault| fault.began).all(|struck| *had < struck)
         };
         let began = first.filter(is_start).map_or(Instant::START, |(due, _)| due);
-        meant_for(table, run)
+        let deleted = deleted(table, &finished, |send| firsts.lacks(send.record));
+        meant_for(table, history, deleted)
             .filter(|send| began <= send.intended)
             .for_each(|send| firsts.note(send.record, end));
         (table, firsts)
     })
 }
 
-/// The acknowledged records that a table was to read: those that are there at the end or may be, and those that retention took.
-fn meant_for<'a>(table: &'a ConsumerPlan, run: &'a RunOutcome) -> impl Iterator<Item = &'a Send> {
-    let history = &run.history;
-    let kept = history.final_reads.values().flatten().filter_map(|(_, record)| history.send((*record)?));
-    let any_deleted = run.view.partitions.values().any(|state| !state.deletions.is_empty());
-    let sends = any_deleted.then(|| history.measured_sends()).into_iter().flatten().map(|(_, send)| send);
-    let deleted = sends.filter(|send| {
+/// Of the wanted records of a table's topics, those that retention took. Others below the start of the log were lost before that.
+fn deleted<'a>(
+    table: &ConsumerPlan,
+    run: &FinishedRun<'a>,
+    is_wanted: impl Fn(&Send) -> bool,
+) -> Vec<&'a Send> {
+    if run.view.partitions.values().all(|state| state.deletions.is_empty()) {
+        return Vec::new();
+    }
+    let was_deleted = |send: &&Send| {
         let Some((partition, Some(offset))) = send.acknowledged() else { return false };
-        run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
-    });
+        table.topics.contains(&partition.topic)
+            && run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
+            && is_wanted(send)
+            && !run.went_before_its_time(send)
+    };
+    run.history.measured_sends().map(|(_, send)| send).filter(was_deleted).collect()
+}
+
+/// The acknowledged records that a table was to read: those that are there at the end or may be, and those that retention took.
+fn meant_for<'a>(
+    table: &'a ConsumerPlan,
+    history: &'a History,
+    deleted: Vec<&'a Send>,
+) -> impl Iterator<Item = &'a Send> {
+    let kept = history.final_reads.values().flatten().filter_map(|(_, record)| history.send((*record)?));
     let hidden = if table.config.read_committed { history.uncommitted() } else { BTreeMap::new() };
     kept.chain(deleted).chain(history.in_unread()).chain(history.undelivered()).filter(move |send| {
         send.acknowledged().is_some_and(|(partition, _)| table.topics.contains(&partition.topic))
@@ -174,6 +193,11 @@ impl<'a> Firsts<'a> {
         if let Some(first) = usize::try_from(record.sequence).ok().and_then(|place| times.get_mut(place)) {
             *first = at.min(*first);
         }
+    }
+
+    fn lacks(&self, record: RecordId) -> bool {
+        let first = || self.times.get(record.producer as usize)?.get(usize::try_from(record.sequence).ok()?);
+        first().is_none_or(|at| *at == self.never)
     }
 
     /// How many of these lie before a record that it had.

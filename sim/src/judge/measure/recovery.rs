@@ -10,9 +10,8 @@
 //!
 //! A fault on a broker hits the partitions the broker led when the fault began; if it led none, those it has a replica of. If no
 //! send waited where it led, one may have waited for it as a follower: that counts then. A fault on producers or on their links hits
-//! the partitions of their topics. Any other fault hits every partition.
+//! the partitions of their topics. A move hits its partition and the brokers that it goes to. Any other fault hits every partition.
 
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,13 +22,13 @@ use tribunal_engine::time::Instant;
 use super::in_sync::{Step, Steps};
 use super::lingering::Lingering;
 use super::pauses::Pauses;
-use super::sends::Sends;
+use super::sends::{Answers, Sends};
 use super::strikes::{
     brokers, during, gone, later_turns, of_clients, set_apart, stops_process, topics_reached,
 };
 use super::{AT_ONCE, Availability, Span};
 use crate::checker::Violation;
-use crate::evidence::history::RecordId;
+use crate::evidence::history::{RecordId, Send};
 use crate::evidence::view::{ClusterView, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::plan::Action;
@@ -125,7 +124,7 @@ pub(super) fn measure<'a>(
     let lost = lost(plan, run);
     let starts = run.faults.iter().filter_map(|fault| fault.began).collect();
     let known =
-        Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run), last_acks: OnceCell::new() };
+        Known { plan, run, usual, outages, steps, starts, isrs: isrs(plan, run), answers: Answers::of(run) };
     let fired = run.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     let fired = fired.filter(|(_, began)| *began <= end);
     let sends = Sends::since_each(run, fired.clone().map(|(_, began)| began), (usual, &lost), clients);
@@ -138,21 +137,21 @@ pub(super) fn measure<'a>(
 fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
     let finding = run.finding(Guarantee::NoAckedRecordLost);
     let violations = finding.into_iter().flat_map(|finding| &finding.violations);
-    let was_deleted = |violation: &Violation| {
-        let Some(name) = &violation.partition else { return false };
-        let Some(partition) = run.view.partitions.get(name) else { return false };
-        let Some(last) = partition.deletions.last() else { return false };
-        match violation.offset {
-            Some(offset) => offset < last.log_start,
-            // Where it was is not known (acks=0), only whether it was old enough.
-            None => {
-                let topic = plan.topics.iter().find(|topic| topic.name == name.topic);
-                let kept = topic.and_then(|topic| u64::try_from(topic.config.log.retention_millis).ok());
-                let sent = violation.record.and_then(|record| run.history.send(record));
-                sent.zip(kept)
-                    .is_some_and(|(sent, kept)| last.at.since(sent.invoked) >= Duration::from_millis(kept))
-            }
+    let finished = run.finished(plan);
+    let was_due = |sent: &Send| {
+        let (name, offset) = sent.acknowledged()?;
+        let last = run.view.partitions.get(name)?.deletions.last()?;
+        if let Some(offset) = offset.or_else(|| finished.removed_from(name, sent.record)) {
+            return Some(offset < last.log_start);
         }
+        // Where it was is not known (acks=0), only whether it was old enough.
+        let topic = plan.topics.iter().find(|topic| topic.name == name.topic)?;
+        let kept = Duration::from_millis(u64::try_from(topic.config.log.retention_millis).ok()?);
+        Some(last.at.since(sent.invoked) >= kept)
+    };
+    let was_deleted = |violation: &Violation| {
+        let sent = violation.record.and_then(|record| run.history.send(record));
+        sent.is_some_and(|sent| was_due(sent) == Some(true) && !finished.went_before_its_time(sent))
     };
     let mut elections: BTreeMap<&TopicPartition, Vec<Instant>> = BTreeMap::new();
     for happening in &run.view.happenings {
@@ -190,7 +189,7 @@ struct Known<'a> {
     /// When faults began.
     starts: BTreeSet<Instant>,
     isrs: Vec<Isr<'a>>,
-    last_acks: OnceCell<BTreeMap<&'a TopicPartition, Option<Instant>>>,
+    answers: Answers<'a>,
 }
 
 /// One firing of a fault, while its recovery is looked for.
@@ -214,12 +213,17 @@ impl Known<'_> {
     fn of_fault(&self, fault: &FaultRecord, began: Instant, sends: &Sends<'_>) -> FaultRecovery {
         let Known { plan, run, .. } = *self;
         let topics = topics_reached(plan, run, fault);
-        let partitions = self.hit(fault, topics.as_deref(), began);
+        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+        let mut partitions = self.hit(fault, topics.as_deref(), began);
+        if let Some(Action::Reassign { partition, .. }) = action
+            && let Err(place) = partitions.binary_search(partition)
+        {
+            partitions.insert(place, partition.clone());
+        }
         let gone = gone(plan, run, fault, began);
         // What happens when it is gone and another one has begun is not its work.
         let next = self.starts.range(began..).find(|start| began < **start).copied();
         let until = next.map_or(Instant::from_nanos(u64::MAX), |next| next.max(gone));
-        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
         let only_slows = action.is_some_and(Action::only_slows);
         let firing = &Firing { time: Span { start: began, end: until }, only_slows, sends };
         let brokers = set_apart(run, fault);
@@ -311,23 +315,10 @@ impl Known<'_> {
         // A partition that records without a key avoid to the end was wanted all the same.
         let mut last = partitions.iter().filter_map(|name| Some((name, self.outages_of(name).last()?)));
         last.any(|(name, outage)| {
-            outage.start <= until && outage.end >= load_end && self.last_ack(name) < Some(outage.end)
+            outage.start <= until
+                && outage.end >= load_end
+                && self.answers.first_from(name, outage.end).is_none()
         }) || firing.sends.in_vain.iter().any(|(table, at)| *at <= until && is_reached(table))
-    }
-
-    /// When a partition last acknowledged a send of the load.
-    fn last_ack(&self, partition: &TopicPartition) -> Option<Instant> {
-        let of_all = self.last_acks.get_or_init(|| {
-            let mut found = BTreeMap::new();
-            for (_, send) in self.run.history.load_sends() {
-                if let Some((name, _)) = send.acknowledged() {
-                    let last = found.entry(name).or_default();
-                    *last = send.completed.max(*last);
-                }
-            }
-            found
-        });
-        *of_all.get(partition)?
     }
 
     /// When a partition took sends again; nothing if it never did, or if they waited for a later fault.

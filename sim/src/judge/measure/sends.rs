@@ -1,5 +1,6 @@
 //! When writes worked again after each of many moments, and whether any was wanted in vain.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -81,5 +82,33 @@ impl Back {
     /// Whether the acknowledgement came later than it does when nothing is in its way.
     pub(super) fn has_waited(&self, usual: Duration) -> bool {
         self.acked.is_some_and(|acked| acked.since(self.wanted) > usual + self.linger)
+    }
+}
+
+/// When partitions acknowledged sends of the load. Few faults need that, so it is sorted when the first one asks.
+pub(super) struct Answers<'a> {
+    run: &'a RunOutcome,
+    times: OnceCell<BTreeMap<&'a TopicPartition, Vec<Instant>>>,
+}
+
+impl<'a> Answers<'a> {
+    pub(super) fn of(run: &'a RunOutcome) -> Answers<'a> {
+        Answers { run, times: OnceCell::new() }
+    }
+
+    /// The first acknowledgement of a partition from a time on.
+    pub(super) fn first_from(&self, partition: &TopicPartition, from: Instant) -> Option<Instant> {
+        let all = self.times.get_or_init(|| {
+            let mut all: BTreeMap<_, Vec<Instant>> = BTreeMap::new();
+            for (_, send) in self.run.history.load_sends() {
+                if let Some(((name, _), at)) = send.acknowledged().zip(send.completed) {
+                    all.entry(name).or_default().push(at);
+                }
+            }
+            all.values_mut().for_each(|times| times.sort_unstable());
+            all
+        });
+        let times = all.get(partition)?;
+        times.get(times.partition_point(|at| *at < from)).copied()
     }
 }

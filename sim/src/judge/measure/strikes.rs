@@ -3,7 +3,7 @@
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::time::{Duration, Instant};
 
-use super::Span;
+use super::{AT_ONCE, Span};
 use crate::evidence::fault::{Sides, Turn};
 use crate::evidence::view::{Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
@@ -103,9 +103,17 @@ pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Itera
     all[all.partition_point(|one| one.at < from)..].iter().take_while(move |one| one.at <= to)
 }
 
+/// When a fault ended. The last step of a move is an election, and only the next write shows what that did.
+pub(super) fn ended(plan: &Plan, fault: &FaultRecord) -> Option<Instant> {
+    match fault.planned(plan).map(|(_, strike)| &strike.action) {
+        Some(Action::Reassign { .. } | Action::MoveLeader(_)) => Some(fault.ended?.after(AT_ONCE)),
+        _ => fault.ended,
+    }
+}
+
 /// When a fault had ended, and the old session of a broker that started again meanwhile was over.
 pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Instant {
-    let end = fault.ended.unwrap_or(Instant::from_nanos(u64::MAX));
+    let end = ended(plan, fault).unwrap_or(Instant::from_nanos(u64::MAX));
     let brokers = brokers(fault);
     let started = during(run, began, end).filter(|one| one.what == What::Started);
     let mut started = started.filter_map(|one| one.node);

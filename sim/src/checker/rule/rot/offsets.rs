@@ -230,17 +230,8 @@ impl<'a> FinishedRun<'a> {
         let history = self.history;
         let all = self.known.got.get_or_init(|| {
             let mut all: BTreeMap<&TopicPartition, Vec<Got>> = BTreeMap::new();
-            for reader in &history.readers {
-                for it in &reader.reads {
-                    let Some(name) = reader.partitions.get(it.partition as usize) else { continue };
-                    all.entry(name).or_default().push((it.offset, it.record, Some(it.at)));
-                }
-            }
-            for life in &history.members {
-                for it in &life.deliveries {
-                    let Some(name) = life.partitions.get(it.partition as usize) else { continue };
-                    all.entry(name).or_default().push((it.offset, it.record, Some(it.at)));
-                }
+            for (name, it) in history.given() {
+                all.entry(name).or_default().push((it.offset, it.record, Some(it.at)));
             }
             for (name, log) in &history.final_reads {
                 all.entry(name).or_default().extend(log.iter().map(|it| (it.0, it.1, None)));

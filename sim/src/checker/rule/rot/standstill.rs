@@ -11,7 +11,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{RecordBatch, batches};
 use tribunal_engine::time::{Duration, Instant};
 
-use super::super::group::logs_of;
+use super::super::group::{hanging_transaction_ahead, logs_of};
 use super::super::{Excuse, ROT, broken_disk};
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
@@ -36,8 +36,9 @@ struct Place {
 }
 
 impl FinishedRun<'_> {
-    /// Excuses that a group stands still until then: wherever records wait, it has come to a damaged batch; or a log that it needs
-    /// commits nothing more. Or that was so shortly before: a group needs a while to go on once a sound copy has taken over.
+    /// Excuses that a group stands still until then: wherever records wait, it has come to a damaged batch, or in some partitions to a
+    /// transaction that may hang; or a log that it needs commits nothing more. Or that was so shortly before:
+    /// a group needs a while to go on once a sound copy has taken over.
     pub(in crate::checker) fn stopped_by_rot(&self, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
         let group = self.group_of(table)?;
         let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
@@ -45,8 +46,11 @@ impl FinishedRun<'_> {
         let logs = logs_of(self, table);
         let is_stopped = |before: Duration| {
             let at = Instant::START.after(until.since(Instant::START).saturating_sub(before));
-            let mut waiting = group.partitions.iter().filter_map(|one| self.waits_at_damage(group, one, at));
-            let cannot_read = waiting.next() == Some(true) && waiting.all(|at_damage| at_damage);
+            let waiting =
+                group.partitions.iter().filter_map(|one| Some((one, self.waits_at_damage(group, one, at)?)));
+            let (damaged, sound): (Vec<_>, Vec<_>) = waiting.partition(|(_, at_damage)| *at_damage);
+            let cannot_read = !damaged.is_empty()
+                && sound.iter().all(|(one, _)| hanging_transaction_ahead(self, group, one, at).is_some());
             let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
             cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))
         };

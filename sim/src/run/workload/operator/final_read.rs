@@ -36,14 +36,7 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
         history.final_reads = partitions.iter().map(|partition| (partition.clone(), Vec::new())).collect();
     }
     // The question for their ends waits for all partitions, so one that never gets a leader would hide what the others hold.
-    let (led, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|partition| {
-        cluster
-            .recorder()
-            .view()
-            .partitions
-            .get(partition)
-            .is_some_and(|state| state.legitimate_leader().is_some())
-    });
+    let (led, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|one| is_led(cluster, one));
     let (load, bootstrap, rng) = (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/read"));
     run_long(cluster, async move |platform: SimPlatform, progress: Progress| {
         let earliest: Properties = [("auto.offset.reset".to_owned(), "earliest".to_owned())].into();
@@ -62,6 +55,11 @@ pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progr
         let parts = [&led, &leaderless].into_iter().filter(|partitions| !partitions.is_empty());
         join_all(parts.enumerate().map(|(part, partitions)| read(part, partitions))).await;
     })
+}
+
+fn is_led(cluster: &Cluster, partition: &TopicPartition) -> bool {
+    let view = cluster.recorder().view();
+    view.partitions.get(partition).is_some_and(|state| state.legitimate_leader().is_some())
 }
 
 /// Writes down what these partitions hold, and takes each off the list of unread ones when it has come to its end.
@@ -112,7 +110,9 @@ fn make_room(history: &mut History, ends: &BTreeMap<TopicPartition, Offset>) {
 /// one may last.
 pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progress {
     let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
-    let partitions = Load::partitions_of(plan, &names);
+    let mut partitions = Load::partitions_of(plan, &names);
+    // The first read has waited for these in vain.
+    partitions.retain(|one| is_led(cluster, one) || !load.history.borrow().unread.contains(one));
     let patience = cluster.now().after(plan.transactions_end_within());
     let (load, bootstrap, rng) =
         (load.clone(), cluster.bootstrap(), cluster.rng().fork("operator/read-committed"));
@@ -154,36 +154,48 @@ pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progre
             }
             platform.clock().sleep(LOOK_AGAIN).await;
         }
-        // If it cannot be read, that much is known.
-        let (open, unfinished) = (read.open.clone(), read.unfinished.clone());
-        let known = CommittedRead { open, unfinished, ..CommittedRead::default() };
-        load.history.borrow_mut().committed_read = Some(known);
+        let stable = std::mem::take(&mut read.stable);
+        load.history.borrow_mut().committed_read = Some(read);
         committed.assign(partitions.clone());
-        let is_behind = |(partition, stable): (&TopicPartition, &Offset)| {
-            stable.0 > 0 && committed.position(partition).is_none_or(|position| position.offset < *stable)
-        };
-        let is_at_a_gap = |(partition, stable): (&TopicPartition, &Offset)| {
-            let position = committed.position(partition);
-            position.is_some_and(|at| load.history.borrow().behind_gap(partition, at.offset) >= *stable)
-        };
-        while read.stable.iter().any(is_behind) {
-            let left = read
-                .stable
-                .iter()
-                .map(|(one, end)| left_in(&committed, one, *end))
-                .fold(0, u64::saturating_add);
-            progress.has_left(left, load.handle.now());
-            let records = committed.poll(POLL).await;
-            if records.is_empty() && read.stable.iter().all(|end| !is_behind(end) || is_at_a_gap(end)) {
-                break;
-            }
-            for record in records {
-                let id = load.history.borrow_mut().recognise(&record);
+        read_what_is_stable(&committed, stable, &load, &progress).await;
+    })
+}
+
+/// Writes down the committed records, and the end of each partition as soon as it is reached: damage may hold up another for good.
+async fn read_what_is_stable(
+    consumer: &Consumer<SimPlatform>,
+    mut ends: BTreeMap<TopicPartition, Offset>,
+    load: &Load,
+    progress: &Progress,
+) {
+    let (mut records, mut came_empty) = (Vec::new(), false);
+    loop {
+        {
+            let mut history = load.history.borrow_mut();
+            let is_reached = |partition: &TopicPartition, end: &mut Offset| {
+                let is_at_a_gap = || {
+                    consumer
+                        .position(partition)
+                        .is_some_and(|at| history.behind_gap(partition, at.offset) >= *end)
+                };
+                left_in(consumer, partition, *end) == 0 || came_empty && is_at_a_gap()
+            };
+            let reached: Vec<_> = ends.extract_if(.., is_reached).collect();
+            let ids: Vec<_> = records.iter().map(|record| history.recognise(record)).collect();
+            let read = history.committed_read.get_or_insert_default();
+            read.stable.extend(reached);
+            for (record, id) in records.into_iter().zip(ids) {
                 read.records.entry(record.partition).or_default().insert(record.offset, id);
             }
         }
-        load.history.borrow_mut().committed_read = Some(read);
-    })
+        if ends.is_empty() {
+            return;
+        }
+        let left = ends.iter().map(|(one, end)| left_in(consumer, one, *end)).fold(0, u64::saturating_add);
+        progress.has_left(left, load.handle.now());
+        records = consumer.poll(POLL).await;
+        came_empty = records.is_empty();
+    }
 }
 
 /// Where the oldest open transaction of a partition begins. Readers are not told if that is before the start of the log.
