@@ -83,11 +83,13 @@ impl Checker for HighWatermarkNeverBack {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Only a read names no broker.
-        let read = Some(violation).filter(|violation| violation.broker.is_none());
+        if violation.broker.is_some() {
+            return run.given_up_by_then(violation);
+        }
         let is_read = |_, at| violation.at == at;
         run.committed_records_given_up(violation)
-            .or_else(|| run.read_before_unclean_election(read?))
-            .or_else(|| run.moved_by_rot(read?, violation.offset?..=violation.offset?, is_read))
+            .or_else(|| run.read_before_unclean_election(violation))
+            .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, is_read))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

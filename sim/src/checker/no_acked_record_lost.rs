@@ -11,9 +11,9 @@
 //! count as checked, nor do records that were acknowledged when the final read had begun,
 //! or that a leader still had above its high watermark then.
 //! A record of a compacted topic whose key was written again later has made way for that one
-//! (`cleanup.policy=compact`), unless it was gone before that. One whose transaction was not committed goes for itself, and takes no older record of its key
-//! along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after everybody who reads the
-//! partition has it, or if its transaction was not committed.
+//! (`cleanup.policy=compact`), unless it was gone before that. One whose transaction was not committed goes for itself, and takes
+//! no older record of its key along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after
+//! everybody who reads the partition has it, or if its transaction was not committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

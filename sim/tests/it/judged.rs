@@ -4,6 +4,7 @@ mod after_the_load;
 mod bounds;
 mod cleaned_logs;
 mod fleet;
+mod later_faults;
 mod overload;
 mod slow_copies;
 mod slow_groups;

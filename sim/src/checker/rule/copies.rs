@@ -390,6 +390,16 @@ impl FinishedRun<'_> {
         self.after_unclean_election(violation)
             .or_else(|| self.too_many_copies_lost(violation.partition.as_ref()?, violation.offset?, None))
     }
+
+    /// The same for something that went back at the time of the violation: copies that are lost later do not explain it.
+    pub(in crate::checker) fn given_up_by_then(&self, violation: &Violation) -> Option<Excuse> {
+        let (partition, offset, at) = (violation.partition.as_ref()?, violation.offset?, violation.at?);
+        self.after_unclean_election(violation).or_else(|| {
+            let mut earlier = self.losses(partition, None).iter().filter(|loss| loss.stopped <= at);
+            earlier.find(|loss| loss.has_cause && loss.cut.to <= offset)?;
+            self.too_many_copies_lost(partition, offset, None)
+        })
+    }
 }
 
 /// The excuse of files that were taken from a broker which had stopped in good order.

@@ -82,3 +82,32 @@ impl FinishedRun<'_> {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checker::sample::Sample;
+
+    #[test]
+    fn what_is_left_behind_goes_by_the_last_batch_that_the_last_leader_began_with() {
+        // Broker 2 takes over without offset 1, and writes it anew. Broker 1 cuts nothing, and leads again.
+        let left = |has_followed: bool| {
+            let mut sample = Sample::new();
+            sample.elect(1, 0, &[1, 2]);
+            sample.became_leader(1, 0);
+            (0..2).for_each(|offset| sample.append(1, offset, offset, 0, true));
+            sample.append(2, 0, 0, 0, false);
+            sample.became_leader(2, 1);
+            (1..3).for_each(|offset| sample.append(2, offset, offset, 1, true));
+            if has_followed {
+                sample.append(1, 2, 2, 1, false);
+            }
+            sample.became_leader(1, 2);
+            [(0, 0), (1, 0), (1, 1)].map(|(offset, epoch)| {
+                sample.finished().left_behind(&sample.partition, Offset(offset), LeaderEpoch(epoch)).is_some()
+            })
+        };
+        assert_eq!(left(true), [false, true, false], "as below the start of a log");
+        assert_eq!(left(false), [false, false, true], "as after a second unclean election");
+    }
+}

@@ -158,28 +158,28 @@ impl FinishedRun<'_> {
                 .partitions
                 .iter()
                 .filter(|(name, state)| Offset::ZERO < state.whole_from() && !self.has_rotted(name));
-            let mut seen: BTreeMap<_, _> =
-                cleaned.map(|(name, state)| (name, (state.whole_from(), BTreeMap::new()))).collect();
-            if seen.is_empty() {
-                return Removed::new();
+            // Of each partition: where the cleaned part ends, and which of its offsets have been found.
+            let mut cleaned: BTreeMap<_, _> =
+                cleaned.map(|(name, state)| (name, (state.whole_from(), Vec::new()))).collect();
+            let mut all = Removed::new();
+            if cleaned.is_empty() {
+                return all;
             }
             for (name, read) in self.history.given() {
-                if let Some(((end, records), record)) = seen.get_mut(name).zip(read.record)
+                if let Some(((end, found), record)) = cleaned.get_mut(name).zip(read.record)
                     && read.offset < *end
-                    && !records.contains_key(&read.offset)
+                    && let Ok(place) = usize::try_from(read.offset.0)
+                    && found.get(place) != Some(&true)
                     && self.left_at(name, read.offset).is_none()
                     && self.left_behind(name, read.offset, read.leader_epoch).is_none()
                 {
-                    records.insert(read.offset, record);
+                    found.resize(found.len().max(place + 1), false);
+                    found[place] = true;
+                    all.entry(name).or_default().push((record, read.offset));
                 }
             }
-            let by_record = |records: BTreeMap<Offset, RecordId>| {
-                let mut sorted: Vec<_> =
-                    records.into_iter().map(|(offset, record)| (record, offset)).collect();
-                sorted.sort_unstable();
-                sorted
-            };
-            seen.into_iter().map(|(name, (_, records))| (name, by_record(records))).collect()
+            all.values_mut().for_each(|records| records.sort_unstable());
+            all
         });
         all.get(partition).map_or(&[], Vec::as_slice)
     }

@@ -1,5 +1,6 @@
 //! The promise for transactions: records that count and should not, results that are missing or there twice.
 
+use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -13,7 +14,7 @@ use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
 use crate::evidence::history::{Send, TransactionEnd};
-use crate::evidence::view::holds;
+use crate::evidence::view::{What, holds};
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
 
@@ -30,6 +31,25 @@ pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> O
     places.find_map(|(partition, offset)| {
         run.given_up(partition, *offset).or_else(|| run.end_lost(one, partition, *offset))
     })
+}
+
+/// The same for a record that a reader was `given`. If that was before its producer asked for the commit, no later loss explains it:
+/// by then its partition or its coordinator must have had a second leader, or bits must have rotted.
+pub(in crate::checker) fn lost_decision_of_read(
+    run: &FinishedRun<'_>,
+    torn: &Torn,
+    given: Instant,
+) -> Option<Excuse> {
+    let one = run.history.transactions.get(torn.transaction)?;
+    let has_changed = |log: &TopicPartition| {
+        let mut earlier = run.happenings_of_log(log).iter().take_while(|it| it.at <= given);
+        earlier.any(|it| matches!(it.what, What::Event(Event::LeaderElected { epoch, .. }) if epoch.0 > 0))
+    };
+    let is_possible = one.asked.is_some_and(|asked| asked <= given)
+        || has_changed(&torn.place.0)
+        || has_changed(&run.log_of_transactions(&one.id))
+        || run.view.rot.iter().any(|rot| rot.at <= given);
+    is_possible.then(|| lost_decision(run, torn))?
 }
 
 /// Whether the log is right, and the final read, or a reader who was `given` the record at that time, went by a damaged index.

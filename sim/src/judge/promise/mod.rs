@@ -18,7 +18,7 @@
 //! | | any acks, the offset of its batch rotted on a leader's disk, or that of an earlier one to a later place | allowed: `disk-corrupt`, also where readers skip it or disagree |
 //! | | acks=all, a full, slow, stalled or unreadable disk | broken: an error is told before anything is acknowledged |
 //! | | acks=all otherwise | broken |
-//! | | a compacted topic, and a later record of its key is there | not lost: `cleanup.policy=compact` keeps the last of each key |
+//! | | a compacted topic, a later record of its key is there, and no leader gave it up before it was compacted | not lost: `cleanup.policy=compact` keeps the last of each key |
 //! | | the same, and that later record was lost as above, or a marker was, so that one of the two counts as aborted | allowed: what allows that loss |
 //! | | in a transaction, taken for the retry of an older batch because the coordinator had lost that epoch as below | allowed: what allows that loss |
 //! | | a leader still has it, above the high watermark of a cluster that has not recovered | not judged |
@@ -26,6 +26,7 @@
 //! | | any acks, deleted when it was older than `retention.ms`, or with `retention.bytes` set | not lost if every group and consumer of the partition had read it; else allowed: that setting |
 //! | order reversed | idempotence, one session of the producer | broken, but after an unclean election or a loss with the power as above |
 //! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
+//! | | the same, by a leader that copied the log when retention had deleted the producer's last batch | allowed: `retention.ms` or `retention.bytes` |
 //! | | idempotence, two sessions | allowed: the restart of the producer, which no setting mends |
 //! | | acks=0 | allowed |
 //! | | several requests in flight and retries | allowed: `enable.idempotence=false`, `max.in.flight.requests.per.connection` |
@@ -33,6 +34,7 @@
 //! | | otherwise | broken |
 //! | record stored twice | idempotence | broken, but after an unclean election or a loss with the power as above |
 //! | | the same, after the partition had time to forget the producer | allowed: `producer.id.expiration.ms` |
+//! | | the same, by a leader that copied the log when retention had deleted the producer's last batch | allowed: `retention.ms` or `retention.bytes` |
 //! | | retries | allowed: `enable.idempotence=false` |
 //! | | no retries | broken |
 //! | offset held another record than acknowledged | wherever the loss of that record is allowed | allowed |
