@@ -127,7 +127,7 @@ pub(super) fn with_late_outages(
         .map(|(fault, mut recovery)| {
             let longer_than = if recovery.stopped { recovery.rto().unwrap_or(usual) } else { usual };
             if let Some((partition, later)) =
-                stopped_later(ended(plan, fault), &recovery, &all, (outages, steps), longer_than)
+                stopped_later(ended(plan, run, fault), &recovery, &all, (outages, steps), longer_than)
                 && (!recovery.stopped || owns_second_stop(plan, run, fault, later.start))
             {
                 recovery.counts_from = later.start.max(recovery.began);

@@ -103,17 +103,20 @@ pub(super) fn during(run: &RunOutcome, from: Instant, to: Instant) -> impl Itera
     all[all.partition_point(|one| one.at < from)..].iter().take_while(move |one| one.at <= to)
 }
 
-/// When a fault ended. The last step of a move is an election, and only the next write shows what that did.
-pub(super) fn ended(plan: &Plan, fault: &FaultRecord) -> Option<Instant> {
-    match fault.planned(plan).map(|(_, strike)| &strike.action) {
-        Some(Action::Reassign { .. } | Action::MoveLeader(_)) => Some(fault.ended?.after(AT_ONCE)),
-        _ => fault.ended,
-    }
+/// When a fault ended. The last step of a move is an election, and only the next write shows what that did: it lasts a moment
+/// longer, unless another fault is at work then.
+pub(super) fn ended(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Option<Instant> {
+    let (end, later) = (fault.ended?, fault.ended?.after(AT_ONCE));
+    let is_move = fault.planned(plan).is_some_and(|(_, it)| matches!(it.action, Action::Reassign { .. }));
+    let is_at_work = |one: &&FaultRecord| {
+        one.began.is_some_and(|began| began <= later) && one.ended.is_none_or(|ended| end <= ended)
+    };
+    Some(if is_move && run.faults.iter().filter(is_at_work).count() == 1 { later } else { end })
 }
 
 /// When a fault had ended, and the old session of a broker that started again meanwhile was over.
 pub(super) fn gone(plan: &Plan, run: &RunOutcome, fault: &FaultRecord, began: Instant) -> Instant {
-    let end = ended(plan, fault).unwrap_or(Instant::from_nanos(u64::MAX));
+    let end = ended(plan, run, fault).unwrap_or(Instant::from_nanos(u64::MAX));
     let brokers = brokers(fault);
     let started = during(run, began, end).filter(|one| one.what == What::Started);
     let mut started = started.filter_map(|one| one.node);
