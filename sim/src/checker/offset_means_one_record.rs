@@ -153,8 +153,10 @@ fn compare(
     if group.windows(2).all(|pair| pair[0].record == pair[1].record) {
         return;
     }
-    let (acks, reads): (Vec<Sighting<'_>>, Vec<Sighting<'_>>) =
+    let (acks, mut reads): (Vec<Sighting<'_>>, Vec<Sighting<'_>>) =
         group.iter().partition(|sighting| sighting.witness == Witness::Acknowledgement);
+    // They come reader by reader, and a disagreement has the time of the later one.
+    reads.sort_by_key(|read| read.at.unwrap_or(run.end));
     let mut distinct: Vec<Sighting<'_>> = Vec::new();
     for read in &reads {
         if distinct.iter().all(|known| known.record != read.record) {
