@@ -249,6 +249,10 @@ impl Broker {
     fn load<S: Shard>(&mut self, now: Now, index: PartitionIndex, effects: &mut Effects) {
         let partition = partition_of::<S>(index);
         let Some(log) = self.replicas.get(&partition).map(|replica| replica.log()) else { return };
+        if log.is_cutting() {
+            // It could not write what it has to do first.
+            return;
+        }
         let (start, end) = (log.start_offset(), log.end_offset());
         let Some(hosted) = S::shards(self).hosted.get_mut(&index) else { return };
         let Some(loading) = hosted.loading.as_mut().filter(|loading| !loading.reading) else { return };

@@ -707,6 +707,7 @@ struct Marks {
     start: Offset,
     epoch: LeaderEpoch,
     offline: bool,
+    cutting: bool,
 }
 
 impl Marks {
@@ -717,6 +718,7 @@ impl Marks {
             start: replica.log().start_offset(),
             epoch: replica.leader_epoch(),
             offline: matches!(replica.role(), Role::Offline),
+            cutting: replica.log().is_cutting(),
         }
     }
 }

@@ -35,7 +35,7 @@ pub enum LogCompletion {
         /// End of the segment when the sync was emitted.
         end: Offset,
     },
-    /// The batches around the place where the log is to be cut were read.
+    /// A read for a cut has ended: of the batches around its place, or of what tells the producers afterwards.
     Located {
         /// Truncations of the log before the operation, the one that waits included.
         generation: u64,

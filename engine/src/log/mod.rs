@@ -35,6 +35,7 @@ mod partition_log;
 pub mod producer_state;
 mod producers;
 mod read;
+mod read_back;
 mod recovery;
 mod recovery_point;
 mod retention;

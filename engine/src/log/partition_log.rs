@@ -9,6 +9,7 @@ use super::epoch_cache::{EpochCache, EpochEnd};
 use super::io::{Emit, LogCompletion, LogIo, Turn};
 use super::owner::{self, Owner};
 use super::producer_state::ProducerStates;
+use super::read_back::ReadBack;
 use super::recovery_point::OwnPoint;
 use super::segment::Segment;
 use super::tail::{BatchPlace, Tail};
@@ -98,6 +99,8 @@ pub struct PartitionLog {
     pub(super) cutting: Option<Offset>,
     /// A sync was asked for meanwhile.
     pub(super) sync_after_cut: bool,
+    /// While it reads its producers back after a cut.
+    pub(super) reading_back: Option<ReadBack>,
     /// The generation in which the log began anew, until its new start is on disk.
     pub(super) restarting: Option<u64>,
     /// Truncations so far.
@@ -149,6 +152,7 @@ impl PartitionLog {
             cutting: None,
             restarting: None,
             sync_after_cut: false,
+            reading_back: None,
             generation: 0,
             layout: 0,
             compaction: CompactionState::default(),
@@ -395,6 +399,8 @@ impl PartitionLog {
         }
         self.assign_epoch(batch.leader_epoch(), batch.base_offset(), io);
         assert!(self.cutting.is_none(), "{}: an append while the log is being cut", self.partition);
+        // Who does not wait for the producers to be read back keeps what the cut left of them.
+        self.reading_back = None;
         if self.must_roll(batch) {
             self.roll(io);
         }
@@ -477,7 +483,7 @@ impl PartitionLog {
     /// Makes everything accepted so far durable: one sync for each segment with batches that are not, oldest
     /// first. Nothing is emitted for what is durable, or will be by a sync that is under way: a slow disk would never catch up.
     pub fn sync(&mut self, io: &mut LogIo) {
-        if self.is_cutting() {
+        if self.is_locating() {
             // What is left is known to be written only when the cut is done.
             self.sync_after_cut = true;
             return;
@@ -560,7 +566,10 @@ impl PartitionLog {
             }
             LogCompletion::Located { generation, position } if generation == self.generation => {
                 if let DiskDone::Read(bytes) = done {
-                    self.finish_cut(position, bytes, io);
+                    match self.reading_back.take() {
+                        Some(read) => self.continue_read_back(read, bytes, io),
+                        None => self.finish_cut(position, bytes, io),
+                    }
                 }
             }
             LogCompletion::CompactionRead { run } => {

@@ -12,7 +12,7 @@
 //! The state is kept as steps: each batch and each end of a transaction, with the state after it. **Truncation** takes
 //! steps out again. Besides the [`BATCHES_KEPT`] batches a retry is compared with, an entry therefore holds what lies
 //! above the high watermark, below which nothing is cut but after an unclean election. If more is cut than an entry
-//! holds, the producer counts as unknown until the log is read back; that its transaction is open is remembered.
+//! holds, the log reads the state back from its files. Until then the producer counts as unknown.
 //!
 //! The value touches no file: [`ProducerStates::encode`] and [`ProducerStates::decode`] are the content of a
 //! `.snapshot` file. Kafka's snapshot keeps the last batch of a producer; this one keeps them all, so that after
@@ -219,8 +219,9 @@ impl Entry {
         state(self) == state(other) && self.recent().eq(other.recent())
     }
 
-    /// Drops the steps that neither a retry nor a truncation needs.
-    fn trim(&mut self, settled: Offset) {
+    /// Drops the steps that neither a retry nor a truncation needs. Returns the end of the first one that is left, if any went.
+    fn trim(&mut self, settled: Offset) -> Option<Offset> {
+        let before = self.steps.len();
         let is_settled = |entry: &Entry| {
             let later = entry.steps.iter().skip(1).filter(|step| step.kind == Kind::Batch);
             later.filter(|step| step.batch.last_offset < settled).count() >= BATCHES_KEPT
@@ -228,6 +229,7 @@ impl Entry {
         while self.steps.len() > BATCHES_KEPT && (self.steps.len() > STEPS_MAX || is_settled(self)) {
             self.steps.pop_front();
         }
+        self.steps.front().filter(|_| self.steps.len() < before).map(|first| first.batch.last_offset.next())
     }
 }
 
@@ -254,6 +256,8 @@ pub struct ProducerStates {
     ended: BTreeMap<Offset, Offset>,
     /// Nothing below is cut; see the module's documentation.
     settled: Offset,
+    /// A cut below needs steps that are forgotten.
+    remembered_from: Offset,
 }
 
 /// Two states are equal if they judge every batch alike, whatever they keep besides for a truncation.
@@ -274,8 +278,13 @@ impl Default for ProducerStates {
 
 impl ProducerStates {
     fn of(entries: BTreeMap<ProducerId, Entry>) -> ProducerStates {
-        let mut states =
-            ProducerStates { entries, open: BTreeMap::new(), ended: BTreeMap::new(), settled: Offset::ZERO };
+        let mut states = ProducerStates {
+            entries,
+            open: BTreeMap::new(),
+            ended: BTreeMap::new(),
+            settled: Offset::ZERO,
+            remembered_from: Offset::ZERO,
+        };
         states.find_transactions();
         states
     }
@@ -421,7 +430,9 @@ impl ProducerStates {
             self.open.insert(step.transaction, producer);
         }
         entry.steps.push_back(step);
-        entry.trim(self.settled);
+        if let Some(from) = entry.trim(self.settled) {
+            self.remembered_from = self.remembered_from.max(from);
+        }
         ended
     }
 
@@ -441,6 +452,25 @@ impl ProducerStates {
         if !self.ended.is_empty() {
             self.ended.retain(|_, end| *end >= settled);
         }
+    }
+
+    pub(super) fn has_open(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    pub(super) fn settled(&self) -> Offset {
+        self.settled
+    }
+
+    /// Whether taking steps out gives the state that the log had when it ended at `end`.
+    pub(super) fn remembers(&self, end: Offset) -> bool {
+        self.remembered_from <= end
+    }
+
+    /// It is that of the snapshot at `end`, which does not say what had been forgotten before.
+    pub(super) fn taken_at(mut self, end: Offset) -> ProducerStates {
+        self.truncate_to(end);
+        ProducerStates { remembered_from: end, ..self }
     }
 
     /// Takes out the batches that do not lie wholly below `end`.
@@ -472,16 +502,19 @@ impl ProducerStates {
     }
 
     /// Forgets the producers that wrote nothing for `expiration` (`producer.id.expiration.ms`, KIP-854), unless a
-    /// transaction of theirs is open, or a cut may still open it again. Kafka reads the log back after a cut; here the entry is
-    /// all that knows, and without it the next end would abort nothing.
+    /// transaction of theirs is open, or its end is not committed yet.
     pub fn expire(&mut self, now: Timestamp, expiration: Duration) {
         let expiration = i64::try_from(expiration.as_millis()).unwrap_or(i64::MAX);
         self.entries.retain(|_, entry| {
             let last = entry.last();
             let may_reopen = last.kind == Kind::Marker && last.batch.last_offset >= self.settled;
-            may_reopen
+            let stays = may_reopen
                 || last.open_since().is_some()
-                || now.0.saturating_sub(last.batch.timestamp.0) < expiration
+                || now.0.saturating_sub(last.batch.timestamp.0) < expiration;
+            if !stays {
+                self.remembered_from = self.remembered_from.max(last.batch.last_offset.next());
+            }
+            stays
         });
     }
 

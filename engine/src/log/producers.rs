@@ -9,11 +9,12 @@
 use super::io::{LogCompletion, LogIo};
 use super::partition_log::PartitionLog;
 use super::producer_state::{Checked, ProducerStates, SequenceError};
-use super::scan::{READ_BYTES, read_bytes, read_file};
+use super::read_back::Replay;
+use super::scan::{read_bytes, read_file};
 use super::segment::{file_at, offset_of};
 use crate::epoch::LeaderEpoch;
 use crate::offset::Offset;
-use crate::record::{RecordBatch, batches};
+use crate::record::RecordBatch;
 use crate::storage::{Disk, DiskError, DiskOp, FileName};
 use crate::time::{Duration, Timestamp};
 
@@ -73,7 +74,7 @@ impl PartitionLog {
         self.delete_snapshots(gone, io);
     }
 
-    /// Deletes the snapshots behind `from` and before `end`: no segment begins there any more.
+    /// Deletes the snapshots behind `from` and before `end`: no segment begins there any more, or they are of no use.
     pub(super) fn delete_snapshots_within(&mut self, from: Offset, end: Offset, io: &mut LogIo) {
         let (gone, kept) =
             self.snapshots.iter().copied().partition(|snapshot| from < *snapshot && *snapshot < end);
@@ -83,6 +84,7 @@ impl PartitionLog {
 
     /// The log was cut at `end`.
     pub(super) fn truncate_producers(&mut self, end: Offset, io: &mut LogIo) {
+        self.reading_back = None;
         self.producers.truncate_to(end);
         self.keep_aborted(|last| last < end, io);
         let kept = self.snapshots.partition_point(|snapshot| *snapshot <= end);
@@ -106,7 +108,7 @@ impl PartitionLog {
         let mut snapshots: Vec<Offset> =
             files.iter().filter_map(|(name, _)| snapshot_of_name(name)).collect();
         snapshots.sort_unstable();
-        let base = self.segments.first().map_or(self.start, |segment| segment.base);
+        let base = self.oldest_base();
         let mut from = base;
         self.producers.clear();
         while let Some(snapshot) = snapshots.pop() {
@@ -164,8 +166,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// What a snapshot says; none if it says nothing about this log. Its offset and the epoch of the record before
-    /// prove that it does: two logs that agree there agree in everything before.
+    /// What a snapshot says; none if it says nothing about this log.
     async fn read_snapshot<D: Disk>(
         &self,
         disk: &D,
@@ -176,15 +177,27 @@ impl PartitionLog {
             return Ok(None);
         }
         let content = read_file(disk, &self.snapshot_file(snapshot)).await?;
-        let decoded = content.and_then(|content| ProducerStates::decode(&content).ok());
-        let of_this_log = |epoch: LeaderEpoch| {
-            let known = self.epoch_before(snapshot);
-            known == LeaderEpoch::NONE || known == epoch
-        };
-        Ok(decoded.filter(|(epoch, _)| of_this_log(*epoch)).map(|(_, mut producers)| {
-            producers.truncate_to(snapshot);
-            producers
-        }))
+        let producers = content.and_then(|content| self.producers_in(&content, snapshot));
+        // Where compaction has stopped, all markers still follow.
+        Ok(producers.filter(|it| !self.may_lack_a_marker(it, snapshot.next())))
+    }
+
+    /// The same by its content. Its offset and the epoch of the record before prove that it is of this log: two logs that agree
+    /// there agree in everything before.
+    pub(super) fn producers_in(&self, content: &[u8], snapshot: Offset) -> Option<ProducerStates> {
+        let (epoch, producers) = ProducerStates::decode(content).ok()?;
+        let known = self.epoch_before(snapshot);
+        (known == LeaderEpoch::NONE || known == epoch).then(|| producers.taken_at(snapshot))
+    }
+
+    /// Whether a transaction that is open at an offset may have been compacted away since, with its marker: then nothing would
+    /// ever end it. Only the batches that are left can tell.
+    pub(super) fn may_lack_a_marker(&self, producers: &ProducerStates, at: Offset) -> bool {
+        at <= self.compaction.done_before && producers.has_open()
+    }
+
+    pub(super) fn oldest_base(&self) -> Offset {
+        self.segments.first().map_or(self.start, |segment| segment.base)
     }
 
     /// Takes note of the batches of a segment from `from` on.
@@ -192,36 +205,19 @@ impl PartitionLog {
         &mut self,
         disk: &D,
         index: usize,
-        mut from: Offset,
+        from: Offset,
     ) -> Result<(), DiskError> {
         let Some(segment) = self.segments.get(index).filter(|segment| segment.end > from) else {
             return Ok(());
         };
-        let (file, base, end, bytes) = (segment.file.clone(), segment.base, segment.end, segment.bytes);
-        let (mut position, mut want) = (segment.offsets.floor(from), READ_BYTES);
-        while position < bytes {
-            let length = want.min(bytes - position);
-            let content = read_bytes(disk, &file, position, length).await?;
-            let mut read = 0;
-            for batch in batches(content).map_while(Result::ok) {
-                read += batch.size() as u64;
-                // The segment may not have been scanned, and no checksum covers a base offset.
-                if batch.base_offset() < from || batch.next_offset() > end {
-                    continue;
-                }
-                from = batch.next_offset();
-                if let Some(ended) = self.producers.take(&batch).filter(|ended| !ended.commit) {
+        let (base, mut replay) = (segment.base, Replay::of(segment, from));
+        while let Some((position, length)) = replay.next_read() {
+            let content = read_bytes(disk, &replay.file, position, length).await?;
+            replay.take(content, |batch| {
+                if let Some(ended) = self.producers.take(batch).filter(|ended| !ended.commit) {
                     self.remember_aborted(&ended, base);
                 }
-            }
-            if read > 0 {
-                (position, want) = (position + read, READ_BYTES);
-            } else if length < want {
-                break;
-            } else {
-                // The batch is longer than what was read.
-                want = want.saturating_mul(2);
-            }
+            });
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 //!
 //! A cut among the last batches is made at once. Further back the log knows only every so many batches: it then
 //! reads the ones around the place first. Until that read ends the log takes no batch ([`PartitionLog::is_cutting`]);
-//! its end offset is already the new one.
+//! its end offset is already the new one. Nor does it take one while it reads its producers back afterwards (`read_back.rs`).
 
 use bytes::Bytes;
 
@@ -32,15 +32,20 @@ impl PartitionLog {
         let end = self.end_offset();
         let epochs_cut = self.epochs.truncate_from(end);
         // Behind the cut of the segment: the checkpoint may not disown batches that are still there.
-        if epochs_cut && !self.is_cutting() {
+        if epochs_cut && !self.is_locating() {
             self.persist_epochs(io);
         }
         (cut || epochs_cut).then_some(end)
     }
 
-    /// True while a cut waits for the read that finds its place: nothing can be appended.
+    /// True while a cut waits for the reads that find its place, or the producers there: nothing can be appended.
     #[must_use]
     pub fn is_cutting(&self) -> bool {
+        self.is_locating() || self.reading_back.is_some()
+    }
+
+    /// True while a cut waits for the read that finds its place: the log may still end lower.
+    pub(crate) fn is_locating(&self) -> bool {
         self.cutting.is_some()
     }
 
@@ -116,6 +121,9 @@ impl PartitionLog {
         self.flushes.retain(|(base, _)| *base < end);
         if !self.flushes.is_empty() {
             self.sync(io);
+        }
+        if !self.producers.remembers(end) || self.may_lack_a_marker(&self.producers, end) {
+            self.read_back(io);
         }
     }
 

@@ -96,7 +96,7 @@ impl Replica {
         Ok(self.append_checked(batch, epoch, io, effects))
     }
 
-    fn leader_that_appends(&self) -> Result<LeaderEpoch, ErrorCode> {
+    pub(super) fn leader_that_appends(&self) -> Result<LeaderEpoch, ErrorCode> {
         let epoch = self.leader()?.epoch();
         if self.is_unsettled_leader() { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(epoch) }
     }

@@ -290,7 +290,7 @@ impl Replica {
         self.settings.variant.quorum_memory.notes_committed().then(|| last.next())
     }
 
-    /// Whether it leads, but may neither write nor be read yet: its log may still end lower, or it waits for a later epoch.
+    /// Whether it leads, but may neither write nor be read yet: its log is still being cut, or it waits for a later epoch.
     fn is_unsettled_leader(&self) -> bool {
         self.leader().is_ok_and(|leader| self.log.is_cutting() || leader.wanted_epoch().is_some())
     }
@@ -329,9 +329,9 @@ impl Replica {
         io: &mut LogIo,
         effects: &mut Effects,
     ) {
-        let cutting = self.log.is_cutting().then(|| self.log.end_offset());
+        let cutting = self.log.is_locating().then(|| self.log.end_offset());
         self.log.complete(completion, done, io);
-        if let Some(from) = cutting.filter(|_| !self.log.is_cutting()) {
+        if let Some(from) = cutting.filter(|_| !self.log.is_locating()) {
             self.cut_found(from, io, effects);
         }
         self.note_compacted(effects);

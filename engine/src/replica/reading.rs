@@ -62,7 +62,10 @@ impl Replica {
     /// The last stable offset, if `known` is committed. The first records of an open transaction may be deleted: then it is where
     /// the log starts, as in Kafka. A reader that is sent to an end below the start is out of range, again and again.
     fn stable_before(&self, known: Offset) -> Offset {
-        self.log.producers().stable_before(known).max(self.log.start_offset()).min(known)
+        // During a cut it is not known yet which transactions are open again.
+        let stable =
+            if self.log.is_cutting() { Offset::ZERO } else { self.log.producers().stable_before(known) };
+        stable.max(self.log.start_offset()).min(known)
     }
 
     /// Where the partition ends, as such a reader is told. A new leader's high watermark may lie below what was acknowledged

@@ -183,6 +183,8 @@ fn who_is_elected_during_a_cut_begins_its_epoch_where_the_cut_ends() {
         let mut bench = Bench::cutting_at(end);
         bench.elect(1, 2);
         assert_eq!(bench.replica.check_reader(LeaderEpoch(2), false), Err(ErrorCode::NotLeaderOrFollower));
+        let deleted = bench.replica.delete_records(Offset(0), &mut bench.io, &mut bench.effects);
+        assert_eq!(deleted, Err(ErrorCode::NotLeaderOrFollower), "clients try that again");
         bench.perform_all();
         assert_eq!(bench.replica.check_reader(LeaderEpoch(2), false), Ok(()));
         assert_eq!(bench.replica.leader().map(Leader::start), Ok(Offset(4)), "cut at {end}");

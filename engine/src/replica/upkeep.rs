@@ -101,12 +101,12 @@ impl Replica {
         io: &mut LogIo,
         effects: &mut Effects,
     ) -> Result<Offset, ErrorCode> {
-        self.leader()?;
+        self.leader_that_appends()?;
         let policy = self.config.log.cleanup;
         if policy.compact && !policy.delete {
             return Err(ErrorCode::PolicyViolation);
         }
-        if before < Offset::ZERO || before > self.high_watermark || self.log.is_cutting() {
+        if before < Offset::ZERO || before > self.high_watermark {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         if self.log.advance_start(before, io) {

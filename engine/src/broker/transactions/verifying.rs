@@ -331,6 +331,10 @@ impl Broker {
         guards: &Guards,
     ) -> Result<(), ErrorCode> {
         let Some(replica) = self.replicas.get(partition) else { return Err(ErrorCode::NotLeaderOrFollower) };
+        if replica.log().is_cutting() {
+            // It does not know its producers yet, and the errors below are final.
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
         let producers = replica.log().producers();
         let known = producers.epoch(writer.producer);
         if producers.is_in_transaction(writer.producer, writer.epoch)

@@ -96,14 +96,15 @@ fn what_is_cut_is_new_again() {
 }
 
 #[test]
-fn a_producer_of_whom_more_was_cut_than_is_remembered_is_unknown_until_the_log_is_read_back() {
+fn a_producer_of_whom_more_was_cut_than_is_remembered_is_read_back() {
     let mut bench = bench_with(0, 8);
     bench.log.settle_producers(Offset(8));
     append(&mut bench, &of_producer(1, 0, 8, 1));
     bench.truncate(2);
+    assert!(bench.log.is_cutting());
     bench.perform_all();
-    assert_eq!(check(&bench, 0, 77, 1), Ok(Checked::New));
-    bench.log = bench.recover().0;
+    assert!(!bench.log.is_cutting());
+    assert_eq!(bench.log.producers(), bench.recover().0.producers());
     assert!(check(&bench, 0, 77, 1).is_err());
     assert_eq!(check(&bench, 0, 2, 1), Ok(Checked::New));
 }

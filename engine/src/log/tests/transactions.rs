@@ -9,6 +9,7 @@ use super::compaction::{BUFFERS, HOUR, settings};
 use super::*;
 use crate::id::ProducerId;
 use crate::record::{CommittedOnly, EndMarker, Record};
+use crate::time::Duration;
 
 /// Producers up to this one write in transactions.
 const IN_TRANSACTIONS: i64 = 3;
@@ -23,6 +24,10 @@ enum Step {
     Commit(i64),
     /// The log is cut at this share of what is above the high watermark, in percent.
     Truncate(i64),
+    /// The same at a share of the whole log, as after an unclean election.
+    GoBack(i64),
+    /// All producers that can expire do.
+    Expire,
     /// The process ends and comes back, with everything it has written.
     Restart { clean: bool },
     /// The log is compacted, an hour after the last time.
@@ -39,6 +44,8 @@ fn step(compacts: bool) -> impl Strategy<Value = Step> {
         5 => end,
         4 => (0_i64..=100).prop_map(Step::Commit),
         1 => (0_i64..=100).prop_map(Step::Truncate),
+        1 => (0_i64..=100).prop_map(if compacts { Step::Truncate } else { Step::GoBack }),
+        1 => Just(Step::Expire),
         1 => any::<bool>().prop_map(|clean| Step::Restart { clean }),
         2 => Just(if compacts { Step::Compact } else { Step::Commit(50) }),
     ]
@@ -92,6 +99,13 @@ impl Model {
         open.next().map_or(self.committed, |first| first.base_offset().min(self.committed))
     }
 
+    fn cut(&mut self, end: Offset) {
+        self.bench.truncate(end.0);
+        self.bench.perform_all();
+        self.batches.retain(|batch| batch.last_offset() < end);
+        self.committed = self.committed.min(self.bench.log.end_offset());
+    }
+
     fn step(&mut self, step: Step) {
         match step {
             Step::Write { producer, key, count } => {
@@ -120,11 +134,12 @@ impl Model {
             }
             Step::Truncate(percent) => {
                 let above = self.bench.log.end_offset().0 - self.committed.0;
-                let end = self.committed.plus(above * percent / 100);
-                self.bench.truncate(end.0);
-                self.batches.retain(|batch| batch.last_offset() < end);
-                self.committed = self.committed.min(self.bench.log.end_offset());
+                self.cut(self.committed.plus(above * percent / 100));
             }
+            Step::GoBack(percent) => {
+                self.cut(Offset(self.bench.log.end_offset().0 * percent / 100));
+            }
+            Step::Expire => self.bench.log.expire_producers(Timestamp(self.now), Duration::ZERO),
             Step::Restart { clean } => {
                 if clean {
                     self.bench.log.close(&mut self.bench.io);
@@ -239,6 +254,31 @@ fn aborts_that_their_files_lack_are_read_from_the_segments_that_are_scanned() {
         // The files are back, for a start that does not scan those segments.
         model.step(Step::Restart { clean: true });
         model.check();
+    }
+}
+
+#[test]
+fn a_deep_cut_opens_the_transaction_again_whose_end_it_takes() {
+    for (segment_bytes, is_damaged) in [(1 << 20, false), (400, false), (400, true)] {
+        for end in 0..40 {
+            let mut model = Model::new(segment_bytes);
+            for round in 0..20 {
+                model.step(Step::Write { producer: 1, key: 0, count: 1 });
+                model.step(Step::End { producer: 1, commit: round % 2 == 0 });
+                model.step(Step::Commit(100));
+            }
+            for snapshot in model.bench.log.snapshots.iter().skip(1).filter(|_| is_damaged) {
+                let file = model.bench.log.snapshot_file(*snapshot);
+                model.bench.disk.perform(DiskOp::Truncate { file, length: 7 }).expect("it is there");
+            }
+            // The second cut comes while the first one still reads.
+            model.bench.truncate(end + 3);
+            model.cut(Offset(end));
+            model.check();
+            model.step(Step::End { producer: 1, commit: false });
+            model.step(Step::Commit(100));
+            model.check();
+        }
     }
 }
 
