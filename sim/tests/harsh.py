@@ -261,7 +261,31 @@ def thin_out(draw, tables):
         tables["consumer"]["billing"]["config"]["isolation.level"] = "read_committed"
 
 
-def scenario(number, load, times, wide, calm, sparse, far):
+def lose_records(draw, tables):
+    """Adds single faults that take committed records, and readers to notice. Faults that repeat have an excuse ready at any time."""
+    orders, faults = tables["topic"]["orders"], tables["fault"]
+    orders["config"] |= draw.choice([{}, {"unclean.leader.election.enable": True, "min.insync.replicas": 1}])
+    for one in faults.values():
+        if draw.random() < 0.6 and one.pop("every", None):
+            one.pop("until", None)
+            one["at"] = "1s..9s"
+    for index in range(draw.randint(1, 2)):
+        first = {"at": "1s..7s", "for": "1s..3s", "optional": True}
+        loses = {"action": draw.choice(["power-loss", "power-loss", "replace-disk", "cut-file"])}
+        if orders["replication"] == 1 or draw.random() < 0.3:
+            faults[f"loss{index}"] = first | loses | {"target": "all-brokers"}
+            continue
+        faults[f"alone{index}"] = first | {"action": "crash", "target": FOLLOWERS}
+        cut_off = {"action": "partition", "side-a": LEADER, "side-b": "all-controllers"}
+        then = draw.choice([loses | {"target": LEADER}, {"action": "crash", "target": LEADER}, cut_off])
+        faults[f"loss{index}"] = {"after": f"alone{index} + 1s", "for": "1s..5s", "optional": True} | then
+    for name in ["late", "early"]:
+        level = draw.choice(["read_committed", "read_uncommitted"])
+        tables["consumer"][name] = {"topics": ["orders"], "config": {"auto.offset.reset": "earliest", "isolation.level": level}}
+    faults["wait"] = {"at": "0s..5s", "for": "1s..5s", "action": "partition", "side-a": "consumer late", "side-b": "all-brokers"}
+
+
+def scenario(number, load, times, wide, calm, sparse, far, lossy):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -293,6 +317,8 @@ def scenario(number, load, times, wide, calm, sparse, far):
         thin_out(draw, tables)
     if far:
         cluster["latency"] = draw.choice(["10ms", "5ms..30ms", "40ms", "20ms..80ms", "100ms"])
+    if lossy:
+        lose_records(draw, tables)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", times) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -326,6 +352,7 @@ def main():
     parser.add_argument("--calm", action="store_true", help="end the faults after 10s, go on under a light load, and perhaps add some after 70s")
     parser.add_argument("--sparse", action="store_true", help="like --calm, but with a few records a minute")
     parser.add_argument("--far", action="store_true", help="let each message take 5 to 100 ms")
+    parser.add_argument("--lossy", action="store_true", help="add single faults that take committed records, and two readers")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
@@ -347,7 +374,7 @@ def main():
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
         calm = asked.calm or asked.sparse
-        file.write_text(scenario(number, asked.load, times, asked.wide, calm, asked.sparse, asked.far))
+        file.write_text(scenario(number, asked.load, times, asked.wide, calm, asked.sparse, asked.far, asked.lossy))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"
