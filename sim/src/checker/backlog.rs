@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::{FinishedRun, Pending};
+use super::{Excuse, FinishedRun, Pending};
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{PartitionView, Phase, holds};
 use crate::scenario::plan::Action;
@@ -112,29 +112,62 @@ impl<'a, 'r> Ending<'a, 'r> {
             && own.next_back().is_some_and(|last| has_waited(last.batch))
     }
 
+    fn acknowledged(&self) -> impl Iterator<Item = &'a Send> {
+        self.run.history.load_sends().map(|(_, send)| send).filter(|send| send.acknowledged().is_some())
+    }
+
+    fn answered_lately(&self) -> impl Iterator<Item = &'a Send> {
+        self.acknowledged().filter(|send| send.completed.is_some_and(|at| self.is_recent(at)))
+    }
+
+    /// The queues in which a send got through that had waited for long.
+    fn backlogs(&self) -> BTreeSet<(u32, &'a TopicPartition)> {
+        self.answered_lately().filter(|send| !self.is_recent(send.invoked)).filter_map(queue).collect()
+    }
+
+    /// The clients whose sends still get through, to each partition and to any.
+    fn served(&self) -> BTreeSet<(u32, Option<PartitionIndex>)> {
+        let run = self.run;
+        let mut served: BTreeSet<_> = self
+            .answered_lately()
+            .flat_map(|send| [(send.record.producer, send.placed), (send.record.producer, None)])
+            .collect();
+        // A broker takes the requests of a connection one by one. Behind the backlog of one partition, the retries for its others
+        // may time out again and again.
+        let leader = |name: &TopicPartition| Some(run.partition(name)?.legitimate_leader()?.0);
+        for (producer, busy) in self.backlogs() {
+            let beside =
+                run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
+            served.extend(beside.map(|it| (producer, Some(it.partition))));
+        }
+        served
+    }
+
+    /// The sends that have waited for long, of clients that get nothing through.
+    pub(super) fn stuck(&self) -> Vec<&'a Send> {
+        let (served, mut waiting) = (self.served(), waiting_within_quota(self.run));
+        waiting
+            .retain(|send| !self.is_recent(send.invoked) && !served.contains(&(send.record.producer, None)));
+        waiting
+    }
+
+    /// Excuses that the clients of a table get nothing through, though the cluster may be well.
+    pub(super) fn held_up_by_its_own(&self, table: &str) -> Option<Excuse> {
+        let run = self.run;
+        run.stopped_by_a_limit(Some(table)).or_else(|| {
+            let group = run.plan.consumers.iter().find(|it| it.name == table)?;
+            run.restarts_for_refused_writes(group, self.over)
+                .or_else(|| run.writes_with_an_old_epoch(group, self.over))
+        })
+    }
+
     /// `None` if something is pending that writes under way do not explain, or if any of them were stuck.
     pub(super) fn writes(&self, pending: &[Pending]) -> Option<Writes> {
         let run = self.run;
         if !pending.iter().all(|what| self.is_under_way(what)) {
             return None;
         }
-        let acknowledged =
-            || run.history.load_sends().map(|(_, send)| send).filter(|send| send.acknowledged().is_some());
-        let answered = || acknowledged().filter(|send| send.completed.is_some_and(|at| self.is_recent(at)));
-        let mut served: BTreeSet<_> = answered()
-            .flat_map(|send| [(send.record.producer, send.placed), (send.record.producer, None)])
-            .collect();
-        // A broker takes the requests of a connection one by one. Behind the backlog of one partition, the retries for its others
-        // may time out again and again.
-        let queue = |send: &'a Send| Some((send.record.producer, send.acknowledged()?.0));
-        let backlogs: BTreeSet<_> =
-            answered().filter(|send| !self.is_recent(send.invoked)).filter_map(queue).collect();
-        let leader = |name: &TopicPartition| Some(run.partition(name)?.legitimate_leader()?.0);
-        for (producer, busy) in &backlogs {
-            let beside =
-                run.view.partitions.keys().filter(|it| it.topic == busy.topic && leader(it) == leader(busy));
-            served.extend(beside.map(|it| (*producer, Some(it.partition))));
-        }
+        let served = self.served();
         let mut state = if pending.iter().any(Pending::is_copy) { Writes::HeapedUp } else { Writes::KeepUp };
         let mut stuck = BTreeSet::new();
         for send in waiting_within_quota(run) {
@@ -147,20 +180,13 @@ impl<'a, 'r> Ending<'a, 'r> {
             }
         }
         // Who is stuck for a known reason says nothing about the backlog of the others.
-        let is_refused = |table: &str| {
-            let group = run.plan.consumers.iter().find(|it| it.name == table)?;
-            run.restarts_for_refused_writes(group, self.over)
-                .or_else(|| run.writes_with_an_old_epoch(group, self.over))
-        };
-        if !stuck
-            .iter()
-            .all(|table| run.stopped_by_a_limit(Some(table)).or_else(|| is_refused(table)).is_some())
-        {
+        if !stuck.iter().all(|table| self.held_up_by_its_own(table).is_some()) {
             return None;
         }
         let was_worked_off = || {
+            let backlogs = self.backlogs();
             let of_backlogs =
-                acknowledged().filter(|send| queue(send).is_some_and(|it| backlogs.contains(&it)));
+                self.acknowledged().filter(|send| queue(send).is_some_and(|it| backlogs.contains(&it)));
             let answers: Vec<Instant> = of_backlogs.filter_map(|send| send.completed).collect();
             let is_copied =
                 |state: &PartitionView| state.replicas.keys().any(|replica| self.catches_up(state, *replica));
@@ -175,6 +201,11 @@ impl<'a, 'r> Ending<'a, 'r> {
             Writes::KeepUp => stuck.is_empty().then_some(state),
         }
     }
+}
+
+/// The client of an acknowledged send, and its partition.
+fn queue(send: &Send) -> Option<(u32, &TopicPartition)> {
+    Some((send.record.producer, send.acknowledged()?.0))
 }
 
 /// When the time to settle was over.

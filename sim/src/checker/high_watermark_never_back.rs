@@ -84,10 +84,14 @@ impl Checker for HighWatermarkNeverBack {
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // Only a read names no broker.
         if violation.broker.is_some() {
-            return run.given_up_by_then(violation);
+            return run.committed_records_given_up(violation);
         }
         let is_read = |_, at| violation.at == at;
-        run.committed_records_given_up(violation)
+        // A loss after the read may be why the log never got so far again.
+        run.after_unclean_election(violation)
+            .or_else(|| {
+                run.too_many_copies_lost(violation.partition.as_ref()?, violation.offset?, None, run.end)
+            })
             .or_else(|| run.read_before_unclean_election(violation))
             .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, is_read))
     }

@@ -84,7 +84,7 @@ fn lost<'a>(run: &FinishedRun<'a>) -> (u64, Vec<Lost<'a>>) {
     lost.retain(|lost| {
         let is_aborted =
             history.compacted.contains(lost.partition) && uncommitted.contains_key(&lost.send.record);
-        !is_aborted && (!is_overwritten(&latest, lost) || run.went_before_its_time(lost.send))
+        !is_aborted && (!is_overwritten(&latest, lost) || run.was_lost_before_cleaning(lost.send))
     });
     lost.sort_by_key(|lost| (lost.send.completed, lost.send.record));
     (checked, lost)

@@ -83,6 +83,12 @@ impl Checker for Recovers {
         if !moving.is_empty() && writes(&moving) == Some(Writes::HeapedUp) {
             pending = stuck;
         }
+        // The runner waits for sends last. A partition that never comes to rest must not hide those that are stuck elsewhere.
+        let came_no_further = !pending.is_empty()
+            && !pending.iter().any(|what| matches!(what, Pending::Sends(_) | Pending::Operation(_)));
+        if came_no_further && let stuck @ 1.. = stuck_without_cause(run) {
+            pending.push(Pending::Sends(stuck));
+        }
         for what in pending {
             found.add(|| {
                 let text = format!("still pending when the run ended: {what}");
@@ -106,8 +112,10 @@ impl Checker for Recovers {
             Pending::Rebalance(name) => run.plan.consumers.iter().find(|table| table.name == *name),
             _ => None,
         };
-        run.quorum_lost()
-            .or_else(|| run.fenced_again_and_again(run.end))
+        if matches!(pending, Pending::Sends(_)) && stuck_without_cause(run) > 0 {
+            return None;
+        }
+        cluster_stands_still(run)
             .or_else(|| run.rot_in_the_way(pending))
             .or_else(|| run.voter_cannot_start(pending, run.end))
             // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
@@ -138,6 +146,33 @@ impl Checker for Recovers {
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
         "the scenario has no partition".to_owned()
     }
+}
+
+fn cluster_stands_still(run: &FinishedRun<'_>) -> Option<Excuse> {
+    run.quorum_lost().or_else(|| run.fenced_again_and_again(run.end))
+}
+
+/// How many sends are stuck although nothing is wrong with what their clients need: their topic, and for transactions the internal
+/// topics.
+fn stuck_without_cause(run: &FinishedRun<'_>) -> u64 {
+    let Some(ending) = Ending::of(run) else { return 0 };
+    let mut stuck: BTreeMap<&str, u64> = BTreeMap::new();
+    for writer in ending.stuck().iter().filter_map(|send| run.producer(send.record.producer)) {
+        *stuck.entry(writer.name).or_default() += 1;
+    }
+    let unexplained = run.plan.writers().filter_map(|writer| {
+        let count = *stuck.get(writer.name)?;
+        let is_needed = |log: &TopicPartition| {
+            log.topic == *writer.topic || log.topic.is_internal() && writer.config.transactional_id.is_some()
+        };
+        let cause = cluster_stands_still(run)
+            .or_else(|| run.rot_in_any(is_needed))
+            .or_else(|| run.voter_cannot_start(&Pending::Sends(count), run.end))
+            .or_else(|| run.awaits_operator(is_needed, (run.end, run.end)))
+            .or_else(|| ending.held_up_by_its_own(writer.name));
+        cause.is_none().then_some(count)
+    });
+    unexplained.sum()
 }
 
 /// Excuses the sends without an outcome if each is of a client that has a limit which is too tight.

@@ -2,9 +2,9 @@
 
 mod after_the_load;
 mod bounds;
+mod causes;
 mod cleaned_logs;
 mod fleet;
-mod later_faults;
 mod overload;
 mod slow_copies;
 mod slow_groups;

@@ -50,7 +50,7 @@ impl Checker for CommitsNeverRegress {
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
         // A position that had to follow a log that lost records goes back with it.
-        let in_the_log = run.given_up_by_then(violation);
+        let in_the_log = run.committed_records_given_up(violation);
         let Case::Stored(stored) = &violation.case else { return in_the_log };
         in_the_log
             .or_else(|| group::lost_what_it_stored(run, stored, violation.at))

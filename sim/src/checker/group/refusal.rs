@@ -18,7 +18,12 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
     let end = |life: &MemberLife| life.ended.unwrap_or(run.end);
     let life = lives().filter(|life| life.refused == Some(error)).min_by_key(|life| end(life))?;
     let refusal = Refusal { run, table, view: run.view.groups.get(id)?, life, at: end(life) };
-    let stored = Stored { group: id.clone(), since: lives().map(|life| life.began).min()? };
+    // The coordinator has forgotten this member, or that an earlier one gave its name back.
+    let since = match error {
+        ErrorCode::UnreleasedInstanceId => lives().map(|life| life.began).min()?,
+        _ => life.began,
+    };
+    let stored = Stored { group: id.clone(), since };
     let forgotten = |so: &str| {
         let lost = rule::group::lost_what_it_stored(run, &stored, Some(refusal.at))?;
         Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))

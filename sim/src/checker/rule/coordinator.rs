@@ -11,9 +11,10 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
+use super::copies::trusted_without_files;
 use super::unclean::unclean;
 use super::{Excuse, ROT, TOO_SOON, blame_disk, broken_disk};
-use crate::evidence::view::{Gamble, What};
+use crate::evidence::view::{Gamble, Happening, What};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
@@ -83,6 +84,7 @@ impl<'a> FinishedRun<'a> {
             .or_else(|| self.read_rot(&log))
             .or_else(|| self.lost_to_rot(&log))
             .or_else(|| self.last_in_sync_came_back(&log))
+            .or_else(|| self.led_without_its_files(&log))
     }
 
     /// Excuses that a coordinator of transactions did not know at `until` what another had answered. That one took over between
@@ -263,6 +265,32 @@ impl<'a> FinishedRun<'a> {
         Some(Excuse::new(setting, "Every copy of the coordinator's log was lost with its files."))
     }
 
+    /// A broker lost files after a clean stop, so it was still eligible, and was elected. A new disk has no mark of a clean stop.
+    fn led_without_its_files(&self, log: &Log<'_>) -> Option<Excuse> {
+        // The mark stays until the broker has come back in full: a crash on the way leaves it.
+        let had_stopped = |broker: NodeId, at: Instant| {
+            let last = |all: &[&Happening], wanted: fn(&What) -> bool| {
+                all.iter()
+                    .rfind(|it| it.node == Some(broker) && it.at <= at && wanted(&it.what))
+                    .map(|it| it.at)
+            };
+            let back = last(self.happenings_of_log(&log.name), |it| {
+                matches!(it, What::Event(Event::Recovered { .. }))
+            });
+            back < last(self.general_happenings(), |it| *it == What::Stopped)
+        };
+        log.holders.iter().find_map(|broker| {
+            let (_, fault) = self.file_losses(&log.name, *broker).find(|(time, fault)| {
+                *fault != FileLossKind::Disk
+                    && had_stopped(*broker, *time.start())
+                    && self
+                        .elected_on_trust(&log.name, *broker, *time.start())
+                        .is_some_and(|at| (log.from..=log.until).contains(&at))
+            })?;
+            Some(trusted_without_files(fault))
+        })
+    }
+
     /// A coordinator could not read its copy, in which bits had rotted. One copy is enough: it looks at no other.
     fn read_rot(&self, log: &Log<'_>) -> Option<Excuse> {
         let mut then =
@@ -350,7 +378,7 @@ impl<'a> FinishedRun<'a> {
     /// The first time between the two that a broker lost files of all its partitions, and how.
     fn wiped(&self, broker: NodeId, from: Instant, until: Instant) -> Option<(Instant, FileLossKind)> {
         let name = format!("broker {broker}");
-        self.faults.iter().filter(|fault| fault.targets.contains(&name)).find_map(|fault| {
+        let all = self.faults.iter().filter(|fault| fault.targets.contains(&name)).filter_map(|fault| {
             let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
             let began = fault.began.filter(|began| loss.partition.is_none() && *began <= until)?;
             if fault.ended.is_some_and(|ended| ended < from) {
@@ -363,7 +391,8 @@ impl<'a> FinishedRun<'a> {
                 matches!(one.what, What::Crashed | What::PowerLost | What::Stopped | What::Started)
             });
             Some((next.map_or(began, |one| one.at), loss.kind))
-        })
+        });
+        all.min_by_key(|(at, _)| *at)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Copies of records that went with the power of their machines, rotted on their disks, or were in files that are gone, and when
 //! that is enough to lose a record.
 
+use std::cell::{OnceCell, RefMut};
 use std::collections::BTreeSet;
 
 use tribunal_engine::epoch::LeaderEpoch;
@@ -11,41 +12,70 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::EligibleLeaders;
 
-use super::super::{FinishedRun, Violation};
+use super::super::FinishedRun;
 use super::restart::{Loss, Taken};
 use super::{Excuse, ROT, TOO_SOON, broken_disk};
 use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
 
-/// A record whose copies went with the power of their machines, rotted on their disks, or were in files that are gone.
-#[derive(Default)]
+/// A copy that a replica lost, and until when it was without it.
+type Missing<'a> = (&'a Loss<'a>, Instant);
+
+/// The copies of a record that were missing at one time.
+#[derive(Clone, Debug)]
 struct LostCopies {
-    /// Whose copies went.
+    at: Instant,
+    /// Whose they were.
     brokers: BTreeSet<NodeId>,
     /// A fault of a disk without which one of them might have stayed.
     disk_fault: Option<DiskFaultKind>,
     /// The fault by which files of one of them are gone.
     files: Option<FileLossKind>,
-    /// When the last of them went.
-    at: Option<Instant>,
     /// Their brokers stopped one after the other.
     in_turn: bool,
-    /// The excuse if one of them lost files after a clean stop, and was elected all the same.
-    trusted: Option<Excuse>,
+}
+
+impl LostCopies {
+    fn at(missing: &[Missing<'_>], at: Instant) -> LostCopies {
+        let then = missing.iter().filter(|(loss, until)| loss.stopped <= at && at < *until);
+        let then = then.map(|(loss, _)| loss);
+        LostCopies {
+            at,
+            brokers: then.clone().map(|loss| loss.cut.broker).collect(),
+            disk_fault: then.clone().find_map(|loss| loss.disk_fault),
+            files: then.clone().find_map(|loss| loss.files),
+            in_turn: then.clone().any(|loss| loss.stopped != at),
+        }
+    }
+}
+
+/// What became of the copies of a record in the course of a run.
+#[derive(Clone, Debug)]
+pub(super) struct Fate {
+    /// The moments that were no better than any before them, by time.
+    worst: Vec<LostCopies>,
+    /// When a replica that had lost it after a clean stop was elected all the same.
+    trusted: Option<(Instant, Taken)>,
+    /// When the last known leader was elected without it.
+    last_known: OnceCell<Option<(Instant, Excuse)>>,
+}
+
+impl Fate {
+    fn worst_by(&self, by: Instant) -> Option<&LostCopies> {
+        self.worst[..self.worst.partition_point(|lost| lost.at <= by)].last()
+    }
 }
 
 impl FinishedRun<'_> {
-    /// Whose copies of the batch at `offset` went with the power, rotted or were in files that are gone (of `epoch`, if it is
-    /// known): those that were missing `at` that time, or else at the worst one. A broker that has copied the record anew has lost nothing.
-    fn lost_copies(
+    /// The copies of the batch at `offset` (of `epoch`, if it is known) that went with the power, rotted or were in files that are gone.
+    fn missing_copies(
         &self,
         partition: &TopicPartition,
         state: &PartitionView,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
-        at: Option<Instant>,
-    ) -> Option<LostCopies> {
+    ) -> Vec<Missing<'_>> {
         // A replica that copied a compacted log has a gap there. The batch behind it stands for the place, but for no record.
         let batch_of = |cut: &Cut| {
             let batch = *cut.lost.get(cut.lost.partition_point(|batch| batch.last < offset))?;
@@ -70,40 +100,51 @@ impl FinishedRun<'_> {
             }
             had_lost_it.contains(&loss.cut.broker)
         });
-        let missing: Vec<(&Loss<'_>, Instant)> = losses
+        // Who has another record at the place no longer misses the first.
+        let others = if epoch.is_none() { self.appends_at(partition, offset, None) } else { Vec::new() };
+        losses
             .map(|loss| {
+                let later = &others[others.partition_point(|it| it.at <= loss.cut.at)..];
+                let replaced = later.iter().find(|it| it.broker == loss.cut.broker).map(|it| it.at);
                 let (offset, epoch) =
                     batch_of(loss.cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
                 let again = self.copied_again(partition, loss.cut, offset, epoch);
-                (loss, again.unwrap_or(Instant::from_nanos(u64::MAX)))
+                (loss, again.into_iter().chain(replaced).min().unwrap_or(Instant::from_nanos(u64::MAX)))
             })
-            .collect();
-        let at_once = |now: Instant| {
-            missing
-                .iter()
-                .filter(move |(loss, until)| loss.stopped <= now && now < *until)
-                .map(|(loss, _)| *loss)
-        };
+            .collect()
+    }
+
+    /// `None` if no replica has lost anything that could be it.
+    fn fate(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> Option<RefMut<'_, Fate>> {
+        let state = self.partition(partition).filter(|_| !self.losses(partition, epoch).is_empty())?;
+        let trace = || self.trace_fate(partition, &self.missing_copies(partition, state, offset, epoch));
+        let place = (partition.clone(), offset, epoch);
+        Some(RefMut::map(self.known.fates.borrow_mut(), |known| known.entry(place).or_insert_with(trace)))
+    }
+
+    fn trace_fate(&self, partition: &TopicPartition, missing: &[Missing<'_>]) -> Fate {
         // With flush.messages=1 the power takes only copies that do not count yet: however many, they must not hide a disk's fault.
         let is_flushed = self.flush_messages(partition) == Some(1);
-        let by_its_disk = |loss: &Loss<'_>| loss.disk_fault.is_some() || loss.files.is_some();
-        let weight = |now: &Instant| (is_flushed && at_once(*now).any(by_its_disk), at_once(*now).count());
-        let most = at.or_else(|| missing.iter().map(|(loss, _)| loss.stopped).max_by_key(weight));
-        let mut lost: Option<LostCopies> = None;
-        for loss in most.into_iter().flat_map(at_once) {
-            let all = lost.get_or_insert_default();
-            all.brokers.insert(loss.cut.broker);
-            all.disk_fault = all.disk_fault.or(loss.disk_fault);
-            all.files = all.files.or(loss.files);
-            all.in_turn |= Some(loss.stopped) != most;
+        let weight = |lost: &LostCopies| {
+            (is_flushed && (lost.disk_fault.is_some() || lost.files.is_some()), lost.brokers.len())
+        };
+        let mut worst: Vec<LostCopies> = Vec::new();
+        for moment in missing.iter().map(|(loss, _)| loss.stopped).collect::<BTreeSet<_>>() {
+            let lost = LostCopies::at(missing, moment);
+            if worst.last().is_none_or(|before| weight(before) <= weight(&lost)) {
+                worst.push(lost);
+            }
         }
+        // There is one for each lost record.
+        worst.shrink_to_fit();
         let trusted =
-            missing.iter().find_map(|(loss, until)| loss.trusted.filter(|(elected, _)| elected < until));
-        let trusted = trusted.map(|(_, taken)| match taken {
-            Taken::Files(fault) => trusted_without_files(fault),
-            Taken::Rot => broken_disk(ROT),
-        });
-        lost.map(|lost| LostCopies { trusted, at: most, ..lost })
+            missing.iter().filter_map(|(loss, until)| loss.trusted.filter(|(elected, _)| elected < until));
+        Fate { worst, trusted: trusted.min_by_key(|(elected, _)| *elected), last_known: OnceCell::new() }
     }
 
     /// When a replica had the batch at `offset` again after a cut. If its epoch is not known, any batch from there on counts.
@@ -157,35 +198,65 @@ impl FinishedRun<'_> {
         replicas.map(|replicas| replicas.len())
     }
 
-    /// Excuses the loss of a committed record: as many copies as `min.insync.replicas` went with the power of their
+    /// Excuses that a committed record was gone `by` a time: as many copies as `min.insync.replicas` had gone with the power of their
     /// machines or rotted. Fewer are never too many: a replica that has left the ISR is still eligible to lead while
     /// the ISR is below the minimum (KIP-966).
-    pub(super) fn too_many_copies_lost(
+    pub(in crate::checker) fn too_many_copies_lost(
         &self,
         partition: &TopicPartition,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
+        by: Instant,
     ) -> Option<Excuse> {
-        let place = (partition.clone(), offset, epoch);
-        let mut known = self.known.copies_lost.borrow_mut();
-        known.entry(place).or_insert_with(|| self.excuse_lost_copies(partition, offset, epoch)).clone()
+        let (state, fate) = (self.partition(partition)?, self.fate(partition, offset, epoch)?);
+        let lost = fate.worst_by(by)?;
+        let (replicas, min) = self.replicas_and_minimum(partition, state, lost.at);
+        if lost.brokers.len() >= min {
+            return self.excuse_lost_copies(partition, lost, (replicas, min));
+        }
+        let last_known =
+            fate.last_known.get_or_init(|| self.last_known_leader_lost(partition, offset, epoch));
+        let last_known = last_known.clone().filter(|(elected, _)| *elected <= by);
+        last_known.map(|(_, excuse)| excuse).or_else(|| self.last_in_sync_lost()).or_else(|| {
+            Some(match fate.trusted.filter(|(elected, _)| *elected <= by)?.1 {
+                Taken::Files(fault) => trusted_without_files(fault),
+                Taken::Rot => broken_disk(ROT),
+            })
+        })
     }
 
+    /// The same if every replica had lost it.
+    pub(super) fn all_copies_lost(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+        by: Instant,
+    ) -> Option<Excuse> {
+        let (state, fate) = (self.partition(partition)?, self.fate(partition, offset, epoch)?);
+        let lost = fate.worst_by(by)?;
+        let (replicas, min) = self.replicas_and_minimum(partition, state, lost.at);
+        (lost.brokers.len() >= replicas).then(|| self.excuse_lost_copies(partition, lost, (replicas, min)))?
+    }
+
+    /// How many replicas protected a record at a time, and how many of them it needed.
+    fn replicas_and_minimum(
+        &self,
+        partition: &TopicPartition,
+        state: &PartitionView,
+        at: Instant,
+    ) -> (usize, usize) {
+        let replicas = state.replicas.len().min(self.replicas_at(partition, at).unwrap_or(usize::MAX)).max(1);
+        (replicas, state.min_insync_replicas.min(replicas))
+    }
+
+    /// What allows the loss of a record, if at least as many copies are lost as it needed.
     fn excuse_lost_copies(
         &self,
         partition: &TopicPartition,
-        offset: Offset,
-        epoch: Option<LeaderEpoch>,
+        lost: &LostCopies,
+        (replicas, min): (usize, usize),
     ) -> Option<Excuse> {
-        let state = self.partition(partition)?;
-        let lost = self.lost_copies(partition, state, offset, epoch, None)?;
-        let then = lost.at.and_then(|at| self.replicas_at(partition, at));
-        let replicas = state.replicas.len().min(then.unwrap_or(usize::MAX)).max(1);
-        let min = state.min_insync_replicas.min(replicas);
-        if lost.brokers.len() < min {
-            let excuse = self.last_known_leader_lost(partition, offset, epoch, min);
-            return excuse.or_else(|| self.last_in_sync_lost()).or(lost.trusted);
-        }
         if let Some(fault) = lost.disk_fault {
             return Some(broken_disk(fault));
         }
@@ -239,7 +310,7 @@ impl FinishedRun<'_> {
             let by = Some(cut.broker).filter(|_| cut.why != LOST_AT_RESTART);
             first.filter(|batch| batch.base < self.compacted_by(by, partition, cut.at))
         });
-        firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
+        firsts.find_map(|batch| self.too_many_copies_lost(partition, batch.base, Some(batch.epoch), self.end))
     }
 
     /// How far compaction had come at a time.
@@ -295,7 +366,7 @@ impl FinishedRun<'_> {
         }
     }
 
-    /// Excuses the loss of a record by an election in which nobody was eligible: as many replicas as
+    /// When a record was lost by an election in which nobody was eligible, and the excuse: as many replicas as
     /// `min.insync.replicas` had stopped uncleanly since the record was written, so that the controller trusts none of
     /// them (KIP-966), and the last known leader, which it takes then, is one whose copy is gone.
     fn last_known_leader_lost(
@@ -303,9 +374,10 @@ impl FinishedRun<'_> {
         wanted: &TopicPartition,
         offset: Offset,
         epoch: Option<LeaderEpoch>,
-        min: usize,
-    ) -> Option<Excuse> {
+    ) -> Option<(Instant, Excuse)> {
         let state = self.partition(wanted)?;
+        let missing = self.missing_copies(wanted, state, offset, epoch);
+        let min = |at: Instant| self.replicas_and_minimum(wanted, state, at).1;
         let happenings = || self.happenings_of(wanted).iter();
         let mut elections = happenings().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected {
@@ -314,7 +386,7 @@ impl FinishedRun<'_> {
                 reason: ElectionReason::LastKnownLeader,
                 ..
             }) if partition == wanted => {
-                let lost = self.lost_copies(wanted, state, offset, epoch, Some(happening.at))?;
+                let lost = LostCopies::at(&missing, happening.at);
                 lost.brokers.contains(leader).then_some((happening.at, *leader, lost))
             }
             _ => None,
@@ -347,63 +419,27 @@ impl FinishedRun<'_> {
                 })
             };
             let had_it = |node: &NodeId| copies.iter().any(|copy| copy.broker == *node) || came_later(node);
-            stops.filter_map(|stop| stop.node).filter(had_it).collect::<BTreeSet<_>>().len() >= min
+            stops.filter_map(|stop| stop.node).filter(had_it).collect::<BTreeSet<_>>().len() >= min(elected)
         });
-        taken.map(|(_, _, lost)| {
-            if lost.files.is_some() {
-                return Excuse::new(
-                    format!("min.insync.replicas={min}"),
-                    "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), though its files are gone. Give a broker with a new disk no chance to lead: start it when the others are in sync.",
-                );
-            }
-            if let Some(rot @ DiskFaultKind::Corrupt { .. }) = lost.disk_fault {
-                return broken_disk(rot);
-            }
+        let (elected, _, lost) = taken?;
+        let excuse = match (lost.files, lost.disk_fault) {
+            (Some(_), _) => Excuse::new(
+                format!("min.insync.replicas={}", min(elected)),
+                "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), though its files are gone. Give a broker with a new disk no chance to lead: start it when the others are in sync.",
+            ),
+            (None, Some(rot @ DiskFaultKind::Corrupt { .. })) => broken_disk(rot),
             // A larger minimum loses them, too: no number of replicas protects what one of them had not flushed.
-            Excuse::new(
+            (None, _) => Excuse::new(
                 self.flush_setting(wanted),
                 "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), which had lost the record with its power.",
-            )
-        })
-    }
-
-    /// Excuses that the record at an offset was given up: by an unclean election, with the power of too many machines, or because
-    /// readers cannot find it.
-    pub(in crate::checker) fn given_up(&self, partition: &TopicPartition, offset: Offset) -> Option<Excuse> {
-        self.given_up_since(partition, offset, Instant::START)
-    }
-
-    /// The same, if it was there at a time.
-    pub(in crate::checker) fn given_up_since(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        since: Instant,
-    ) -> Option<Excuse> {
-        self.unclean_since(partition, since)
-            .or_else(|| self.too_many_copies_lost(partition, offset, None))
-            .or_else(|| self.misplaced(partition, offset))
-    }
-
-    /// Excuses that committed records are gone: by an unclean election, or with the power of too many machines.
-    pub(in crate::checker) fn committed_records_given_up(&self, violation: &Violation) -> Option<Excuse> {
-        self.after_unclean_election(violation)
-            .or_else(|| self.too_many_copies_lost(violation.partition.as_ref()?, violation.offset?, None))
-    }
-
-    /// The same for something that went back at the time of the violation: copies that are lost later do not explain it.
-    pub(in crate::checker) fn given_up_by_then(&self, violation: &Violation) -> Option<Excuse> {
-        let (partition, offset, at) = (violation.partition.as_ref()?, violation.offset?, violation.at?);
-        self.after_unclean_election(violation).or_else(|| {
-            let mut earlier = self.losses(partition, None).iter().filter(|loss| loss.stopped <= at);
-            earlier.find(|loss| loss.has_cause && loss.cut.to <= offset)?;
-            self.too_many_copies_lost(partition, offset, None)
-        })
+            ),
+        };
+        Some((elected, excuse))
     }
 }
 
 /// The excuse of files that were taken from a broker which had stopped in good order.
-fn trusted_without_files(fault: FileLossKind) -> Excuse {
+pub(super) fn trusted_without_files(fault: FileLossKind) -> Excuse {
     Excuse::new(
         format!("{} after a clean stop", fault.name()),
         "A broker that stopped in good order stays eligible to lead (KIP-966): Kafka believes its .kafka_cleanshutdown, whatever became of its logs. Delete that file when you touch them.",

@@ -115,7 +115,9 @@ impl FinishedRun<'_> {
         self.history.final_reads.keys().find_map(|partition| {
             let places = self.stored_in(partition).filter(|(one, _)| *one == record);
             let mut places: BTreeSet<Offset> = places.map(|(_, offset)| offset).collect();
-            self.producer_forgotten(record, partition, &(places.pop_first()?..=places.pop_last()?))
+            let (first, last) = (places.pop_first()?, places.pop_last()?);
+            self.producer_forgotten(record, partition, &(first..=last))
+                .or_else(|| self.one_given_up([(partition, first), (partition, last)]))
         })
     }
 

@@ -80,11 +80,22 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
         run.aborted_instead(record, &one.partition, one.offset)
     };
     let out_of_range = || went_on_at_the_end(run, table, &one.partition, jump?);
-    run.given_up(&one.partition, one.offset)
+    run.given_up(&one.partition, one.offset, missed_by(run, one).unwrap_or(run.end))
         .or_else(never_written)
         .or_else(aborted)
         .or_else(out_of_range)
         .or_else(|| run.passed_by_a_moved_record(one))
+}
+
+/// By when it was certain that the group had missed a record. Not known if another one has stood at its offset: a later leader may
+/// have brought this one.
+fn missed_by(run: &FinishedRun<'_>, one: &Unprocessed) -> Option<Instant> {
+    if run.was_used_again(&one.partition, one.offset) {
+        return None;
+    }
+    one.passed.or_else(|| {
+        Some(run.group(&one.group)?.commits_accepted(&one.partition).find(|it| one.offset < it.offset)?.at)
+    })
 }
 
 /// Whether a member may have gone on at the end of the log, because the log did not have its position any more.
@@ -104,7 +115,7 @@ fn went_on_at_the_end(
     }
     let mut changes = state.readable.iter().zip(state.readable.iter().skip(1));
     changes.find(|((_, before), (at, after))| *at <= jump.at && *after < from && from <= *before)?;
-    let gone = run.given_up(partition, from.plus(-1))?;
+    let gone = run.given_up(partition, from.plus(-1), jump.at)?;
     Some(Excuse::new(
         format!("{}, {}", gone.setting, table.offset_reset()),
         format!(

@@ -45,7 +45,7 @@ impl FinishedRun<'_> {
                 {
                     let cuts = &self.partition(partition)?.cuts;
                     cuts.iter().find(|cut| cut.to <= *at && (it.at..=until).contains(&cut.at))?;
-                    self.given_up_since(partition, *at, it.at)
+                    self.given_up_between(partition, *at, (it.at, until))
                 }
                 _ => None,
             })

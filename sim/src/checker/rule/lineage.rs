@@ -1,6 +1,7 @@
 //! Which epoch wrote each part of a log as it is at the end. The replicas cannot tell: one that copied late has never had what was
 //! removed by then, and below the start of its log one may keep what the others gave up. But each leader goes on from an earlier one.
 
+use std::cell::RefMut;
 use std::collections::BTreeMap;
 
 use tribunal_engine::epoch::LeaderEpoch;
@@ -31,6 +32,12 @@ pub(super) struct Lineage {
     kept: BTreeMap<LeaderEpoch, Offset>,
 }
 
+impl Lineage {
+    fn after(&self, epoch: LeaderEpoch) -> &[Term] {
+        &self.terms[self.terms.partition_point(|term| term.epoch <= epoch)..]
+    }
+}
+
 impl FinishedRun<'_> {
     /// When a leader began without what an epoch had written at an offset; `None` if it belongs to the log at the end.
     pub(super) fn left_behind(
@@ -39,18 +46,37 @@ impl FinishedRun<'_> {
         offset: Offset,
         own: LeaderEpoch,
     ) -> Option<Instant> {
-        let (name, _) = self.view.partitions.get_key_value(partition)?;
-        let mut known = self.known.lineages.borrow_mut();
-        let Lineage { terms, kept } = known.entry(name).or_insert_with(|| self.lineage(name));
-        if kept.get(&own).is_some_and(|end| offset < *end) {
+        let lineage = self.lineage(partition)?;
+        if lineage.kept.get(&own).is_some_and(|end| offset < *end) {
             return None;
         }
-        let later = &terms[terms.partition_point(|term| term.epoch <= own)..];
+        let later = lineage.after(own);
         // A longer log may have had an older record there.
         later.iter().find(|term| term.start <= offset).or(later.first()).map(|term| term.at)
     }
 
-    fn lineage(&self, partition: &TopicPartition) -> Lineage {
+    /// The epoch of the first leader after an epoch and a time whose log was too short for an offset, and when it began.
+    pub(super) fn first_without(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        (after, since): (LeaderEpoch, Instant),
+    ) -> Option<(LeaderEpoch, Instant)> {
+        let lineage = self.lineage(partition)?;
+        lineage
+            .after(after)
+            .iter()
+            .find(|term| since <= term.at && term.start <= offset)
+            .map(|term| (term.epoch, term.at))
+    }
+
+    fn lineage(&self, partition: &TopicPartition) -> Option<RefMut<'_, Lineage>> {
+        let (name, _) = self.view.partitions.get_key_value(partition)?;
+        let known = self.known.lineages.borrow_mut();
+        Some(RefMut::map(known, |known| known.entry(name).or_insert_with(|| self.trace_lineage(name))))
+    }
+
+    fn trace_lineage(&self, partition: &TopicPartition) -> Lineage {
         let terms = self.happenings_of(partition).iter().filter_map(|it| match it.what {
             What::Event(Event::BecameLeader { epoch, start, .. }) => {
                 Some(Term { at: it.at, broker: it.node?, epoch, start })
@@ -75,8 +101,19 @@ impl FinishedRun<'_> {
     fn epoch_before(&self, partition: &TopicPartition, term: &Term) -> Option<LeaderEpoch> {
         let (state, last) =
             (self.partition(partition).filter(|_| Offset::ZERO < term.start)?, term.start.plus(-1));
-        let own = state.held(term.broker, last, term.at).map(|append| append.batch.epoch);
-        own.filter(|own| *own < term.epoch && !state.was_replaced(last, *own, term.at)).or_else(|| {
+        let has_deleted = |since: Instant| {
+            let mut then =
+                self.happenings_of(partition).iter().filter(|it| (since..=term.at).contains(&it.at));
+            then.any(|it| {
+                it.node == Some(term.broker)
+                    && matches!(it.what, What::Event(Event::LogStart { log_start, .. }) if last < log_start)
+            })
+        };
+        let own = state.held(term.broker, last, term.at).filter(|own| {
+            own.batch.epoch < term.epoch
+                && !(state.was_replaced(last, own.batch.epoch, term.at) && has_deleted(own.at))
+        });
+        own.map(|own| own.batch.epoch).or_else(|| {
             let written = self.appends_at(partition, last, None).into_iter().map(|append| append.batch.epoch);
             written.filter(|epoch| *epoch < term.epoch).max()
         })
@@ -109,5 +146,20 @@ mod tests {
         };
         assert_eq!(left(true), [false, true, false], "as below the start of a log");
         assert_eq!(left(false), [false, false, true], "as after a second unclean election");
+    }
+
+    #[test]
+    fn a_leader_keeps_its_own_batch_though_another_has_deleted_a_newer_one_there() {
+        let mut sample = Sample::new();
+        for (broker, epoch) in [(1, 0), (2, 1)] {
+            sample.elect(broker, epoch, &[broker]);
+            sample.became_leader(broker, epoch);
+            sample.append(broker, 0, 0, epoch, true);
+        }
+        sample.event(2, Event::LogStart { partition: sample.partition.clone(), log_start: Offset(1) });
+        sample.became_leader(1, 2);
+        let is_left =
+            |epoch| sample.finished().left_behind(&sample.partition, Offset(0), LeaderEpoch(epoch)).is_some();
+        assert_eq!([0, 1].map(is_left), [false, true]);
     }
 }

@@ -140,7 +140,7 @@ impl FinishedRun<'_> {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Option<Excuse> {
-        self.marker_lost(self.transaction_of(record)?.1, partition, offset)
+        self.marker_lost(self.transaction_of(record)?.1, partition, offset, self.end)
     }
 
     /// Excuses that a record at `offset` counts as aborted: the end of its own transaction was lost and an abort took it along, or a
@@ -165,18 +165,19 @@ impl FinishedRun<'_> {
         was_aborted.then(|| self.end_lost(one, wanted, offset).or_else(came_late))?
     }
 
-    /// Excuses that the marker is gone which ended a transaction behind its record at `offset`.
-    pub(super) fn marker_lost(
+    /// Excuses that the marker was gone `by` a time which ended a transaction behind its record at `offset`.
+    fn marker_lost(
         &self,
         transaction: &Transaction,
         wanted: &TopicPartition,
         offset: Offset,
+        by: Instant,
     ) -> Option<Excuse> {
         // There are several if a leader was deposed before it had committed its marker.
         let markers = self.markers(transaction, wanted, offset);
         let cut = markers.take_while(|marker| !self.stayed(wanted, marker)).find_map(|marker| {
-            let lost = self.too_many_copies_lost(wanted, marker.batch.base, Some(marker.batch.epoch));
-            lost.or_else(|| self.unclean_since(wanted, marker.at))
+            let place = (wanted, marker.batch.base, Some(marker.batch.epoch));
+            self.cause_of_loss(self.unclean_after(wanted, marker.batch.epoch, by), place, by)
         });
         cut.or_else(|| {
             self.moved_marker(wanted, self.markers(transaction, wanted, offset).next()?.batch.base)
@@ -193,13 +194,14 @@ impl FinishedRun<'_> {
         Some(self.markers(transaction, wanted, offset).find(|marker| self.stayed(wanted, marker))?.at)
     }
 
-    /// Whether nothing has cut a marker by the end. Compaction may have left a gap there.
+    /// Whether nothing has cut a marker by the end. Where the last leader has a gap, or has deleted its records, only the lineage tells.
     fn stayed(&self, wanted: &TopicPartition, marker: &Append) -> bool {
         let log = self.partition(wanted).and_then(|state| {
             state.legitimate_leader().map(|(_, leader)| leader).or(state.replicas.get(&marker.broker))
         });
         let BatchId { base, epoch, .. } = marker.batch;
         log.is_some_and(|log| log.batch_at(base).map_or(base < log.end(), |batch| batch.epoch == epoch))
+            && self.left_behind(wanted, base, epoch).is_none()
     }
 
     /// The markers that the producer of a transaction got behind its record at `offset`, by time.
@@ -229,10 +231,21 @@ impl FinishedRun<'_> {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Option<Excuse> {
-        self.marker_lost(one, partition, offset).or_else(|| {
+        self.end_lost_by(one, partition, offset, self.end)
+    }
+
+    /// The same by a time.
+    pub(super) fn end_lost_by(
+        &self,
+        one: &Transaction,
+        partition: &TopicPartition,
+        offset: Offset,
+        by: Instant,
+    ) -> Option<Excuse> {
+        self.marker_lost(one, partition, offset, by).or_else(|| {
             let until = self.marked(one, partition, offset).or_else(|| self.aborted_by(one))?;
             let ended = one.ended.unwrap_or(until);
-            let (log, until) = (self.log_of_transactions(&one.id), until.max(ended));
+            let (log, until) = (self.log_of_transactions(&one.id), until.max(ended).min(by));
             let from = self.forerunner(one, partition).unwrap_or(one).began;
             self.coordinator_lost(&log, from, until)
                 .or_else(|| self.loaded_uncommitted(&log, from, ended, until))

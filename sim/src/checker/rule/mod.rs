@@ -21,10 +21,11 @@ mod absence;
 pub(super) mod compaction;
 mod coordinator;
 mod copies;
-mod ending;
 mod expiration;
+mod given_up;
 pub(super) mod group;
 mod index;
+mod kept_marker;
 pub(super) mod late_request;
 mod later_fault;
 mod lineage;
@@ -82,8 +83,11 @@ fn broken_disk(fault: DiskFaultKind) -> Excuse {
     )
 }
 
-/// Where and when readers first saw each record of a partition.
-type FirstSeen = BTreeMap<RecordId, (Offset, Instant)>;
+/// Where a record was seen, when, and the epoch of its batch.
+type Seen = (Offset, Instant, LeaderEpoch);
+
+/// How consumers first saw each record of a partition.
+type FirstSeen = BTreeMap<RecordId, Seen>;
 
 /// The offsets of a log that readers miss or mistake, for each batch that is not at its place.
 type Shifted = Vec<RangeInclusive<Offset>>;
@@ -103,7 +107,7 @@ type Given<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<Option<Reco
 pub struct Known<'a> {
     /// The plan works it out from all its clients, and it is asked for each commit of each group.
     pub(super) recovery_time: OnceCell<Duration>,
-    /// What readers saw, by partition.
+    /// What consumers saw, by partition.
     sightings: OnceCell<BTreeMap<&'a TopicPartition, FirstSeen>>,
     /// Whether `retention.bytes` asks for a deletion, by partition, time and new start: replicas may delete at the same instant.
     by_size: RefCell<BTreeMap<(TopicPartition, Instant, Offset), bool>>,
@@ -135,8 +139,8 @@ pub struct Known<'a> {
     losses: OnceCell<BTreeMap<&'a TopicPartition, index::ByEpoch<Vec<restart::Loss<'a>>>>>,
     /// How many replicas a partition had at a time.
     replicas: RefCell<BTreeMap<(TopicPartition, Instant), Option<usize>>>,
-    /// Whether too many copies were lost of a place. After each loss its offset is another record's.
-    copies_lost: RefCell<BTreeMap<Place, Option<Excuse>>>,
+    /// What became of the copies of a place. After each loss its offset is another record's.
+    fates: RefCell<BTreeMap<Place, copies::Fate>>,
     /// The groups, each with what has been looked up of it.
     pub(super) groups: OnceCell<Vec<Group<'a>>>,
     /// What groups were given.
@@ -150,7 +154,7 @@ pub struct Known<'a> {
     /// When the last record of each partition was written that was removed before anybody had seen it.
     last_unseen: RefCell<BTreeMap<&'a TopicPartition, Option<Instant>>>,
     /// How the transactions of each producer ended in each partition.
-    markers: OnceCell<ending::Markers<'a>>,
+    markers: OnceCell<kept_marker::Markers<'a>>,
 }
 
 impl Excuse {

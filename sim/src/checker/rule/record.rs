@@ -43,14 +43,19 @@ pub(in crate::checker) fn gone(
     offset: Option<Offset>,
 ) -> Option<Excuse> {
     if acks == Acks::None {
-        // No broker says that it has the record. A reader that saw it did so because it was committed.
+        // No broker says that it has the record. A consumer that saw it did so because it was committed.
         let seen = run.sighting(partition, send.record);
-        let given_up = seen.and_then(|(offset, at)| run.given_up_since(partition, offset, at));
+        let given_up = seen.and_then(|(offset, at, epoch)| {
+            committed_and_gone(run, partition, offset, epoch, (epoch, at))
+                .or_else(|| run.misplaced(partition, offset))
+        });
         return Some(given_up.unwrap_or_else(nobody_waited));
     }
     // An acknowledgement that no broker gave cannot be excused by any setting.
     let offset = offset?;
-    let mut given = run.acknowledgements(partition, offset, send);
+    // One that is still there may be missing for readers of committed records, but not because it was lost.
+    let is_gone = run.left_at(partition, offset) != Some(Some(send.record));
+    let mut given = run.acknowledgements(partition, offset, send).take_while(|_| is_gone);
     let excuse = given.find_map(|given| acknowledged_and_gone(run, acks, partition, offset, given));
     let excuse = excuse
         .or_else(|| compacted_away(run, send, partition, offset))
@@ -72,16 +77,35 @@ fn acknowledged_and_gone(
     offset: Offset,
     given: &Acknowledgement,
 ) -> Option<Excuse> {
-    if acks == Acks::Leader && !run.was_committed(partition, offset, given) {
+    let committed =
+        if acks == Acks::Leader { run.committed_at(partition, offset, given) } else { Some(Instant::START) };
+    let Some(since) = committed else {
         return leader_gave_up(run, partition, offset, given).then(leader_alone);
-    }
-    // A leader that did not know of an unclean election yet acknowledged in an older epoch too.
-    if run.unclean_election(partition).is_some_and(|(epoch, _)| given.epoch < epoch) {
-        return Some(unclean());
-    }
-    let epoch = run.epoch_of_batch(partition, offset, given);
-    run.too_many_copies_lost(partition, offset, Some(epoch))
-        .or_else(|| below_an_older_start(run, partition, offset, epoch))
+    };
+    committed_and_gone(
+        run,
+        partition,
+        offset,
+        run.epoch_of_batch(partition, offset, given),
+        (given.epoch, since),
+    )
+}
+
+/// Whether a record may be gone that was `written` in one epoch, and `committed` no earlier than another and a time. The first leader
+/// since then that lacked it has lost it, so the cause came no later. Before, any leader may lack it.
+fn committed_and_gone(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    written: LeaderEpoch,
+    committed: (LeaderEpoch, Instant),
+) -> Option<Excuse> {
+    let (without, by) =
+        run.first_without(partition, offset, committed).unwrap_or((LeaderEpoch(i32::MAX), run.end));
+    // By epochs and not by time: a leader that does not know of an unclean election yet goes on committing.
+    let election = run.unclean_between(partition, committed.0, without).then(unclean);
+    run.cause_of_loss(election, (partition, offset, Some(written)), by)
+        .or_else(|| below_an_older_start(run, partition, offset, written))
 }
 
 /// Whether what epoch `own` wrote at an offset lies below the start of a later leader, which had deleted an older record there that
@@ -98,7 +122,7 @@ fn below_an_older_start(
         matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > own)
     });
     let mut kept = later_leaders.filter_map(|led| Some((led.at, state.held(led.node?, offset, led.at)?)));
-    let (_, had) = kept.find(|(led, had)| {
+    let (led, had) = kept.find(|(led, had)| {
         // If it followed while it still had the older record, it should have cut that.
         let followed = state.appends.iter().find(|it| it.broker == had.broker && it.batch.epoch >= own);
         let time = had.at..followed.map_or(*led, |it| it.at.min(*led));
@@ -110,7 +134,7 @@ fn below_an_older_start(
     })?;
     let old = had.batch.epoch;
     let given_up = run.unclean_between(wanted, old, own).then(unclean);
-    let given_up = given_up.or_else(|| run.too_many_copies_lost(wanted, offset, Some(old)))?;
+    let given_up = given_up.or_else(|| run.too_many_copies_lost(wanted, offset, Some(old), led))?;
     let so = "Its offset was used again. A replica whose log already began behind it never copied the new record, and led later.";
     Some(Excuse::new(given_up.setting, format!("{} {so}", given_up.sentence)))
 }
@@ -127,7 +151,8 @@ pub(in crate::checker) fn taken_for_a_retry(
     let written = older_batch(run, send, partition, offset)?;
     let older =
         run.history.transactions.iter().rfind(|one| one.owner == own.owner && one.began <= written)?;
-    let lost = run.coordinator_lost(&run.log_of_transactions(&own.id), older.began, send.invoked)?;
+    // The record may have waited in its producer while the coordinator was away.
+    let lost = run.coordinator_lost(&run.log_of_transactions(&own.id), older.began, send.completed?)?;
     let so = "The producer got an epoch that it had had before, and the leader took a new batch for the retry of an old one.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
@@ -209,8 +234,7 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
                 "Idempotence keeps the order within one session: a producer that comes back has another id, and what its predecessor sent may arrive late.",
             ));
         }
-        let offsets = [pair.first.1, pair.second.1];
-        let given_up = offsets.into_iter().find_map(|offset| run.given_up(&pair.partition, offset));
+        let given_up = run.one_given_up([(&pair.partition, pair.first.1), (&pair.partition, pair.second.1)]);
         let before = Offset::ZERO..=pair.first.1;
         return given_up.or_else(|| run.producer_forgotten(pair.first.0, &pair.partition, &before));
     }
@@ -254,8 +278,7 @@ pub(in crate::checker) fn repeats_unnoticed(plan: &Plan) -> Option<String> {
 pub(in crate::checker) fn copy(run: &FinishedRun<'_>, copy: &Copy) -> Option<Excuse> {
     let config = run.producer(copy.record.producer)?.config;
     if config.enable_idempotence {
-        let places = [&copy.first, &copy.again];
-        let given_up = places.into_iter().find_map(|(partition, offset)| run.given_up(partition, *offset));
+        let given_up = run.one_given_up([(&copy.first.0, copy.first.1), (&copy.again.0, copy.again.1)]);
         let between = (copy.first.0 == copy.again.0).then_some(copy.first.1..=copy.again.1);
         return given_up.or_else(|| run.producer_forgotten(copy.record, &copy.again.0, &between?));
     }
@@ -296,11 +319,11 @@ fn went_back(
     offset: Offset,
     deleted: Instant,
 ) -> Option<Excuse> {
-    run.given_up_since(partition, offset, deleted).or_else(|| {
+    run.given_up_between(partition, offset, (deleted, run.end)).or_else(|| {
         let cuts = run.partition(partition)?.cuts.iter();
         let behind = cuts.filter(|cut| cut.why == LOST_AT_RESTART && deleted <= cut.at && cut.to <= offset);
         let mut lost = behind.flat_map(|cut| &cut.lost).filter(|batch| offset < batch.base);
-        lost.find_map(|batch| run.too_many_copies_lost(partition, batch.base, Some(batch.epoch)))
+        lost.find_map(|batch| run.too_many_copies_lost(partition, batch.base, Some(batch.epoch), run.end))
     })
 }
 
@@ -336,7 +359,8 @@ fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset
     let here = run.appends_at(wanted, offset, None).into_iter();
     let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
     between.last().filter(|newest| led_with(run, wanted, offset, (own, **newest)))?;
-    let excuses = between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch)));
+    let excuses =
+        between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch), run.end));
     excuses.collect::<Option<Vec<_>>>()?.pop()
 }
 
@@ -350,7 +374,7 @@ pub(in crate::checker) fn superseded(
 ) -> bool {
     run.unclean_between(partition, old, new)
         || old < new
-            && run.too_many_copies_lost(partition, offset, Some(old)).is_some()
+            && run.too_many_copies_lost(partition, offset, Some(old), run.end).is_some()
             && !led_with(run, partition, offset, (old, new))
 }
 

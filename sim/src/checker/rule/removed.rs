@@ -36,7 +36,7 @@ impl FinishedRun<'_> {
     }
 
     /// Whether an acknowledged record that the final read missed is known to have gone before retention or compaction came to it.
-    pub(crate) fn went_before_its_time(&self, send: &Send) -> bool {
+    pub(crate) fn was_lost_before_cleaning(&self, send: &Send) -> bool {
         let Some((partition, offset)) = send.acknowledged() else { return false };
         if self.removed_from(partition, send.record).is_some() {
             return false;
@@ -129,7 +129,7 @@ impl FinishedRun<'_> {
     }
 
     /// What the final read found at an offset.
-    fn left_at(&self, partition: &TopicPartition, offset: Offset) -> Option<Option<RecordId>> {
+    pub(super) fn left_at(&self, partition: &TopicPartition, offset: Offset) -> Option<Option<RecordId>> {
         let left = self.history.final_reads.get(partition)?;
         Some(left[left.binary_search_by_key(&offset, |(at, _)| *at).ok()?].1)
     }

@@ -63,12 +63,16 @@ impl<'a> FinishedRun<'a> {
         let (mut stopped, mut power_failed) = (cut.at, false);
         // How it went down first counts: a crash before the next registration leaves the mark of a clean stop where it is.
         let mut first_end = None;
+        let mut read_before = Instant::START;
         // Back to when the replica was read before. There may be several boots in between, none of which came far enough to look.
         for happening in self.past_of_replica(partition, cut.broker, cut.at) {
             match &happening.what {
                 What::Crashed => stopped = happening.at,
                 What::PowerLost => (stopped, power_failed) = (happening.at, true),
-                What::Event(Event::Recovered { .. }) if happening.at < cut.at => break,
+                What::Event(Event::Recovered { .. }) if happening.at < cut.at => {
+                    read_before = happening.at;
+                    break;
+                }
                 _ => {}
             }
             if happening.at < cut.at
@@ -83,7 +87,11 @@ impl<'a> FinishedRun<'a> {
         let bad_flush = self.bad_flushes(partition, cut.broker).find(|(began, _)| *began <= cut.at);
         // Rot needs no power loss to do harm, so no other fault may hide it.
         let disk_fault = rotted.then_some(ROT).or(bad_flush.map(|(_, kind)| kind));
-        let files = self.lost_files(partition, cut.broker, cut.at);
+        // Files that it had lost when it was read before are not to blame for what the power took since.
+        let since = if power_failed { read_before } else { Instant::START };
+        let files = self
+            .file_losses(partition, cut.broker)
+            .find_map(|(time, kind)| (*time.start() <= cut.at && since <= *time.end()).then_some(kind));
         Loss {
             cut,
             stopped,
@@ -94,11 +102,8 @@ impl<'a> FinishedRun<'a> {
         }
     }
 
-    /// See [`Loss::trusted`]. The first election of the broker after the cut decides, unless it was in sync again before.
+    /// See [`Loss::trusted`].
     fn trusted(&self, partition: &TopicPartition, cut: &Cut, stopped: Instant) -> Option<(Instant, Taken)> {
-        if self.plan.protocol.last_resort == LastResort::LongestLog {
-            return None;
-        }
         let taken = match self.lost_files_between(partition, cut.broker, stopped..=cut.at) {
             // A new disk has no mark of a clean stop.
             Some(FileLossKind::Disk) => return None,
@@ -106,14 +111,28 @@ impl<'a> FinishedRun<'a> {
             None if self.set_aside_for_rot(partition, cut.broker, cut.at) >= Some(stopped) => Taken::Rot,
             None => return None,
         };
-        let all = self.happenings_of(partition);
-        for happening in &all[all.partition_point(|it| it.at < cut.at)..] {
+        Some((self.elected_on_trust(partition, cut.broker, cut.at)?, taken))
+    }
+
+    /// When a broker that had lost records by a time was elected as if it had them all. Its first election since decides, unless
+    /// it was in sync again before.
+    pub(super) fn elected_on_trust(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        since: Instant,
+    ) -> Option<Instant> {
+        if self.plan.protocol.last_resort == LastResort::LongestLog {
+            return None;
+        }
+        let all = self.happenings_of_log(log);
+        for happening in &all[all.partition_point(|it| it.at < since)..] {
             match &happening.what {
-                What::Event(Event::IsrChanged { isr, .. }) if isr.contains(&cut.broker) => break,
-                What::Event(Event::LeaderElected { leader, reason, .. }) if *leader == Some(cut.broker) => {
+                What::Event(Event::IsrChanged { isr, .. }) if isr.contains(&broker) => break,
+                What::Event(Event::LeaderElected { leader, reason, .. }) if *leader == Some(broker) => {
                     let is_trusted =
                         !matches!(reason, ElectionReason::Unclean | ElectionReason::LastKnownLeader);
-                    return is_trusted.then_some((happening.at, taken));
+                    return is_trusted.then_some(happening.at);
                 }
                 _ => {}
             }
@@ -156,13 +175,23 @@ impl<'a> FinishedRun<'a> {
         broker: NodeId,
         time: RangeInclusive<Instant>,
     ) -> Option<FileLossKind> {
-        self.faults.iter().find_map(|fault| {
+        self.file_losses(partition, broker)
+            .find(|(when, _)| time.contains(when.start()))
+            .map(|(_, kind)| kind)
+    }
+
+    /// The faults that took files of a replica, each with the time that it lasted: it may take its targets one after the other.
+    pub(super) fn file_losses(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+    ) -> impl Iterator<Item = (RangeInclusive<Instant>, FileLossKind)> {
+        self.faults.iter().filter_map(move |fault| {
             let Action::LoseFiles(loss) = &fault.planned(self.plan)?.1.action else { return None };
             let name = format!("broker {broker}");
-            let here = loss.partition.as_ref().is_none_or(|only| only == partition)
-                && fault.targets.contains(&name)
-                && fault.began.is_some_and(|began| time.contains(&began));
-            here.then_some(loss.kind)
+            let here =
+                loss.partition.as_ref().is_none_or(|only| only == partition) && fault.targets.contains(&name);
+            here.then_some((fault.began?..=fault.ended.unwrap_or(self.end), loss.kind))
         })
     }
 }

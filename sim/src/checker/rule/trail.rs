@@ -9,7 +9,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
-use super::Given;
+use super::{FirstSeen, Given, Seen};
 use crate::evidence::history::{RecordId, Send, Transaction};
 use crate::evidence::view::{Acknowledgement, Append, PartitionView, What, holds};
 use crate::scenario::plan::Writer;
@@ -152,22 +152,30 @@ impl<'a> FinishedRun<'a> {
         offset: Offset,
         given: &Acknowledgement,
     ) -> bool {
-        let Some(state) = self.partition(partition) else { return false };
+        self.committed_at(partition, offset, given).is_some()
+    }
+
+    /// When that was.
+    pub(super) fn committed_at(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        given: &Acknowledgement,
+    ) -> Option<Instant> {
+        let state = self.partition(partition)?;
         let since = self.append_of(partition, offset, given).map_or(given.at, |append| append.at);
         let cut =
             state.cuts.iter().find(|cut| cut.broker == given.broker && cut.at >= since && cut.to <= offset);
         let moves = &state.high_watermarks;
         let from = moves.partition_point(|moved| moved.at < since);
         let mut later = moves.iter().skip(from).take_while(|moved| cut.is_none_or(|cut| moved.at < cut.at));
-        let Some(passed) = later.find(|moved| moved.broker == given.broker && moved.to > offset) else {
-            return false;
-        };
+        let at = later.find(|moved| moved.broker == given.broker && moved.to > offset)?.at;
         let epoch = self.epoch_of_batch(partition, offset, given);
-        if state.was_replaced(offset, epoch, passed.at) {
-            return false;
-        }
-        let Some(leader) = self.followed(partition, given.broker, passed.at) else { return true };
-        state.held(leader, offset, passed.at).is_some_and(|append| append.batch.epoch == epoch)
+        let has_it =
+            |leader| state.held(leader, offset, at).is_some_and(|append| append.batch.epoch == epoch);
+        (!state.was_replaced(offset, epoch, at)
+            && self.followed(partition, given.broker, at).is_none_or(has_it))
+        .then_some(at)
     }
 
     /// The leader that a replica followed at a time.
@@ -181,20 +189,16 @@ impl<'a> FinishedRun<'a> {
         })?
     }
 
-    /// Where and when a reader first saw a record.
-    pub(in crate::checker) fn sighting(
-        &self,
-        partition: &TopicPartition,
-        record: RecordId,
-    ) -> Option<(Offset, Instant)> {
+    /// Where a consumer first saw a record, when, and in a batch of which epoch.
+    pub(in crate::checker) fn sighting(&self, partition: &TopicPartition, record: RecordId) -> Option<Seen> {
         let all = self.known.sightings.get_or_init(|| {
-            let mut all: BTreeMap<&TopicPartition, BTreeMap<RecordId, (Offset, Instant)>> = BTreeMap::new();
-            for reader in &self.history.readers {
-                for read in &reader.reads {
-                    let name = reader.partitions.get(read.partition as usize);
-                    if let Some((name, record)) = name.zip(read.record) {
-                        all.entry(name).or_default().entry(record).or_insert((read.offset, read.at));
-                    }
+            let mut all: BTreeMap<&TopicPartition, FirstSeen> = BTreeMap::new();
+            for (name, read) in self.history.given() {
+                let Some(record) = read.record else { continue };
+                let seen = (read.offset, read.at, read.leader_epoch);
+                let first = all.entry(name).or_default().entry(record).or_insert(seen);
+                if read.at < first.1 {
+                    *first = seen;
                 }
             }
             all

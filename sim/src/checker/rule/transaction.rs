@@ -1,6 +1,5 @@
 //! The promise for transactions: records that count and should not, results that are missing or there twice.
 
-use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
@@ -13,8 +12,8 @@ use crate::checker::group::Stored;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::{Send, TransactionEnd};
-use crate::evidence::view::{What, holds};
+use crate::evidence::history::{RecordId, Send, Transaction, TransactionEnd};
+use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
 
@@ -24,32 +23,40 @@ pub(in crate::checker) fn joined_the_next(run: &FinishedRun<'_>, torn: &Torn) ->
     places.find_map(|(partition, offset)| run.written_after_its_abort(partition, *offset))
 }
 
-/// Whether what the coordinator had decided, or its markers, may have been lost.
-pub(in crate::checker) fn lost_decision(run: &FinishedRun<'_>, torn: &Torn) -> Option<Excuse> {
+/// Whether what the coordinator had decided, or its markers, may have been lost. If a reader was `given` the record before its producer
+/// asked for the commit, no later loss explains that.
+pub(in crate::checker) fn lost_decision(
+    run: &FinishedRun<'_>,
+    torn: &Torn,
+    given: Option<Instant>,
+) -> Option<Excuse> {
     let one = run.history.transactions.get(torn.transaction)?;
+    let by = given.filter(|given| one.asked.is_none_or(|asked| *given < asked)).unwrap_or(run.end);
     let mut places = [&torn.place].into_iter().chain(&torn.counted);
     places.find_map(|(partition, offset)| {
-        run.given_up(partition, *offset).or_else(|| run.end_lost(one, partition, *offset))
+        run.given_up(partition, *offset, decided_by(run, one, partition, *offset).min(by))
+            .or_else(|| run.end_lost_by(one, partition, *offset, by))
     })
 }
 
-/// The same for a record that a reader was `given`. If that was before its producer asked for the commit, no later loss explains it:
-/// by then its partition or its coordinator must have had a second leader, or bits must have rotted.
-pub(in crate::checker) fn lost_decision_of_read(
+/// By when it was certain whether the record of a transaction at an offset counts: it had the marker that it still has.
+fn decided_by(
     run: &FinishedRun<'_>,
-    torn: &Torn,
-    given: Instant,
-) -> Option<Excuse> {
-    let one = run.history.transactions.get(torn.transaction)?;
-    let has_changed = |log: &TopicPartition| {
-        let mut earlier = run.happenings_of_log(log).iter().take_while(|it| it.at <= given);
-        earlier.any(|it| matches!(it.what, What::Event(Event::LeaderElected { epoch, .. }) if epoch.0 > 0))
-    };
-    let is_possible = one.asked.is_some_and(|asked| asked <= given)
-        || has_changed(&torn.place.0)
-        || has_changed(&run.log_of_transactions(&one.id))
-        || run.view.rot.iter().any(|rot| rot.at <= given);
-    is_possible.then(|| lost_decision(run, torn))?
+    one: &Transaction,
+    partition: &TopicPartition,
+    offset: Offset,
+) -> Instant {
+    let marked = run.marked(one, partition, offset).filter(|_| !run.was_used_again(partition, offset));
+    marked.unwrap_or(run.end)
+}
+
+/// By when all these results had been written, and their transactions had ended.
+fn written_by(run: &FinishedRun<'_>, results: &[RecordId]) -> Instant {
+    let done = results.iter().map(|result| match run.transaction_of(*result) {
+        Some((_, one)) => one.ended.filter(|_| one.end != TransactionEnd::Unknown),
+        None => run.history.send(*result)?.completed,
+    });
+    done.map(|done| done.unwrap_or(run.end)).max().unwrap_or(run.end)
 }
 
 /// Whether the log is right, and the final read, or a reader who was `given` the record at that time, went by a damaged index.
@@ -95,7 +102,7 @@ pub(in crate::checker) fn hangs(
 ) -> Option<Excuse> {
     // With the records its end may have been lost.
     left_open_unverified(run.plan)
-        .or_else(|| run.given_up(partition, offset))
+        .or_else(|| run.given_up(partition, offset, run.end))
         .or_else(|| stays_open(run, partition, offset))
         .or_else(|| run.quorum_lost())
 }
@@ -155,7 +162,12 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     let mut sends = results.iter().filter_map(|record| run.history.send(*record));
     let first = sends.clone().map(|send| send.invoked).min();
     let input_lost = || {
-        run.given_up(partition, offset)
+        let by = match one.record.and_then(|record| run.transaction_of(record)) {
+            Some((_, input)) if one.is_aborted => Some(decided_by(run, input, partition, offset)),
+            // The rule for records that nobody processed answers for a missing result.
+            _ => (one.results > 0).then(|| written_by(run, &results)),
+        };
+        by.and_then(|by| run.given_up(partition, offset, by))
             .or_else(|| run.marker_of_record_lost(one.record?, partition, offset))
             .or_else(|| run.misread(run.transaction_of(one.record?)?.1, partition, offset, first))
     };
@@ -240,9 +252,10 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             return Some(excuse);
         }
     } else if let Some(first) = first {
-        // The offsets may have been lost after the first result.
+        // The offsets may have been lost between the first result and the last.
         let stored = Stored { group: group.id.clone(), since: first };
-        if let Some(excuse) = super::group::lost_what_it_stored(run, &stored, None) {
+        if let Some(excuse) = super::group::lost_what_it_stored(run, &stored, Some(written_by(run, &results)))
+        {
             return Some(excuse);
         }
     }

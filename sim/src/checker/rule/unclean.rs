@@ -1,61 +1,111 @@
 //! Unclean elections: a replica leads that was not in sync, and what it lacks is given up.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::{FinishedRun, Violation};
 use super::Excuse;
-use crate::evidence::view::{Happening, What};
+use crate::evidence::view::{ClusterView, What};
 
-/// The unclean elections of each partition, in order: their epochs and times.
-pub(super) type Elections<'a> = BTreeMap<&'a TopicPartition, Vec<(LeaderEpoch, Instant)>>;
+/// An unclean election, and how far it can have done harm.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Election {
+    epoch: LeaderEpoch,
+    at: Instant,
+    /// The end of all that earlier leaders have written.
+    old_end: Offset,
+    /// When the last of that was written: a leader goes on until it hears that it is deposed.
+    old_until: Instant,
+}
 
-fn elections(happenings: &[Happening]) -> Elections<'_> {
+/// Those of each partition, in order.
+pub(super) type Elections<'a> = BTreeMap<&'a TopicPartition, Vec<Election>>;
+
+fn elections(view: &ClusterView) -> Elections<'_> {
     let mut all = Elections::new();
-    for happening in happenings {
+    for happening in &view.happenings {
         if let What::Event(Event::LeaderElected {
             partition, epoch, reason: ElectionReason::Unclean, ..
         }) = &happening.what
         {
-            all.entry(partition).or_default().push((*epoch, happening.at));
+            let (epoch, at) = (*epoch, happening.at);
+            all.entry(partition).or_default().push(Election {
+                epoch,
+                at,
+                old_end: Offset::ZERO,
+                old_until: at,
+            });
+        }
+    }
+    for (partition, elections) in &mut all {
+        // Of each epoch: where it ended, and when. Copies come later and get no further.
+        let mut ends: BTreeMap<LeaderEpoch, (Offset, Instant)> = BTreeMap::new();
+        for append in view.partitions.get(*partition).into_iter().flat_map(|state| &state.appends) {
+            let end = ends.entry(append.batch.epoch).or_insert((Offset::ZERO, append.at));
+            if end.0 <= append.batch.last {
+                *end = (append.batch.last.next(), append.at);
+            }
+        }
+        for election in elections {
+            for (_, (end, at)) in ends.range(..election.epoch) {
+                election.old_end = election.old_end.max(*end);
+                election.old_until = election.old_until.max(*at);
+            }
         }
     }
     all
 }
 
 impl FinishedRun<'_> {
-    /// The unclean elections of the partition, the last first: their epochs and times.
-    fn unclean_elections(&self, wanted: &TopicPartition) -> impl Iterator<Item = (LeaderEpoch, Instant)> {
-        let all = self.known.unclean.get_or_init(|| elections(&self.view.happenings));
-        all.get(wanted).into_iter().flatten().rev().copied()
+    fn unclean_elections(&self, wanted: &TopicPartition) -> impl DoubleEndedIterator<Item = &Election> {
+        self.known.unclean.get_or_init(|| elections(self.view)).get(wanted).into_iter().flatten()
     }
 
-    /// Whether one of them came after the first epoch and no later than the second.
+    /// Whether an unclean election came after the first epoch and no later than the second.
     pub(in crate::checker) fn unclean_between(
         &self,
         partition: &TopicPartition,
         old: LeaderEpoch,
         new: LeaderEpoch,
     ) -> bool {
-        self.unclean_elections(partition).any(|(epoch, _)| old < epoch && epoch <= new)
+        self.unclean_elections(partition).any(|it| old < it.epoch && it.epoch <= new)
     }
 
-    /// The last of them.
-    pub(in crate::checker) fn unclean_election(
+    /// Excuses that what an epoch wrote was gone `by` a time. Its leader may have written it after the election, of which it had not heard.
+    pub(super) fn unclean_after(
         &self,
-        wanted: &TopicPartition,
-    ) -> Option<(LeaderEpoch, Instant)> {
-        self.unclean_elections(wanted).next()
+        partition: &TopicPartition,
+        old: LeaderEpoch,
+        by: Instant,
+    ) -> Option<Excuse> {
+        self.unclean_elections(partition).any(|it| old < it.epoch && it.at <= by).then(unclean)
     }
 
-    /// Excuses what happens to a partition whose log an unclean election has rewritten.
+    /// Excuses harm at an offset by an unclean election within a time. What was first written when all older leaders had stopped,
+    /// and behind all that they wrote, it has not touched.
+    pub(super) fn unclean_at(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        time: RangeInclusive<Instant>,
+    ) -> Option<Excuse> {
+        // The last one reaches furthest.
+        let last = self.unclean_elections(partition).rfind(|it| time.contains(&it.at))?;
+        let is_touched = offset <= last.old_end
+            || self.appends_at(partition, offset, None).first().is_none_or(|it| it.at <= last.old_until);
+        is_touched.then(unclean)
+    }
+
+    /// The same for the place of a violation, by its time.
     pub(in crate::checker) fn after_unclean_election(&self, violation: &Violation) -> Option<Excuse> {
-        let mut elections = self.unclean_elections(violation.partition.as_ref()?);
-        elections.any(|(_, elected)| violation.at.is_none_or(|at| at >= elected)).then(unclean)
+        let time = Instant::START..=violation.at.unwrap_or(self.end);
+        self.unclean_at(violation.partition.as_ref()?, violation.offset?, time)
     }
 
     /// Excuses that a reader was given what only its leader took for committed: the controller had deposed that leader without
@@ -85,11 +135,6 @@ impl FinishedRun<'_> {
             _ => None,
         })?;
         (next == ElectionReason::Unclean).then(unclean)
-    }
-
-    /// Excuses that something is gone which was in the log at a time, by an unclean election.
-    pub(super) fn unclean_since(&self, partition: &TopicPartition, since: Instant) -> Option<Excuse> {
-        self.unclean_election(partition).filter(|(_, at)| *at >= since).map(|_| unclean())
     }
 }
 

@@ -9,7 +9,6 @@
 //! `at-least-once-processing`. A record that compaction removed before the group had committed it need not have a result,
 //! but must not have two.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::{TopicName, TopicPartition};
@@ -21,8 +20,8 @@ use super::super::group::at_least_once_processing::{Passed, deleted};
 use super::super::rule::transaction;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::is_seen;
-use crate::evidence::history::{Progress, RecordId, Send};
-use crate::evidence::view::Cut;
+use super::results::{may_be_hidden, results, why_unseen};
+use crate::evidence::history::{Progress, RecordId};
 use crate::scenario::plan::{Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
 
@@ -65,12 +64,9 @@ impl Checker for ExactlyOnceProcessing {
             let table = group.table;
             for (partition, committed) in committed(run, group).filter(|(name, _)| is_read(name)) {
                 let passed = Passed::of(group, partition);
-                let deleted = deleted(run, partition);
-                let gone: BTreeSet<Offset> = deleted.iter().map(|(offset, _)| *offset).collect();
                 let mut there = run.history.found(partition, false);
-                let in_time = compacted_later(run, group, partition);
-                let compacted = &compacted_away(run, partition, &passed, &there) | &in_time;
-                there.extend(deleted.iter().chain(&compacted));
+                let removed = Removed::of(run, group, partition, &passed, &there);
+                there.extend(removed.deleted.iter().chain(&removed.compacted));
                 there.retain(|(offset, record)| {
                     *offset < committed && passed.asks_for(run, (partition, *offset), *record)
                 });
@@ -79,22 +75,7 @@ impl Checker for ExactlyOnceProcessing {
                     let there = results.get(&(table.name.as_str(), &place.0, offset)).into_iter().flatten();
                     let own = there.filter(|(result, _)| !run.history.is_made_of_another(*result, record));
                     let count = own.clone().filter(|(_, is_certain)| *is_certain).count();
-                    let counted = record.and_then(|record| run.counted_at(record, partition, offset));
-                    let counts = match gone.contains(&offset) {
-                        _ if counted == Some(false) => counted,
-                        _ if counted.is_some() && in_time.contains(&(offset, record)) => counted,
-                        // Retention took it, read or not. Of a commit whose answer nobody heard, one result is right, and so is none.
-                        true => record.map(|record| {
-                            uncommitted.get(&record).is_none_or(|is_certain| !is_certain && count > 0)
-                        }),
-                        false if compacted.contains(&(offset, record)) => Some(count > 0),
-                        // What readers of committed records miss here may have been compacted a moment before they looked.
-                        false if run.history.compacted.contains(partition) => {
-                            let read = run.history.committed_read.as_ref();
-                            read.and_then(|read| read.shows(partition, offset)).filter(|is_shown| *is_shown)
-                        }
-                        false => is_seen(run, partition, offset),
-                    };
+                    let counts = removed.counts(run, &uncommitted, (offset, record), count > 0);
                     let Some(counts) = counts else { continue };
                     // The probe writes, too: its records have results like all others.
                     checked += 1;
@@ -161,119 +142,62 @@ impl Checker for ExactlyOnceProcessing {
     }
 }
 
-/// Why nobody knows whether a result that may have been removed was ever stored.
-fn why_unseen(run: &FinishedRun<'_>, result: RecordId) -> Option<String> {
-    let (partition, offset) = run.history.send(result)?.acknowledged()?;
-    offset.or_else(|| run.removed_from(partition, result)).is_none().then(|| {
-        format!("results with acks=0 may have been lost, or removed from {partition} before anybody saw them: give that topic a consumer")
-    })
+/// An offset, and the record there.
+type Held = (Offset, Option<RecordId>);
+
+/// The records of a group's input that the final read has not found.
+struct Removed<'a> {
+    partition: &'a TopicPartition,
+    /// Retention took them. By offset.
+    deleted: Vec<Held>,
+    /// Compaction took them, after the group had been given them or had committed them.
+    compacted: BTreeSet<Held>,
+    /// Those of them that it had committed.
+    committed: BTreeSet<Held>,
 }
 
-/// What a group was given of a compacted partition, and the final read has not found `there`.
-fn compacted_away(
-    run: &FinishedRun<'_>,
-    partition: &TopicPartition,
-    passed: &Passed,
-    there: &[(Offset, Option<RecordId>)],
-) -> BTreeSet<(Offset, Option<RecordId>)> {
-    if !run.history.compacted.contains(partition) {
-        return BTreeSet::new();
-    }
-    passed.given().difference(&there.iter().copied().collect()).copied().collect()
-}
-
-/// Results, each with whether it counts for certain, by the group's table and the place of their record.
-type Results<'a> = BTreeMap<(&'a str, &'a TopicPartition, Offset), Vec<(RecordId, bool)>>;
-
-/// The results that count, and those that may have counted when they were removed.
-fn results<'a>(run: &FinishedRun<'a>, uncommitted: &BTreeMap<RecordId, bool>) -> Results<'a> {
-    let history = run.history;
-    let key = |result: RecordId| {
-        let table = history.producers.get(result.producer as usize)?.table.as_deref()?;
-        history.derived.get(&result).map(|(partition, offset)| (table, partition, *offset))
-    };
-    let mut found = Results::new();
-    let read = history.committed_read.iter().flat_map(|read| read.records.values().flatten());
-    for (key, result) in read.filter_map(|(_, record)| key((*record)?).zip(*record)) {
-        found.entry(key).or_default().push((result, true));
-    }
-    // With acks=0 only readers know where a result stood.
-    let seen: LazyCell<BTreeMap<RecordId, Offset>, _> =
-        LazyCell::new(|| history.final_reads.keys().flat_map(|partition| run.stored_in(partition)).collect());
-    // Whether it is certain that the result was in the log until it was removed.
-    let was_removed = |result: RecordId| {
-        let send = history.send(result)?;
-        let (partition, offset) = send.acknowledged()?;
-        let state = run.partition(partition).filter(|state| Offset::ZERO < state.whole_from())?;
-        let Some(offset) = offset.or_else(|| (*seen).get(&result).copied()) else {
-            return (!run.went_before_its_time(send)).then_some(false);
-        };
-        if is_known_not_to_count(run, send, partition, offset) {
-            return None;
+impl<'a> Removed<'a> {
+    fn of(
+        run: &FinishedRun<'_>,
+        group: &Group<'_>,
+        partition: &'a TopicPartition,
+        passed: &Passed,
+        found: &[Held],
+    ) -> Removed<'a> {
+        let (mut compacted, mut committed) = (BTreeSet::new(), BTreeSet::new());
+        if run.history.compacted.contains(partition) {
+            let commits = Progress::of(group.commits_accepted(partition).map(|one| (one.at, one.offset)));
+            committed = run.compacted_behind(partition, &commits, |_| true);
+            compacted = passed.given() - &found.iter().copied().collect();
+            compacted.extend(&committed);
         }
-        if offset < state.log_start && run.retention(partition, offset, send).is_some() {
-            return Some(true);
-        }
-        let took_it = |cut: &Cut| cut.to <= offset && cut.lost.last().is_some_and(|last| offset <= last.last);
-        (offset < state.compacted_before).then(|| !state.cuts.iter().any(took_it))
-    };
-    for result in history.derived.keys().filter(|result| uncommitted.get(result) != Some(&true)) {
-        let Some((is_certain, key)) = was_removed(*result).and_then(|it| Some((it, key(*result)?))) else {
-            continue;
-        };
-        let known = found.entry(key).or_default();
-        // Compaction may have kept it, and retention may have come after the final read.
-        if known.iter().all(|(other, _)| other != result) {
-            known.push((*result, is_certain && !uncommitted.contains_key(result)));
+        Removed { partition, deleted: deleted(run, partition), compacted, committed }
+    }
+
+    /// Whether a record of the partition, removed or not, should have a result. `None` if that cannot be known.
+    fn counts(
+        &self,
+        run: &FinishedRun<'_>,
+        uncommitted: &BTreeMap<RecordId, bool>,
+        held: Held,
+        has_result: bool,
+    ) -> Option<bool> {
+        let (partition, (offset, record)) = (self.partition, held);
+        let counted = record.and_then(|record| run.counted_at(record, partition, offset));
+        if counted.is_some_and(|counted| !counted || self.committed.contains(&held)) {
+            counted
+        } else if self.deleted.binary_search_by_key(&offset, |(at, _)| *at).is_ok() {
+            // Of a commit whose answer nobody heard, one result is right, and so is none.
+            Some(uncommitted.get(&record?).is_none_or(|is_certain| !is_certain && has_result))
+        } else if self.compacted.contains(&held) {
+            Some(has_result)
+        } else if run.history.compacted.contains(partition) {
+            // What readers of committed records miss here may have been compacted a moment before they looked.
+            run.history.committed_read.as_ref()?.shows(partition, offset).filter(|is_shown| *is_shown)
+        } else {
+            is_seen(run, partition, offset)
         }
     }
-    found
-}
-
-/// Whether a result was aborted, or lost, where its log has been cleaned since.
-fn is_known_not_to_count(
-    run: &FinishedRun<'_>,
-    send: &Send,
-    partition: &TopicPartition,
-    offset: Offset,
-) -> bool {
-    match run.counted_at(send.record, partition, offset) {
-        Some(counted) => !counted,
-        None => run.history.compacted.contains(partition) && run.went_before_its_time(send),
-    }
-}
-
-/// Whether a result may be there and not be seen: its topic is compacted or cut, or an open transaction stands before it.
-fn may_be_hidden(
-    run: &FinishedRun<'_>,
-    partition: &TopicPartition,
-    offset: Offset,
-    record: Option<RecordId>,
-) -> bool {
-    let mut sends =
-        run.results_of(partition, offset, record).into_iter().filter_map(|record| run.history.send(record));
-    sends.any(|send| {
-        let writer = run.producer(send.record.producer);
-        let placed = writer
-            .zip(send.placed)
-            .map(|(writer, partition)| TopicPartition { topic: writer.topic.clone(), partition });
-        let acknowledged = send.acknowledged();
-        let Some(place) = acknowledged.map(|(partition, _)| partition).or(placed.as_ref()) else {
-            return false;
-        };
-        let is_gone = match acknowledged {
-            Some((_, Some(offset))) => is_known_not_to_count(run, send, place, offset),
-            Some((_, None)) => run.history.compacted.contains(place) && run.went_before_its_time(send),
-            None => run.was_fenced_in(send.record, place),
-        };
-        if is_gone {
-            return false;
-        }
-        let is_cut = || run.partition(place).is_some_and(|state| state.log_start > Offset::ZERO);
-        let is_open =
-            || run.history.committed_read.as_ref().is_some_and(|read| read.open.contains_key(place));
-        run.history.compacted.contains(place) || is_open() || acknowledged.is_none() && is_cut()
-    })
 }
 
 /// The offsets that the group has committed at the end, or had when they expired.
@@ -289,19 +213,6 @@ fn committed<'g>(
         };
         Some((partition, at_end?.get(partition).copied().or_else(expired)?))
     })
-}
-
-/// The records that compaction has removed only after the group had committed them.
-fn compacted_later(
-    run: &FinishedRun<'_>,
-    group: &Group<'_>,
-    partition: &TopicPartition,
-) -> BTreeSet<(Offset, Option<RecordId>)> {
-    if !run.history.compacted.contains(partition) {
-        return BTreeSet::new();
-    }
-    let commits = Progress::of(group.commits_accepted(partition).map(|one| (one.at, one.offset)));
-    run.compacted_behind(partition, &commits, |_| true)
 }
 
 #[cfg(test)]

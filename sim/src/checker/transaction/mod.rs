@@ -5,6 +5,7 @@
 
 pub mod exactly_once_processing;
 pub mod no_aborted_read;
+mod results;
 pub mod transactions_atomic;
 pub mod transactions_end;
 pub mod zombie_producer_fenced;

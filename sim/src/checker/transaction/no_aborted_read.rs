@@ -128,7 +128,7 @@ impl Checker for NoAbortedRead {
                 "By default consumers read records of transactions that are open or aborted, too.",
             ));
         }
-        transaction::lost_decision_of_read(run, torn, violation.at?)
+        transaction::lost_decision(run, torn, violation.at)
             .or_else(|| transaction::joined_the_next(run, torn))
             .or_else(|| late_request::decided_by_a_late_request(run, torn.transaction))
             .or_else(|| transaction::misread(run, torn, violation.at))

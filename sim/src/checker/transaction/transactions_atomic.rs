@@ -79,7 +79,11 @@ impl Checker for TransactionsAtomic {
         let send = run.history.send(violation.record?)?;
         let acks = run.history.producers.get(send.record.producer as usize)?.acks;
         let (partition, offset) = (&torn.place.0, torn.place.1);
-        transaction::lost_decision(run, torn)
+        if run.must_count(send.record, partition, offset) == Some(torn.is_missing) {
+            // The log has what the producer was told, so no loss explains it.
+            return transaction::misread(run, torn, None);
+        }
+        transaction::lost_decision(run, torn, None)
             .or_else(|| match torn.is_missing {
                 true => record::gone(run, acks, send, partition, Some(offset)),
                 false => record::taken_for_a_retry(run, send, partition, offset),
@@ -92,7 +96,7 @@ impl Checker for TransactionsAtomic {
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match run.history.has_committed_read() {
             true if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
-                "all records of transactions were lost, or behind an open transaction".to_owned()
+                "all records of transactions were lost, removed, or behind an open transaction".to_owned()
             }
             true => "no record of a transaction was acknowledged".to_owned(),
             false => "committed records were not read at the end".to_owned(),
@@ -118,6 +122,10 @@ fn told(one: &Transaction) -> String {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::id::ProducerId;
+    use tribunal_engine::offset::Offset;
+
     use super::super::sample::TransactionSample;
     use super::*;
 
@@ -142,6 +150,28 @@ mod tests {
         assert_eq!(violated(TransactionEnd::Unknown, &[]), 0);
         assert_eq!(violated(TransactionEnd::Unknown, &[0, 1, 2]), 0);
         assert_eq!(violated(TransactionEnd::Unknown, &[0, 1]), 1);
+    }
+
+    #[test]
+    fn an_unclean_election_does_not_excuse_that_a_record_is_read_against_its_marker() {
+        let is_allowed = |committed: bool| {
+            let mut run = TransactionSample::new();
+            run.transaction(1, TransactionEnd::Aborted(None));
+            run.sample.log_is(&[(0, 0, 0)]);
+            run.committed_are(&[0]);
+            let sample = &mut run.sample;
+            sample.append(2, 0, 0, 0, false);
+            sample.elect_because(ElectionReason::Unclean, 2, 1, &[2]);
+            sample.became_leader(2, 1);
+            sample.append(2, 1, 1, 1, true);
+            let (partition, producer) = (sample.partition.clone(), ProducerId(7));
+            sample.event(
+                2,
+                Event::TransactionEnded { partition, producer, epoch: 1, committed, at: Offset(1) },
+            );
+            sample.allows(&TransactionsAtomic, &sample.finish(TransactionsAtomic).violations[0]).is_some()
+        };
+        assert_eq!([true, false].map(is_allowed), [true, false]);
     }
 
     #[test]

@@ -145,7 +145,7 @@ fn deleted<'a>(
         table.topics.contains(&partition.topic)
             && run.view.partitions.get(partition).is_some_and(|state| offset < state.log_start)
             && is_wanted(send)
-            && !run.went_before_its_time(send)
+            && !run.was_lost_before_cleaning(send)
     };
     run.history.measured_sends().map(|(_, send)| send).filter(was_deleted).collect()
 }

@@ -151,7 +151,7 @@ fn lost(plan: &Plan, run: &RunOutcome) -> BTreeSet<RecordId> {
     };
     let was_deleted = |violation: &Violation| {
         let sent = violation.record.and_then(|record| run.history.send(record));
-        sent.is_some_and(|sent| was_due(sent) == Some(true) && !finished.went_before_its_time(sent))
+        sent.is_some_and(|sent| was_due(sent) == Some(true) && !finished.was_lost_before_cleaning(sent))
     };
     let mut elections: BTreeMap<&TopicPartition, Vec<Instant>> = BTreeMap::new();
     for happening in &run.view.happenings {

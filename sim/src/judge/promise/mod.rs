@@ -5,6 +5,11 @@
 //! producers of one run may use different settings: one broken promise outweighs any number of allowed ones.
 //! Whether the author of a scenario expected it is not asked here.
 //!
+//! An election or a loss counts only if it came before the harm was certain. For a lost record that is when the first leader began
+//! without it; for a duplicate, the second write; for a transaction, the marker that stayed; for double results, the end of the
+//! last one; for a skip, when the group passed. An unclean election reaches only as far as older leaders wrote, or as long, and is
+//! not named if every replica had lost the record.
+//!
 //! | what happened | under | verdict |
 //! |---|---|---|
 //! | acknowledged record lost | acks=0 | allowed: nobody waited for a broker |
@@ -62,6 +67,7 @@
 //! | | every broker with a copy lost its power, and nothing is flushed by count | allowed: the flush setting |
 //! | | as many stopped uncleanly, and the last known leader, elected then, had lost its copy with the power | allowed: `min.insync.replicas` (KIP-966) |
 //! | | the same with copies that were cut because bits had rotted; or a coordinator could not read its rotten copy | allowed: `disk-corrupt` |
+//! | | a broker lost its files after a clean stop, and was elected all the same | allowed: that fault after a clean stop |
 //! | | no eligible leader replicas, and the last one in sync lost its power or its files | allowed: `eligible.leader.replicas.version=0` |
 //! | | otherwise | broken |
 //! | a producer commits after another took its `transactional.id` | the log of the coordinator lost the newer epochs like a commit | allowed: what allows that loss |
@@ -72,6 +78,7 @@
 //! | | a coordinator answered from the uncommitted end of its log, which the next one lacked | allowed: two changes of the coordinator in a row |
 //! | | it is read otherwise than its marker says, and a replica has read its indexes back after bits rotted | allowed: `disk-corrupt` |
 //! | | it was aborted and is read, a flush of an index lied, and the power failed when a recovery point could have been noted | allowed: `fsync-lies` |
+//! | | else, if the final read takes a record otherwise than its marker says, in a log that was never cleaned | broken, whatever was lost |
 //! | partition left to nobody, and a group that stands still there | cooperative, and the static member that had to give it up came back under a new id in that generation | allowed: `group.instance.id` and `partition.assignment.strategy` |
 //! | any other two owners of a partition, a zombie's commit taken, any other assignment with holes, a rebalance without end | eager, cooperative, KIP-848, static membership | broken |
 //! | two leaders in one epoch | anything | broken |
@@ -90,6 +97,7 @@
 //! | | writes have heaped up and still get through, or did until the probe began; the new replica of a reassignment still copies | undecided: raise `settle` |
 //! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
+//! | | sends are stuck, and none of this concerns a log that their client needs | broken |
 //! | | otherwise | broken: all other faults are healed by then |
 //!
 //! What other settings rule out is off: `enable.idempotence` is what the producer does. Planted bugs of the protocol

@@ -81,9 +81,16 @@ impl FinishedRun<'_> {
         let of = pending.partition();
         let is_of_replicas = matches!(pending, Pending::NoLeader(_) | Pending::OutOfSync(..));
         let is_own = |name: &TopicPartition| of.is_none_or(|of| of == name);
-        let all = self.view.partitions.keys().chain(self.view.internal_leaders.keys());
-        let mut needed = all.filter(|log| is_own(log) || log.topic.is_internal() && !is_of_replicas);
-        needed.any(|log| self.rot_in(log, ".log").next().is_some()).then(|| broken_disk(ROT))
+        self.rot_in_any(|log| is_own(log) || log.topic.is_internal() && !is_of_replicas)
+    }
+
+    /// The excuse if bits rotted in the records of one of these logs.
+    pub(in crate::checker) fn rot_in_any(
+        &self,
+        is_needed: impl Fn(&TopicPartition) -> bool,
+    ) -> Option<Excuse> {
+        let mut all = self.view.partitions.keys().chain(self.view.internal_leaders.keys());
+        all.any(|log| is_needed(log) && self.rot_in(log, ".log").next().is_some()).then(|| broken_disk(ROT))
     }
 }
 

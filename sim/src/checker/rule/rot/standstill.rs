@@ -66,11 +66,28 @@ impl FinishedRun<'_> {
     /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
     fn waits_at_damage(&self, group: &Group<'_>, name: &TopicPartition, at: Instant) -> Option<bool> {
         let lag = i64::try_from(Lag::in_partition(group, name).at(at)).ok().filter(|lag| *lag > 0)?;
+        let state = self.partition(name)?;
+        let position = state.readable.iter().rfind(|(since, _)| *since <= at)?.1.plus(-lag);
+        // The lag goes by the highest commit. A coordinator that has lost it sends the group back.
+        let told = self.history.committed_at_end.get(group.id);
+        let back = told.map(|told| told.get(name).copied().unwrap_or(state.log_start));
+        let back = back.filter(|back| *back < position);
+        back.and_then(|back| self.is_damaged_at(group, (name, back), at))
+            .filter(|is_damaged| *is_damaged)
+            .or_else(|| self.is_damaged_at(group, (name, position), at))
+    }
+
+    /// The same if the group is at this position.
+    fn is_damaged_at(
+        &self,
+        group: &Group<'_>,
+        (name, position): (&TopicPartition, Offset),
+        at: Instant,
+    ) -> Option<bool> {
         let (state, config) = (self.partition(name)?, &group.table.config);
-        let (_, end) = state.readable.iter().rfind(|(since, _)| *since <= at)?;
         let topic = self.plan.topics.iter().find(|topic| topic.name == name.topic)?;
         let place = Place {
-            position: Offset(end.0 - lag),
+            position,
             read_committed: config.read_committed,
             index_interval: usize::try_from(topic.config.log.index_interval_bytes).ok()?,
         };
@@ -122,7 +139,7 @@ impl FinishedRun<'_> {
     }
 
     /// Whether a partition has had an election since a time.
-    fn has_changed_since(&self, name: &TopicPartition, at: Instant) -> bool {
+    pub(in crate::checker::rule) fn has_changed_since(&self, name: &TopicPartition, at: Instant) -> bool {
         let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
         later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))
     }

@@ -1,4 +1,4 @@
-//! How a transaction ended for a record that no reader can ask about any more: as the next marker of its producer says.
+//! How a transaction ended for a record, as the next marker of its producer says. Readers may be unable to tell, or be told otherwise.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
-use crate::evidence::history::{RecordId, TransactionEnd};
+use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
 use crate::evidence::view::What;
 
 /// The markers that no leader has given up, by producer and offset: whether each is a commit.
@@ -26,7 +26,32 @@ impl FinishedRun<'_> {
         if !self.stood_until_cleaned(record, partition, offset) {
             return None;
         }
-        let Some((_, one)) = self.transaction_of(record) else { return Some(true) };
+        self.transaction_of(record)
+            .map_or(Some(true), |(_, one)| self.ends_with_a_commit(one, partition, offset))
+    }
+
+    /// The same for a record that the final read has found in a log that was never cleaned, has no rot, and has not changed its
+    /// leader since. Whatever such a log has lost, its readers must go by the markers that it has.
+    pub(in crate::checker) fn must_count(
+        &self,
+        record: RecordId,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Option<bool> {
+        let is_plain = self.left_at(partition, offset) == Some(Some(record))
+            && self.partition(partition)?.whole_from() == Offset::ZERO
+            && !self.history.compacted.contains(partition)
+            && self.rot_in(partition, "").next().is_none()
+            && !self.has_changed_since(partition, self.history.final_read_began.unwrap_or(self.end));
+        is_plain.then(|| self.ends_with_a_commit(self.transaction_of(record)?.1, partition, offset))?
+    }
+
+    fn ends_with_a_commit(
+        &self,
+        one: &Transaction,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Option<bool> {
         let behind = (one.owner.0, offset)..(one.owner.0, Offset(i64::MAX));
         self.kept_markers(partition)?.range(behind).next().map(|(_, is_commit)| *is_commit)
     }

@@ -1,0 +1,81 @@
+//! A fault allows only what it can have caused: it came in time, and it reached the place.
+
+use tribunal_reports::artifact::Outcome;
+
+use super::{allowed_by, judged, verdict};
+
+/// Runs a scenario of `causes/`, in which a planted bug does the harm.
+#[track_caller]
+fn assert_broken(file: &str, changes: &[(&str, &str)], guarantee: &str) {
+    let run = judged(&format!("causes/{file}.toml"), changes, &[1]);
+    let verdict = verdict(&run.variants[0], guarantee);
+    assert_eq!(verdict.outcome, Outcome::Broken, "{}", verdict.explanation);
+}
+
+/// Runs a scenario of the museum in which all brokers lose their power at a time. Only the variant with the bug may break the guarantee.
+#[track_caller]
+fn assert_still_broken(bug: &str, seed: u64, at: &str, guarantee: &str) {
+    let late = format!(
+        "[fault.late]\nat = \"{at}\"\nfor = \"1s\"\naction = \"power-loss\"\ntarget = \"all-brokers\"\n[run]"
+    );
+    let run = judged(&format!("../../../../scenarios/museum/{bug}.toml"), &[("[run]", &late)], &[seed]);
+    let broken = run.variants.iter().filter(|one| verdict(one, guarantee).outcome == Outcome::Broken);
+    assert_eq!(broken.map(|one| one.label.clone()).collect::<Vec<_>>(), [format!("protocol={bug}")]);
+}
+
+#[test]
+fn a_read_of_an_open_transaction_stays_broken() {
+    assert_still_broken("committed-read-to-high-watermark", 1, "18s", "no-aborted-read");
+}
+
+#[test]
+fn a_commit_that_went_back_stays_broken() {
+    assert_still_broken("stale-owned-partitions", 8, "48s", "commits-never-regress");
+}
+
+#[test]
+fn a_high_watermark_that_went_back_stays_broken() {
+    assert_still_broken("truncate-to-high-watermark", 6, "23s", "high-watermark-never-back");
+}
+
+#[test]
+fn an_offset_that_was_used_again_stays_broken() {
+    assert_still_broken("truncate-to-high-watermark", 6, "23s", "offset-means-one-record");
+}
+
+#[test]
+fn a_later_unclean_election_excuses_nothing() {
+    assert_broken("duplicates", &[], "no-duplicates");
+    assert_broken("torn", &[], "transactions-atomic");
+    assert_broken("missing-result", &[], "exactly-once-processing");
+}
+
+#[test]
+fn an_unclean_election_excuses_nothing_behind_what_older_leaders_wrote() {
+    assert_broken("duplicates", &[("at = \"18s\"", "at = \"1s\"")], "no-duplicates");
+}
+
+#[test]
+fn a_power_loss_does_not_excuse_that_a_member_is_fenced_which_began_later() {
+    assert_broken("refused-member", &[], "groups-progress");
+}
+
+#[test]
+fn rot_in_another_topic_excuses_no_stuck_sends() {
+    assert_broken("stuck-sends", &[], "recovers");
+}
+
+#[test]
+fn each_of_two_losses_keeps_its_own_cause() {
+    let causes = |changes: &[(&str, &str)], guarantee| {
+        allowed_by(&judged("causes/two-losses.toml", changes, &[1]).variants[0], guarantee)
+    };
+    let (disks, power) = ("replication.factor=3", "log.flush.interval.messages (default)");
+    assert_eq!(causes(&[], "no-acked-record-lost"), format!("{disks}, {power}"));
+    assert_eq!(causes(&[("17s", "2s")], "high-watermark-never-back"), format!("{power}, {disks}"));
+    // A clean election would have saved nothing.
+    assert_eq!(
+        causes(&[("enable\" = false", "enable\" = true")], "no-acked-record-lost"),
+        format!("{disks}, {power}")
+    );
+}
