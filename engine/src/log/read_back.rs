@@ -88,7 +88,7 @@ impl PartitionLog {
         match read {
             ReadBack::Snapshot(snapshot) => match self.producers_in(content, snapshot) {
                 Some(producers) if !self.may_lack_a_marker(&producers, snapshot) => {
-                    self.read_back_from(snapshot, producers, io)
+                    self.read_back_from(snapshot, producers, io);
                 }
                 _ => {
                     self.delete_snapshots_within(snapshot.plus(-1), snapshot.next(), io);

@@ -58,6 +58,14 @@ impl Checker for CommitsNeverRegress {
             .or_else(|| group::began_again(run, stored, violation))
             .or_else(|| run.misplaced(violation.partition.as_ref()?, violation.offset?))
             .or_else(|| run.committed_behind_a_moved_record(stored, violation))
+            .or_else(|| {
+                let place = (violation.partition.as_ref()?, violation.offset?);
+                run.began_again_behind_a_moved_batch(
+                    run.group(&stored.group)?.table,
+                    place,
+                    &(stored.since..=violation.at?),
+                )
+            })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
