@@ -77,10 +77,10 @@ impl Checker for Recovers {
                 ..found.finding(self.guarantee(), partitions, "partitions")
             };
         }
-        // Something else is stuck, and may have its excuse. A backlog that moves beside it needs none.
+        // Something else is stuck, and may have its excuse. Writes that move beside it need none.
         let (moving, stuck): (Vec<Pending>, _) =
             pending.iter().cloned().partition(|what| ending.as_ref().is_some_and(|it| it.is_under_way(what)));
-        if !moving.is_empty() && writes(&moving) == Some(Writes::HeapedUp) {
+        if !moving.is_empty() && writes(&moving).is_some() {
             pending = stuck;
         }
         // The runner waits for sends last. A partition that never comes to rest must not hide those that are stuck elsewhere.
@@ -428,7 +428,14 @@ mod tests {
             let pending = vec![behind(1, 2), Pending::Rebalance("billing".to_owned())];
             with_an_open_send(Recovery::Pending(pending), served, 5, 0)
         };
-        assert_eq!((violated(48), violated(20)), ((1, false), (2, false)));
+        assert_eq!(violated(48), (1, false));
+        assert_eq!(violated(20), (3, false), "the follower and the send are stuck, too");
+        let pending = Recovery::Pending(vec![behind(1, 2), Pending::Rebalance("billing".to_owned())]);
+        assert_eq!(
+            with_an_open_send(pending, 48, 49, 0),
+            (1, false),
+            "nor is a write that was only just made"
+        );
     }
 
     #[test]

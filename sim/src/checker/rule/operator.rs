@@ -34,7 +34,7 @@ impl FinishedRun<'_> {
         leaderless.any(|partition| self.none_is_whole(partition, (by, until))).then(|| {
             Excuse::new(
                 "protocol=longest-log-leads",
-                "Every replica that was last in sync or eligible has lost its log. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
+                "Every replica that was last in sync or eligible has lost its log, or has an empty one. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
             )
         })
     }
@@ -80,6 +80,7 @@ impl FinishedRun<'_> {
     }
 
     /// Whether the controller asks for a decision, and faults have really taken the log of every replica that it could trust.
+    /// If nothing was ever committed, those logs may be empty by right, and it cannot tell the difference.
     fn none_is_whole(&self, wanted: &TopicPartition, (by, until): (Instant, Instant)) -> bool {
         let (mut in_sync, mut eligible) = (&[][..], &[][..]);
         let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
@@ -105,15 +106,28 @@ impl FinishedRun<'_> {
                 _ => {}
             }
         }
+        let is_first_write = self.awaits_its_first_commit(wanted);
         let has_lost = |broker: &NodeId| {
             ends.get(broker).is_some_and(|(at, end)| {
                 let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
                 self.lost_files(wanted, *broker, *at).is_some()
                     || self.set_aside_for_rot(wanted, *broker, *at).is_some()
-                    || *end == Offset::ZERO && (dark.contains(broker) || self.rotted(wanted, *broker, *at))
+                    || *end == Offset::ZERO
+                        && (is_first_write || dark.contains(broker) || self.rotted(wanted, *broker, *at))
             })
         };
         !is_led && asks && in_sync.iter().chain(eligible_since_then).all(has_lost)
+    }
+
+    /// Whether a log was written to, and nothing is committed. Of the brokers' own logs only the second is known.
+    fn awaits_its_first_commit(&self, log: &TopicPartition) -> bool {
+        if let Some(state) = self.partition(log) {
+            return !state.appends.is_empty() && state.readable.iter().all(|(_, end)| *end == Offset::ZERO);
+        }
+        let mut groups = self.view.groups.iter().filter(|(id, _)| self.log_of_group(id) == *log);
+        let mut moves = self.happenings_of_log(log).iter();
+        groups.all(|(_, group)| group.assignments.is_empty())
+            && !moves.any(|it| matches!(it.what, What::Event(Event::HighWatermark { .. })))
     }
 }
 
