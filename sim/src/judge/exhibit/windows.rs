@@ -35,7 +35,7 @@ pub(super) fn latency(run: &RunOutcome, window_ns: u64) -> Vec<LatencyWindow> {
             windows.entry(start_ns).or_default().push(at.since(send.intended));
         }
     }
-    // One histogram at a time: each takes some 100 KiB, however few values it has.
+    // One at a time: a window with many values takes a histogram of some 100 KiB.
     let window = |(start_ns, values): (u64, Vec<Duration>)| {
         let mut latencies = Latencies::default();
         values.into_iter().for_each(|value| latencies.record(value));

@@ -36,6 +36,20 @@ fn histogram_of(values: &[u64]) -> Histogram<u64> {
     histogram
 }
 
+/// What the histogram of some values would answer. To fill one takes a hundred times as long, and a report asks for each of its windows.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    clippy::cast_precision_loss,
+    reason = "there are few values, and the rank is rounded as the histogram does it"
+)]
+fn at_quantile(values: &[u64], quantile: f64) -> u64 {
+    let rank = ((quantile * values.len() as f64).ceil() as usize).clamp(1, values.len());
+    let value = *values.to_vec().select_nth_unstable(rank - 1).1;
+    let steps = histogram_of(&[]);
+    if quantile == 0.0 { steps.lowest_equivalent(value) } else { steps.highest_equivalent(value) }
+}
+
 impl Latencies {
     /// Adds a value. What takes longer than 584 years counts as 584 years.
     pub fn record(&mut self, latency: Duration) {
@@ -109,7 +123,9 @@ impl Latencies {
         if self.samples() == 0 {
             return 0;
         }
-        self.histogram().value_at_quantile(f64::from(hundredths) / 10_000.0).min(self.max)
+        let quantile = f64::from(hundredths) / 10_000.0;
+        let of_many = self.many.as_ref().map(|many| many.value_at_quantile(quantile));
+        of_many.unwrap_or_else(|| at_quantile(&self.few, quantile)).min(self.max)
     }
 
     /// The cumulative distribution: `(samples at or below, value)`, ascending, some five points for each halving of
@@ -166,7 +182,21 @@ impl TryFrom<Stored> for Latencies {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    proptest! {
+        #[test]
+        fn few_values_have_the_percentiles_of_their_histogram(
+            values in prop::collection::vec((1..u64::MAX, 2..64_u32), 1..200),
+            hundredths in prop_oneof![Just(0), Just(5_000), Just(10_000), 0..12_000_u16],
+        ) {
+            let values: Vec<u64> = values.into_iter().map(|(value, shift)| (value >> shift).max(1)).collect();
+            let quantile = f64::from(hundredths) / 10_000.0;
+            prop_assert_eq!(at_quantile(&values, quantile), histogram_of(&values).value_at_quantile(quantile));
+        }
+    }
 
     #[test]
     fn a_percentile_is_within_a_thousandth_and_the_largest_is_exact() {
