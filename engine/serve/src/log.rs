@@ -1,7 +1,7 @@
 //! What a served cluster says on stderr, through `tracing`: one line a fact, with the process it is about.
 //!
-//! Changes of the cluster are `info`, changes of replicas `debug`, every batch and watermark `trace`. What a person
-//! should look at is `warn` or `error`.
+//! Changes of the cluster and records that a replica gives up are `info`, other changes of replicas `debug`, every batch and
+//! watermark `trace`. What a person should look at is `warn` or `error`.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -284,6 +284,10 @@ fn write(name: &str, event: &Event, broker: &str) {
             debug!("{name}: {event}");
         }
         Event::RecoveryCut { .. } | Event::ConnectionClosed { .. } => warn!("{name}: {event}"),
+        // Some of them may have been acknowledged, with acks=1 or before an unclean election, and nothing else tells of that.
+        Event::Truncated { partition, from, to, .. } => info!(
+            "{name}: cuts its log of {partition} from offset {from} back to {to}: the leader does not have these records"
+        ),
         Event::BrokerRegistered { .. }
         | Event::BrokerFenced { .. }
         | Event::BrokerUnfenced { .. }
@@ -308,8 +312,22 @@ fn write(name: &str, event: &Event, broker: &str) {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
+    use tribunal_engine::event::TruncationReason;
 
     use super::*;
+
+    #[test]
+    fn a_replica_that_gives_records_up_says_so_at_the_default_level() {
+        let (said, writer) = io::pipe().expect("a pipe");
+        let log =
+            tracing_subscriber::fmt().with_writer(Arc::new(writer)).with_max_level(tracing::Level::INFO);
+        let (partition, from, to) = (TopicPartition::new("orders", 0), Offset(20), Offset(7));
+        let reason = TruncationReason::DivergingEpoch { epoch: LeaderEpoch(1), end: to };
+        let event = Event::Truncated { partition, from, to, reason };
+        tracing::subscriber::with_default(log.finish(), || write("broker-2", &event, ""));
+        let said = io::read_to_string(said).expect("text");
+        assert!(said.contains("broker-2: cuts its log of orders/0 from offset 20 back to 7"), "{said}");
+    }
 
     #[test]
     fn controllers_that_each_lack_something_are_not_said_to_be_down() {

@@ -2,7 +2,8 @@
 //!
 //! A cut among the last batches is made at once. Further back the log knows only every so many batches: it then
 //! reads the ones around the place first. Until that read ends the log takes no batch ([`PartitionLog::is_cutting`]);
-//! its end offset is already the new one. Nor does it take one while it reads its producers back afterwards (`read_back.rs`).
+//! its end offset is already the new one. Afterwards it may read its producers back (`read_back.rs`). Replicas wait for that, too;
+//! a batch that comes all the same is taken, and ends the reading.
 
 use bytes::Bytes;
 
@@ -38,7 +39,7 @@ impl PartitionLog {
         (cut || epochs_cut).then_some(end)
     }
 
-    /// True while a cut waits for the reads that find its place, or the producers there: nothing can be appended.
+    /// True while a cut waits for the reads that find its place, or the producers there: nothing should be appended.
     #[must_use]
     pub fn is_cutting(&self) -> bool {
         self.is_locating() || self.reading_back.is_some()
