@@ -52,10 +52,6 @@ impl<'a> FinishedRun<'a> {
     /// was not back yet, had copied it before it stopped.
     pub(super) fn copied_by(&self, log: &TopicPartition, counted: Instant) -> Instant {
         let moves = || self.happenings_of_log(log).iter();
-        let in_sync = moves().rev().filter(|one| one.at <= counted).find_map(|one| match &one.what {
-            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
-            _ => None,
-        });
         let gone_since = |broker: &NodeId| {
             let mut own = self.general_happenings().iter().rev().filter(|one| one.node == Some(*broker));
             let stop =
@@ -65,7 +61,7 @@ impl<'a> FinishedRun<'a> {
                 .find(|one| matches!(&one.what, What::Event(Event::Recovered { .. })))?;
             (back.at > counted).then_some(stop.at)
         };
-        in_sync.into_iter().flatten().filter_map(gone_since).min().unwrap_or(counted)
+        self.in_sync_at(log, counted).iter().filter_map(gone_since).min().unwrap_or(counted)
     }
 
     /// Excuses that something is gone at `until` that was stored in this log at `from`.
@@ -76,8 +72,9 @@ impl<'a> FinishedRun<'a> {
         until: Instant,
     ) -> Option<Excuse> {
         let log = self.log(log, from, until);
-        let is_unclean = log.gambles.iter().any(|gamble| gamble.why == ElectionReason::Unclean);
-        is_unclean
+        let mut elections = log.gambles.iter().filter(|gamble| gamble.why == ElectionReason::Unclean);
+        let has_given_up = elections.clone().any(|election| !self.had_the_longest(&log, election));
+        has_given_up
             .then(unclean)
             .or_else(|| self.lost_power(&log))
             .or_else(|| self.lost_its_files(&log))
@@ -85,6 +82,32 @@ impl<'a> FinishedRun<'a> {
             .or_else(|| self.lost_to_rot(&log))
             .or_else(|| self.last_in_sync_came_back(&log))
             .or_else(|| self.led_without_its_files(&log))
+            .or_else(|| elections.next().map(|_| unclean()))
+    }
+
+    /// Whether all brokers with a copy were down together just before an election, and none came back with more than the one that
+    /// won it. No other leader would have saved anything then.
+    fn had_the_longest(&self, log: &Log<'_>, election: &Gamble) -> bool {
+        let outage = |broker: &NodeId| {
+            let mut own = self.general_happenings().iter().filter(|it| it.node == Some(*broker));
+            let stop = own.rfind(|it| {
+                it.at <= election.at && matches!(it.what, What::Crashed | What::PowerLost | What::Stopped)
+            })?;
+            self.happenings_of_log(&log.name).iter().find_map(|it| match it.what {
+                What::Event(Event::Recovered { end, .. }) if it.node == stop.node && stop.at < it.at => {
+                    Some((stop.at..it.at, end))
+                }
+                _ => None,
+            })
+        };
+        let (Some((_, won)), Some(all)) =
+            (outage(&election.leader), log.holders.iter().map(outage).collect::<Option<Vec<_>>>())
+        else {
+            return false;
+        };
+        let last_stop = all.iter().map(|(down, _)| down.start).fold(log.from, Instant::max);
+        all.iter().any(|(down, _)| election.at.since(down.end) <= self.recovery_time())
+            && all.iter().all(|(down, end)| down.contains(&last_stop) && *end <= won)
     }
 
     /// Excuses that a coordinator of transactions did not know at `until` what another had answered. That one took over between
@@ -265,29 +288,30 @@ impl<'a> FinishedRun<'a> {
         Some(Excuse::new(setting, "Every copy of the coordinator's log was lost with its files."))
     }
 
-    /// A broker lost files after a clean stop, so it was still eligible, and was elected. A new disk has no mark of a clean stop.
+    /// A broker lost files after a clean stop, or set its log aside for rot. It was still eligible, and was elected. A new disk has no
+    /// mark of a clean stop.
     fn led_without_its_files(&self, log: &Log<'_>) -> Option<Excuse> {
-        // The mark stays until the broker has come back in full: a crash on the way leaves it.
-        let had_stopped = |broker: NodeId, at: Instant| {
-            let last = |all: &[&Happening], wanted: fn(&What) -> bool| {
-                all.iter()
-                    .rfind(|it| it.node == Some(broker) && it.at <= at && wanted(&it.what))
-                    .map(|it| it.at)
+        let was_trusted = |broker: NodeId, lost: Instant| {
+            let last = |all: &[&Happening], wanted: &dyn Fn(&Happening) -> bool| {
+                all.iter().rfind(|it| it.node == Some(broker) && wanted(it)).map(|it| it.at)
             };
-            let back = last(self.happenings_of_log(&log.name), |it| {
-                matches!(it, What::Event(Event::Recovered { .. }))
+            // The mark stays until the broker has come back in full: a crash on the way leaves it.
+            let back = last(self.happenings_of_log(&log.name), &|it| {
+                it.at < lost && matches!(it.what, What::Event(Event::Recovered { .. }))
             });
-            back < last(self.general_happenings(), |it| *it == What::Stopped)
+            back < last(self.general_happenings(), &|it| it.at <= lost && it.what == What::Stopped)
+                && self
+                    .elected_on_trust(&log.name, broker, lost)
+                    .is_some_and(|at| (log.from..=log.until).contains(&at))
         };
-        log.holders.iter().find_map(|broker| {
-            let (_, fault) = self.file_losses(&log.name, *broker).find(|(time, fault)| {
-                *fault != FileLossKind::Disk
-                    && had_stopped(*broker, *time.start())
-                    && self
-                        .elected_on_trust(&log.name, *broker, *time.start())
-                        .is_some_and(|at| (log.from..=log.until).contains(&at))
-            })?;
-            Some(trusted_without_files(fault))
+        log.holders.iter().find_map(|&broker| {
+            let mut losses = self.file_losses(&log.name, broker);
+            let lost = losses
+                .find(|(time, fault)| *fault != FileLossKind::Disk && was_trusted(broker, *time.start()));
+            lost.map(|(_, fault)| trusted_without_files(fault)).or_else(|| {
+                let set_aside = self.set_aside_for_rot(&log.name, broker, log.until)?;
+                was_trusted(broker, set_aside).then(|| broken_disk(ROT))
+            })
         })
     }
 
@@ -332,9 +356,11 @@ impl<'a> FinishedRun<'a> {
             self.happenings_of_log(&log.name).iter().filter(|one| log.from <= one.at && one.at <= until);
         let cut = then.filter_map(|one| match &one.what {
             // A process may die between its cut and the word of it: then the next one only misses the records.
-            What::Event(Event::RecoveryCut { partition, .. } | Event::LogShrank { partition, .. }) => {
-                one.node.filter(|node| log.holders.contains(node) && self.rotted(partition, *node, one.at))
-            }
+            What::Event(
+                Event::RecoveryCut { partition, .. }
+                | Event::LogShrank { partition, .. }
+                | Event::ReplicaSetAside { partition, .. },
+            ) => one.node.filter(|node| log.holders.contains(node) && self.rotted(partition, *node, one.at)),
             _ => None,
         });
         cut.collect()
@@ -366,7 +392,29 @@ impl<'a> FinishedRun<'a> {
         came_back.then_some(excuse)
     }
 
-    /// The brokers that ever were in sync for an internal partition.
+    /// How many replicas must be in sync for a log to commit anything.
+    pub(super) fn least_in_sync(&self, log: &TopicPartition) -> usize {
+        let config = &self.plan.cluster.config;
+        match self.partition(log) {
+            Some(state) => state.min_insync_replicas,
+            None if log.topic.as_str() == TopicName::CONSUMER_OFFSETS => {
+                config.topic_defaults.min_insync_replicas
+            }
+            None => usize::try_from(config.transaction.state_log_min_isr).unwrap_or(0),
+        }
+    }
+
+    /// The replicas that the controller had in the ISR of a log at a time.
+    pub(super) fn in_sync_at(&self, log: &TopicPartition, at: Instant) -> &'a [NodeId] {
+        let mut past = self.happenings_of_log(log).iter().rev().filter(|one| one.at <= at);
+        let isr = past.find_map(|one| match &one.what {
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
+            _ => None,
+        });
+        isr.map_or(&[], Vec::as_slice)
+    }
+
+    /// The brokers that ever were in sync for a log.
     pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
         let in_sync = self.happenings_of_log(log).iter().filter_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),

@@ -56,6 +56,11 @@ impl FinishedRun<'_> {
         places.into_iter().find_map(|(partition, offset)| self.given_up(partition, offset, by))
     }
 
+    /// When an offset was last given to another record; the end of the run if it never was.
+    pub(super) fn replaced_by(&self, partition: &TopicPartition, offset: Offset) -> Instant {
+        if self.was_used_again(partition, offset) { self.last_written(partition, offset) } else { self.end }
+    }
+
     /// When the last leader that used an offset wrote there.
     fn last_written(&self, partition: &TopicPartition, offset: Offset) -> Instant {
         let all = self.appends_at(partition, offset, None);

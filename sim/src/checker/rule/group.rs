@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -253,6 +254,7 @@ pub(in crate::checker) fn coordinator_stays_away(
     run.quorum_lost_by(by)
         .or_else(|| run.fenced_again_and_again(by))
         .or_else(|| run.awaits_operator(|partition| *partition == log, (by, run.end)))
+        .or_else(|| run.replica_cannot_start(&log, by))
 }
 
 /// Whether a group may stand still until then, because a partition that it needs awaits an operator.
@@ -266,14 +268,35 @@ pub(in crate::checker) fn waits_for_an_operator(
     let is_needed = |one: &TopicPartition| {
         logs.contains(one) || table.topics.contains(&one.topic) || writes_to(&one.topic)
     };
-    run.awaits_operator(is_needed, (until, until)).or_else(|| {
-        // The only copy may be on a node that does not start before somebody has mended its files. A new disk may have ended that.
-        let own = run.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
-        let at_end = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
-        let at_end = at_end.filter(|name| is_needed(name)).map(|name| (name, run.end));
-        let mut leaderless = at_end.chain(run.leaderless_at(is_needed, until).map(|name| (name, until)));
-        leaderless.find_map(|(name, at)| run.voter_cannot_start(&Pending::NoLeader(name.clone()), at))
-    })
+    run.awaits_operator(is_needed, (until, until))
+        .or_else(|| {
+            // The only copy may be on a node that does not start before somebody has mended its files. A new disk may have ended that.
+            let own = run.view.partitions.iter().filter(|(_, state)| state.legitimate_leader().is_none());
+            let at_end = own.map(|(name, _)| name).chain(run.view.internal_without_leader());
+            let at_end = at_end.filter(|name| is_needed(name)).map(|name| (name, run.end));
+            let mut leaderless = at_end.chain(run.leaderless_at(is_needed, until).map(|name| (name, until)));
+            leaderless.find_map(|(name, at)| run.voter_cannot_start(&Pending::NoLeader(name.clone()), at))
+        })
+        .or_else(|| {
+            logs_that_must_commit(run, table).iter().find_map(|log| run.replica_cannot_start(log, until))
+        })
+}
+
+/// The logs whose high watermarks must move for a group to get further. A transaction that could not begin has told of no log, so
+/// all those of their coordinators count.
+fn logs_that_must_commit(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
+    let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
+    let has_transactions = run.plan.writers().any(|writer| {
+        let is_read = table.config.read_committed && table.topics.contains(writer.topic);
+        writer.config.transactional_id.is_some() && (is_read || writer.name == table.name)
+    });
+    let must_commit = |log: &&TopicPartition| {
+        output.is_some_and(|output| output.topic == log.topic)
+            || table.topics.contains(&log.topic) && run.needs_high_watermark_to_move(table, log)
+            || has_transactions && log.topic.as_str() == TopicName::TRANSACTION_STATE
+    };
+    let all = run.view.partitions.keys().chain(run.view.internal_leaders.keys());
+    all.filter(must_commit).cloned().chain(logs_of(run, table)).collect()
 }
 
 /// Whether a coordinator may have lost by `until` how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and

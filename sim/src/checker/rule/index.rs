@@ -212,6 +212,12 @@ impl<'a> FinishedRun<'a> {
         })?
     }
 
+    /// Whether it has had an election since a time.
+    pub(super) fn had_election_since(&self, name: &TopicPartition, at: Instant) -> bool {
+        let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
+        later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))
+    }
+
     /// Every append of a batch that holds an offset, on any replica, by time. With an epoch, only those of its batches.
     pub(super) fn appends_at(
         &self,

@@ -42,7 +42,7 @@ impl FinishedRun<'_> {
             && self.partition(partition)?.whole_from() == Offset::ZERO
             && !self.history.compacted.contains(partition)
             && self.rot_in(partition, "").next().is_none()
-            && !self.has_changed_since(partition, self.history.final_read_began.unwrap_or(self.end));
+            && !self.had_election_since(partition, self.history.final_read_began.unwrap_or(self.end));
         is_plain.then(|| self.ends_with_a_commit(self.transaction_of(record)?.1, partition, offset))?
     }
 

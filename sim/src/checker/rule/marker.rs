@@ -5,13 +5,14 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::event::{BatchId, Event};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, ProducerId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
 use super::late_request::decided_by_a_late_request;
+use super::unclean::unclean;
 use super::{Excuse, blame_disk};
 use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
 use crate::evidence::view::{Append, What};
@@ -174,14 +175,65 @@ impl FinishedRun<'_> {
         by: Instant,
     ) -> Option<Excuse> {
         // There are several if a leader was deposed before it had committed its marker.
-        let markers = self.markers(transaction, wanted, offset);
-        let cut = markers.take_while(|marker| !self.stayed(wanted, marker)).find_map(|marker| {
-            let place = (wanted, marker.batch.base, Some(marker.batch.epoch));
-            self.cause_of_loss(self.unclean_after(wanted, marker.batch.epoch, by), place, by)
+        let markers = || self.markers(transaction, wanted, offset);
+        let cut = markers().take_while(|marker| !self.stayed(wanted, marker)).find_map(|lost| {
+            // It was gone when a later leader wrote the marker that stayed. If a deposed leader wrote that, the time says nothing.
+            let next = markers().find(|marker| self.stayed(wanted, marker));
+            let next = next.filter(|next| lost.batch.epoch < next.batch.epoch);
+            self.why_gone(wanted, lost, next.map_or(by, |next| by.min(next.at)))
         });
-        cut.or_else(|| {
-            self.moved_marker(wanted, self.markers(transaction, wanted, offset).next()?.batch.base)
+        cut.or_else(|| self.moved_marker(wanted, markers().next()?.batch.base))
+    }
+
+    /// The transaction at whose first record readers stop at the end, if that record is still there. At the start of the log they stop
+    /// for any that began below it.
+    pub(super) fn open_at(&self, wanted: &TopicPartition, offset: Offset) -> Option<&Transaction> {
+        let is_inside = self.partition(wanted)?.log_start < offset;
+        let record = self.left_at(wanted, offset).flatten().filter(|_| is_inside)?;
+        Some(self.transaction_of(record)?.1)
+    }
+
+    /// Excuses that a transaction is open at `offset` at the end: the last leader lacks the last marker of its producer. That one may
+    /// have stood before the offset, at a leader without the records. If the record is gone, it may be any producer's that has no
+    /// marker behind it.
+    pub(super) fn last_marker_lost(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
+        let state = self.partition(wanted)?;
+        let owner = self.open_at(wanted, offset).map(|one| one.owner.0);
+        let has_one_behind = |producer: ProducerId| {
+            let behind = (producer, offset)..(producer, Offset(i64::MAX));
+            self.kept_markers(wanted).is_some_and(|kept| kept.range(behind).next().is_some())
+        };
+        let mut ended = BTreeSet::new();
+        self.markers_since(wanted, Instant::START).iter().rev().find_map(|it| {
+            let What::Event(Event::TransactionEnded { producer, at, .. }) = it.what else { return None };
+            if ended.contains(&producer) || owner.is_some_and(|owner| owner != producer) {
+                return None;
+            }
+            let marker = state.held(it.node?, at, it.at)?;
+            let is_lost = !self.stayed(wanted, marker) && !has_one_behind(producer);
+            if !is_lost {
+                ended.insert(producer);
+            }
+            is_lost
+                .then(|| self.why_gone(wanted, marker, self.end))
+                .flatten()
+                .or_else(|| self.never_copied(wanted, marker))
         })
+    }
+
+    /// Excuses that the last leader had an older record in the place of a marker. A leader forgets its epochs with its records, so a
+    /// follower that comes back after retention cuts only down to the leader's start, and keeps what was given up before that.
+    fn never_copied(&self, wanted: &TopicPartition, marker: &Append) -> Option<Excuse> {
+        let (state, BatchId { base, epoch, .. }) = (self.partition(wanted)?, marker.batch);
+        let old = state.held(state.legitimate_leader()?.0, base, self.end)?.batch.epoch;
+        let election = self.unclean_between(wanted, old, epoch).then(unclean);
+        (old < epoch).then(|| self.cause_of_loss(election, (wanted, base, Some(old)), marker.at))?
+    }
+
+    /// What allows that a marker which did not stay was gone `by` a time.
+    fn why_gone(&self, wanted: &TopicPartition, marker: &Append, by: Instant) -> Option<Excuse> {
+        let BatchId { base, epoch, .. } = marker.batch;
+        self.cause_of_loss(self.unclean_after(wanted, epoch, by), (wanted, base, Some(epoch)), by)
     }
 
     /// When the marker was written that ends a transaction behind its record at `offset` in the log as it is at the end.
@@ -291,16 +343,16 @@ impl FinishedRun<'_> {
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::event::ElectionReason;
-    use tribunal_engine::id::{NodeId, ProducerId};
 
     use super::*;
-    use crate::checker::sample::plan;
+    use crate::checker::sample::{Sample, plan};
     use crate::checker::transaction::no_aborted_read::NoAbortedRead;
     use crate::checker::transaction::sample::TransactionSample;
     use crate::checker::transaction::transactions_atomic::TransactionsAtomic;
     use crate::evidence::history::TransactionEnd;
 
     const ROT: &str = "disk-corrupt (rare hardware)";
+    const CLEAN: ElectionReason = ElectionReason::LeaderLost;
 
     /// A record at offset 0 has a marker behind it. Then a bit rots in a file of broker 1 with that `ending`, which may read it back.
     fn rotted(end: TransactionEnd, committed: bool, ending: &str, restarts: bool) -> TransactionSample {
@@ -476,6 +528,52 @@ mod tests {
         assert!(!allowed(4, 5, true), "the next one has it all");
         assert!(!allowed(5, 4, true), "what is committed must stay");
         assert!(!allowed(4, 4, false), "what it loaded was older than the transaction");
+    }
+
+    /// A broker is elected, and gets a marker of producer 7 at the end of its log.
+    fn leads_and_ends(sample: &mut Sample, reason: ElectionReason, broker: i32, epoch: i32) {
+        sample.elect_because(reason, broker, epoch, &[broker]);
+        let (partition, producer) = (sample.partition.clone(), ProducerId(7));
+        let at = sample.view.partitions[&partition].replicas[&NodeId(broker)].end();
+        sample.append(broker, at.0, at.0, epoch, true);
+        sample.event(broker, Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at });
+    }
+
+    #[test]
+    fn no_election_is_to_blame_for_a_marker_that_had_been_replaced_before() {
+        // Broker 1 is deposed with a marker that nobody else has, and broker 2 gets another.
+        let is_excused = |first: ElectionReason, second: ElectionReason| {
+            let mut run = TransactionSample::new();
+            run.transaction(1, TransactionEnd::Committed);
+            let sample = &mut run.sample;
+            [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 0, broker == 1));
+            leads_and_ends(sample, CLEAN, 1, 0);
+            leads_and_ends(sample, first, 2, 1);
+            sample.elect_because(second, 2, 2, &[2]);
+            let record = RecordId { producer: 0, sequence: 0 };
+            sample.finished().marker_of_record_lost(record, &sample.partition, Offset(0)).is_some()
+        };
+        assert!(is_excused(ElectionReason::Unclean, CLEAN));
+        assert!(!is_excused(CLEAN, ElectionReason::Unclean));
+    }
+
+    #[test]
+    fn a_transaction_may_stay_open_if_its_marker_went_to_a_leader_without_its_records() {
+        // Only broker 1 has the record at offset 1. Broker 2 gets the marker at offset 0, and then broker 1 leads again.
+        let is_excused = |reason: ElectionReason, ends_again: bool| {
+            let mut sample = Sample::new();
+            sample.elect(1, 0, &[1]);
+            sample.append(1, 0, 1, 0, true);
+            leads_and_ends(&mut sample, reason, 2, 1);
+            match ends_again {
+                true => leads_and_ends(&mut sample, reason, 1, 2),
+                false => sample.elect_because(reason, 1, 2, &[1]),
+            }
+            sample.finished().last_marker_lost(&sample.partition, Offset(1)).is_some()
+        };
+        assert!(is_excused(ElectionReason::Unclean, false));
+        assert!(!is_excused(ElectionReason::Unclean, true), "the next marker ends it");
+        assert!(!is_excused(CLEAN, false), "nothing allows the loss");
     }
 
     /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset

@@ -263,7 +263,8 @@ impl FinishedRun<'_> {
         let log = TopicPartition::cluster_metadata();
         let rot =
             self.rot_in(&log, kind).filter(|rot| rot.node == voter).map(|rot| (rot.at, ROT, What::Started));
-        let flushes = self.bad_flushes(&log, voter).map(|(began, fault)| (began, fault, What::PowerLost));
+        let flushes =
+            self.bad_flushes(&log, voter).map(|(time, fault)| (*time.start(), fault, What::PowerLost));
         rot.chain(flushes).find_map(|(began, fault, shown_by)| {
             let shown = brokers_struck(self, began.max(*time.start()), *time.end(), |what| *what == shown_by);
             shown.contains(&voter).then_some(fault)
@@ -347,6 +348,13 @@ impl FinishedRun<'_> {
         Some(does_not_start(*fault))
     }
 
+    /// Excuses that a log commits nothing at a time: too few replicas are in sync, and the node of another one cannot start.
+    pub(super) fn replica_cannot_start(&self, log: &TopicPartition, at: Instant) -> Option<Excuse> {
+        let in_sync = Some(self.in_sync_at(log, at)).filter(|isr| isr.len() < self.least_in_sync(log))?;
+        let mut missing = self.holders(log).into_iter().filter(|broker| !in_sync.contains(broker));
+        missing.find_map(|broker| self.fails_to_start(broker, at)).map(does_not_start)
+    }
+
     /// The fault because of which a voter ends at every start until a time.
     fn fails_to_start(&self, voter: NodeId, at: Instant) -> Option<DiskFaultKind> {
         let own = || self.view.happenings.iter().filter(|it| it.node == Some(voter) && it.at <= at);
@@ -382,6 +390,26 @@ mod tests {
 
     fn role(role: QuorumRole) -> Event {
         Event::QuorumRoleChanged { role, epoch: LeaderEpoch(1), leader: None }
+    }
+
+    #[test]
+    fn a_node_that_cannot_start_stops_only_logs_that_need_its_replica() {
+        let is_excused = |spoiled: i32, before: &[i32], isr: &[i32]| {
+            let mut sample = Sample::new();
+            sample.elect(1, 0, before);
+            sample.event(spoiled, role(QuorumRole::Follower));
+            sample.rots(spoiled, "__cluster_metadata-0/quorum-state");
+            for _ in 0..2 {
+                sample.process(spoiled, What::Started);
+                sample.process(spoiled, What::DiskFailed);
+            }
+            sample.elect(1, 1, isr);
+            let run = sample.finished();
+            run.replica_cannot_start(&sample.partition, run.end).is_some()
+        };
+        assert!(is_excused(3, &[1, 3], &[1]));
+        assert!(!is_excused(3, &[1, 2, 3], &[1, 2]), "enough are in sync");
+        assert!(!is_excused(3, &[1, 2], &[1]), "it has no replica");
     }
 
     #[test]

@@ -319,11 +319,12 @@ fn went_back(
     offset: Offset,
     deleted: Instant,
 ) -> Option<Excuse> {
-    run.given_up_between(partition, offset, (deleted, run.end)).or_else(|| {
+    let by = run.replaced_by(partition, offset);
+    run.given_up_between(partition, offset, (deleted, by)).or_else(|| {
         let cuts = run.partition(partition)?.cuts.iter();
         let behind = cuts.filter(|cut| cut.why == LOST_AT_RESTART && deleted <= cut.at && cut.to <= offset);
         let mut lost = behind.flat_map(|cut| &cut.lost).filter(|batch| offset < batch.base);
-        lost.find_map(|batch| run.too_many_copies_lost(partition, batch.base, Some(batch.epoch), run.end))
+        lost.find_map(|batch| run.too_many_copies_lost(partition, batch.base, Some(batch.epoch), by))
     })
 }
 
@@ -353,14 +354,14 @@ fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: 
     Some(Excuse::new(due.setting, format!("{} {so}", due.sentence)))
 }
 
-/// Whether a later leader had the record at its offset again, and all that had stood there in between may be gone.
+/// Whether a later leader had the record at its offset again, and all that had stood there in between may have been gone by then.
 fn came_back(run: &FinishedRun<'_>, send: &Send, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
     let own = run.epoch_of_batch(wanted, offset, run.acknowledgements(wanted, offset, send).next()?);
     let here = run.appends_at(wanted, offset, None).into_iter();
     let between: BTreeSet<_> = here.map(|append| append.batch.epoch).filter(|epoch| *epoch > own).collect();
-    between.last().filter(|newest| led_with(run, wanted, offset, (own, **newest)))?;
+    let back = led_with(run, wanted, offset, (own, *between.last()?))?;
     let excuses =
-        between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch), run.end));
+        between.into_iter().map(|epoch| run.too_many_copies_lost(wanted, offset, Some(epoch), back));
     excuses.collect::<Option<Vec<_>>>()?.pop()
 }
 
@@ -374,22 +375,25 @@ pub(in crate::checker) fn superseded(
 ) -> bool {
     run.unclean_between(partition, old, new)
         || old < new
-            && run.too_many_copies_lost(partition, offset, Some(old), run.end).is_some()
-            && !led_with(run, partition, offset, (old, new))
+            && run
+                .too_many_copies_lost(partition, offset, Some(old), run.replaced_by(partition, offset))
+                .is_some()
+            && led_with(run, partition, offset, (old, new)).is_none()
 }
 
-/// Whether a leader of an epoch above `new` began with what epoch `old` wrote at an offset.
+/// When a leader of an epoch above `new` last began with what epoch `old` wrote at an offset.
 fn led_with(
     run: &FinishedRun<'_>,
     wanted: &TopicPartition,
     offset: Offset,
     (old, new): (LeaderEpoch, LeaderEpoch),
-) -> bool {
-    let Some(state) = run.partition(wanted) else { return false };
-    run.happenings_of(wanted).iter().any(|it| {
+) -> Option<Instant> {
+    let state = run.partition(wanted)?;
+    let began = run.happenings_of(wanted).iter().rfind(|it| {
         matches!(&it.what, What::Event(Event::BecameLeader { partition, epoch, .. }) if partition == wanted && *epoch > new)
             && it.node.and_then(|node| state.held(node, offset, it.at)).is_some_and(|had| had.batch.epoch == old)
-    })
+    })?;
+    Some(began.at)
 }
 
 pub(super) fn repeats(config: &ProducerConfig) -> bool {
@@ -489,7 +493,7 @@ mod tests {
 
     #[test]
     fn a_record_may_come_back_if_the_one_that_had_taken_its_place_may_be_lost() {
-        let allowed = |loses_it: fn(&mut Sample)| {
+        let with_later = |loses_it: fn(&mut Sample), later: fn(&mut Sample)| {
             let mut sample = Sample::new();
             let producer = sample.producer(Acks::Leader);
             sample.elect(1, 0, &[1, 2]);
@@ -503,13 +507,39 @@ mod tests {
             loses_it(&mut sample);
             sample.elect(1, 2, &[1, 2]);
             sample.high_watermark(1, 1);
+            later(&mut sample);
             let run = sample.outcome();
             let send = run.history.send(record).expect("it was sent");
             came_back(&run.finished(&sample.plan), send, &sample.partition, Offset(0)).is_some()
         };
-        assert!(allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0))));
+        let allowed = |loses_it| with_later(loses_it, |_| {});
+        let both_go_dark: fn(&mut Sample) =
+            |sample| [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+        assert!(allowed(both_go_dark));
+        assert!(!with_later(|_| {}, both_go_dark), "it was back before");
         assert!(!allowed(|sample| sample.power_cycle(2, 0)), "a copy was left");
         assert!(!allowed(|sample| [2, 3].into_iter().for_each(|broker| sample.truncate(broker, 0))));
+    }
+
+    #[test]
+    fn only_a_loss_before_the_next_record_explains_that_an_offset_was_used_again() {
+        let allowed = |is_before: bool| {
+            let mut sample = led();
+            (0..2).for_each(|offset| write(&mut sample, offset, 1));
+            let deleted = sample.tick();
+            let loses = |sample: &mut Sample| [1, 2].map(|broker| sample.power_cycle(broker, 0));
+            is_before.then(|| loses(&mut sample));
+            sample.truncate(3, 0);
+            sample.elect(3, 1, &[3]);
+            sample.append(3, 0, 0, 1, true);
+            (!is_before).then(|| loses(&mut sample));
+            let (run, epochs) = (sample.finished(), (LeaderEpoch(0), LeaderEpoch(1)));
+            [
+                went_back(&run, &sample.partition, Offset(0), deleted).is_some(),
+                superseded(&run, &sample.partition, Offset(0), epochs),
+            ]
+        };
+        assert_eq!([true, false].map(allowed), [[true; 2], [false; 2]]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! What replicas found gone when they read their logs back, and why. The reason is the same for every record of one cut, so it is
 //! worked out once.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
@@ -83,8 +84,14 @@ impl<'a> FinishedRun<'a> {
         }
         let clean_stop = first_end.filter(|end| matches!(end.what, What::Stopped));
         let trusted = clean_stop.and_then(|stop| self.trusted(partition, cut, stop.at));
-        let rotted = self.rotted(partition, cut.broker, cut.at);
-        let bad_flush = self.bad_flushes(partition, cut.broker).find(|(began, _)| *began <= cut.at);
+        // The power is cause enough. Then the disk is to blame only for a fault that can have struck where the log was cut.
+        let written =
+            LazyCell::new(|| if power_failed { self.written_since(partition, cut) } else { Instant::START });
+        let mut rot = self.rot_in(partition, ".log");
+        let rotted = rot.any(|rot| rot.node == cut.broker && rot.at <= cut.at && *written <= rot.at)
+            || self.set_aside_for_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at);
+        let mut bad_flushes = self.bad_flushes(partition, cut.broker);
+        let bad_flush = bad_flushes.find(|(time, _)| *time.start() <= cut.at && *written <= *time.end());
         // Rot needs no power loss to do harm, so no other fault may hide it.
         let disk_fault = rotted.then_some(ROT).or(bad_flush.map(|(_, kind)| kind));
         // Files that it had lost when it was read before are not to blame for what the power took since.
@@ -100,6 +107,16 @@ impl<'a> FinishedRun<'a> {
             files,
             trusted,
         }
+    }
+
+    /// Since when a replica had what is around a cut. The last batch that stayed counts, too: rot in its offset shows only in the next
+    /// one, and the two may share a page. But whatever an earlier cut took was written anew.
+    fn written_since(&self, partition: &TopicPartition, cut: &Cut) -> Instant {
+        let Some(state) = self.partition(partition) else { return Instant::START };
+        let stayed = state.held(cut.broker, cut.to.plus(-1), cut.at).map(|it| it.at);
+        let earlier =
+            state.cuts.iter().rfind(|it| it.broker == cut.broker && it.at < cut.at && it.to <= cut.to);
+        stayed.max(earlier.map(|it| it.at)).unwrap_or(Instant::START)
     }
 
     /// See [`Loss::trusted`].
@@ -140,12 +157,12 @@ impl<'a> FinishedRun<'a> {
         None
     }
 
-    /// Since when flushes of a log have failed or lied on a broker's disk.
+    /// When flushes of a log have failed or lied on a broker's disk.
     pub(super) fn bad_flushes(
         &self,
         log: &TopicPartition,
         broker: NodeId,
-    ) -> impl Iterator<Item = (Instant, DiskFaultKind)> {
+    ) -> impl Iterator<Item = (RangeInclusive<Instant>, DiskFaultKind)> {
         self.faults.iter().filter_map(move |fault| {
             let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
             let name = format!("broker {broker}");
@@ -155,7 +172,7 @@ impl<'a> FinishedRun<'a> {
                     && matches!(disk.files, FileKind::All | FileKind::Log)
                     && fault.targets.contains(&name)
                     && fault.struck.is_some_and(|struck| struck > 0);
-            Some((fault.began.filter(|_| here)?, disk.kind))
+            here.then_some((fault.began?..=fault.ended.unwrap_or(self.end), disk.kind))
         })
     }
 

@@ -8,7 +8,12 @@
 //! An election or a loss counts only if it came before the harm was certain. For a lost record that is when the first leader began
 //! without it; for a duplicate, the second write; for a transaction, the marker that stayed; for double results, the end of the
 //! last one; for a skip, when the group passed. An unclean election reaches only as far as older leaders wrote, or as long, and is
-//! not named if every replica had lost the record.
+//! not named if every replica had lost the record. A transaction that stays open is put down to an election or a loss only if its
+//! marker, or what its coordinator had stored, went with it. After a power loss, rot or a bad flush is named only if it can have
+//! struck where the log was cut.
+//!
+//! Some rules cannot date the harm, and take what happened until the end of the run: those for a read that the log never came up to
+//! again, for a record that compaction removed in favour of one that was lost, and for `recovers`, which is about that end.
 //!
 //! | what happened | under | verdict |
 //! |---|---|---|
@@ -61,13 +66,14 @@
 //! | record processed twice | anything | not judged: it is what at least once means, and is counted |
 //! | group stands still | bits rotted where it has to read on, or keep followers out of the ISR of a log that it needs; if the leader's log was cut there later, the rot is proof enough | allowed: `disk-corrupt` |
 //! | | a fault came later, and the end of a transaction that it waits for may have been lost by then | allowed: what allows that loss |
+//! | group stands still, or a transaction does not end | a log that it needs has too few replicas in sync, and the node of another cannot start | allowed: the fault of the disk |
 //! | cluster or group stands still | most controllers cannot start, have a new disk or a damaged log; or half of them cannot copy the leader's log or have a new disk | allowed: the fault of the disk |
 //! | commit that was acknowledged not found | expired when the group had been empty for so long | allowed: `offsets.retention.minutes` |
 //! | | as many brokers with a copy as `min.insync.replicas` (of `__consumer_offsets`) lost their power, and nothing is flushed by count; an unclean election of `__consumer_offsets` | allowed: that setting |
 //! | | every broker with a copy lost its power, and nothing is flushed by count | allowed: the flush setting |
 //! | | as many stopped uncleanly, and the last known leader, elected then, had lost its copy with the power | allowed: `min.insync.replicas` (KIP-966) |
-//! | | the same with copies that were cut because bits had rotted; or a coordinator could not read its rotten copy | allowed: `disk-corrupt` |
-//! | | a broker lost its files after a clean stop, and was elected all the same | allowed: that fault after a clean stop |
+//! | | the same with copies that were cut or set aside because bits had rotted; or a coordinator could not read its rotten copy | allowed: `disk-corrupt` |
+//! | | a broker lost its files after a clean stop, or set its log aside for rot, and was elected all the same | allowed: that fault |
 //! | | no eligible leader replicas, and the last one in sync lost its power or its files | allowed: `eligible.leader.replicas.version=0` |
 //! | | otherwise | broken |
 //! | a producer commits after another took its `transactional.id` | the log of the coordinator lost the newer epochs like a commit | allowed: what allows that loss |

@@ -56,6 +56,33 @@ fn an_unclean_election_excuses_nothing_behind_what_older_leaders_wrote() {
 }
 
 #[test]
+fn an_unclean_election_excuses_no_open_transaction_whose_marker_it_did_not_take() {
+    assert_broken("open-transaction", &[], "transactions-end");
+    assert_broken("marker-of-another", &[], "transactions-end");
+}
+
+#[test]
+fn a_fault_of_a_disk_is_not_blamed_for_what_was_written_after_it() {
+    let cause = |changes: &[(&str, &str)]| {
+        allowed_by(&judged("causes/mended-disk.toml", changes, &[2]).variants[0], "no-acked-record-lost")
+    };
+    assert_eq!(cause(&[]), "log.flush.interval.messages (default)");
+    assert_eq!(cause(&[("at = \"3s\"", "at = \"16s\"")]), "disk-corrupt (rare hardware)");
+    let lies = ("action = \"disk-corrupt\"", "action = \"fsync-lies\", for = \"2s\"");
+    assert_eq!(cause(&[lies, ("# flushes", "config.\"flush.messages\" = 40")]), "flush.messages=40");
+}
+
+#[test]
+fn an_unclean_election_is_not_blamed_for_offsets_that_every_coordinator_had_lost() {
+    let cause = |changes: &[(&str, &str)]| {
+        let run = judged("causes/offsets-lost.toml", changes, &[1]);
+        allowed_by(&run.variants[0], "acknowledged-commit-survives")
+    };
+    assert_eq!(cause(&[]), "log.flush.interval.messages (default)");
+    assert_eq!(cause(&[("power-loss", "replace-disk")]), "offsets.topic.replication.factor=3");
+}
+
+#[test]
 fn a_power_loss_does_not_excuse_that_a_member_is_fenced_which_began_later() {
     assert_broken("refused-member", &[], "groups-progress");
 }

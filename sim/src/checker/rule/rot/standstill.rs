@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::event::Event;
-use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{RecordBatch, batches};
@@ -71,7 +71,10 @@ impl FinishedRun<'_> {
         // The lag goes by the highest commit. A coordinator that has lost it sends the group back.
         let told = self.history.committed_at_end.get(group.id);
         let back = told.map(|told| told.get(name).copied().unwrap_or(state.log_start));
-        let back = back.filter(|back| *back < position);
+        let (log, has_lost) =
+            (self.log_of_group(group.id), |log, by| self.coordinator_lost(log, Instant::START, by).is_some());
+        // What it tells at the end says nothing about a time before its first loss.
+        let back = back.filter(|back| *back < position && (has_lost(&log, at) || !has_lost(&log, self.end)));
         back.and_then(|back| self.is_damaged_at(group, (name, back), at))
             .filter(|is_damaged| *is_damaged)
             .or_else(|| self.is_damaged_at(group, (name, position), at))
@@ -96,7 +99,7 @@ impl FinishedRun<'_> {
         // Both go by the last leader, so they say nothing about a time before its election.
         let is_held_back = has_all
             || self.needs_high_watermark_to_move(group.table, name)
-            || self.has_changed_since(name, at);
+            || self.had_election_since(name, at);
         if is_held_back && self.followers_wait_at_damage(name, at) {
             return Some(true);
         }
@@ -138,15 +141,13 @@ impl FinishedRun<'_> {
         ends.any(|needed| needed < end(leader) && self.lost_since(name, leader, needed, at))
     }
 
-    /// Whether a partition has had an election since a time.
-    pub(in crate::checker::rule) fn has_changed_since(&self, name: &TopicPartition, at: Instant) -> bool {
-        let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
-        later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))
-    }
-
     /// Whether a consumer may not even get what lies below the high watermark while that stands still: it waits for the marker of a
     /// transaction; or it is to begin at the end, which a new leader does not tell before all that it began with is committed.
-    fn needs_high_watermark_to_move(&self, table: &ConsumerPlan, name: &TopicPartition) -> bool {
+    pub(in crate::checker::rule) fn needs_high_watermark_to_move(
+        &self,
+        table: &ConsumerPlan,
+        name: &TopicPartition,
+    ) -> bool {
         let mut writers = self.plan.writers().filter(|writer| *writer.topic == name.topic);
         if table.config.read_committed && writers.any(|writer| writer.config.transactional_id.is_some()) {
             return true;
@@ -193,14 +194,6 @@ impl FinishedRun<'_> {
                 _ => {}
             }
         }
-        let config = &self.plan.cluster.config;
-        let least = match self.partition(log) {
-            Some(state) => state.min_insync_replicas,
-            None if log.topic.as_str() == TopicName::CONSUMER_OFFSETS => {
-                config.topic_defaults.min_insync_replicas
-            }
-            None => usize::try_from(config.transaction.state_log_min_isr).unwrap_or(0),
-        };
         // Nobody tells of a rotten offset: a follower refuses the batch, or takes it and is told to cut it off again.
         let replicas = self.partition(log).into_iter().flat_map(|state| &state.replicas);
         let mut ends = replicas.filter(|(broker, _)| Some(**broker) != led_by).map(|(_, it)| it.end());
@@ -209,7 +202,9 @@ impl FinishedRun<'_> {
             || ends
                 .any(|end| self.misplaced(log, end).or_else(|| self.misplaced(log, end.plus(-1))).is_some());
         let copies = in_sync.iter().filter(|broker| !dropped.contains(broker)).count();
-        is_stuck && copies < least && led_by.is_some_and(|leader| self.rotted(log, leader, at))
+        is_stuck
+            && copies < self.least_in_sync(log)
+            && led_by.is_some_and(|leader| self.rotted(log, leader, at))
     }
 }
 
@@ -303,6 +298,27 @@ mod tests {
         }
         assert_eq!(verdict(1, &[]), "Broken", "another file has rotted");
         assert_eq!(verdict(2, &[(5, 100)]), "Broken", "no fault explains the damage");
+    }
+
+    #[test]
+    fn a_group_that_is_sent_back_to_rot_has_not_stood_there_before() {
+        // The coordinator loses the commit, and tells offset 1 at the end.
+        let waits_at_second_30 = |lost: u64| {
+            let mut sample = stands_still(1, &[(1, 100)]);
+            let home = sample.sample.view.groups["billing"].home.expect("a group of the scenario");
+            let partition = TopicPartition::new("__consumer_offsets", home.0);
+            let (leader, isr) = (Some(NodeId(2)), vec![NodeId(2)]);
+            let (epoch, reason) = (LeaderEpoch(1), ElectionReason::Unclean);
+            let elected = Event::LeaderElected { partition, leader, epoch, isr, reason };
+            sample.happens(lost, 100, What::Event(elected));
+            let name = sample.sample.partition.clone();
+            let told = [(name.clone(), Offset(1))].into();
+            sample.sample.history.committed_at_end.insert("billing".to_owned(), told);
+            let run = sample.sample.finished();
+            let group = run.group_of(&run.plan.consumers[0]).expect("it has members");
+            run.waits_at_damage(group, &name, Instant::START.after(Duration::from_secs(30)))
+        };
+        assert_eq!([20_000, 40_000].map(waits_at_second_30), [Some(true), Some(false)]);
     }
 
     #[test]
