@@ -285,7 +285,25 @@ def lose_records(draw, tables):
     faults["wait"] = {"at": "0s..5s", "for": "1s..5s", "action": "partition", "side-a": "consumer late", "side-b": "all-brokers"}
 
 
-def scenario(number, load, times, wide, calm, sparse, far, lossy):
+def spoil_disks(draw, cluster, tables):
+    """Puts one fault of a disk and one or two stops, which show what it did, in the place of all faults. Among many, one excuses another."""
+    cluster["protocol"] = draw.choice([cluster["protocol"], "longest-log-leads"])
+    targets = [LEADER, LEADER, "all-brokers", "all-brokers", "any(all-brokers)"]
+    targets += ["coordinator(billing)"] * ("billing" in tables["consumer"])
+    targets += ["transaction-coordinator(atomic)"] * ("atomic" in tables["producer"])
+    lasts = {"for": draw.choice(["300ms..1500ms", "1s..3s"])}
+    files = draw.choice([{}, {}, {}, {"files": draw.choice(["log", "index", "epoch-checkpoint", "producer-snapshot"])}])
+    spoils = [{"action": "disk-corrupt"} | files] * 2 + [lasts | {"action": "fsync-lies"} | files] * 2
+    spoils += [lasts | {"action": draw.choice(["fsync-error", "disk-full", "disk-read-error"])}]
+    faults = {"disk": {"at": "2s..5s", "target": f"disk({draw.choice(targets)})"} | draw.choice(spoils)}
+    for index in range(draw.randint(1, 2)):
+        stops = draw.choice(["power-loss"] * 4 + ["crash", "restart", "cut-file", "delete-files"])
+        when = {"after": f"disk + {draw.randint(100, 3000)}ms", "for": "300ms..2s"}
+        faults[f"stop{index}"] = when | {"action": stops, "target": draw.choice(targets)}
+    tables["fault"] = {name: one | {"optional": True} for name, one in faults.items()}
+
+
+def scenario(number, load, times, wide, calm, sparse, far, lossy, disks):
     draw = random.Random(number)
     brokers, orders, writers, readers = draw.choice([3, 4]), topic(draw), producers(draw), consumers(draw)
     clients = [f"producer {name}" for name in writers] + ["any(consumer billing)"] * ("billing" in readers)
@@ -319,6 +337,8 @@ def scenario(number, load, times, wide, calm, sparse, far, lossy):
         cluster["latency"] = draw.choice(["10ms", "5ms..30ms", "40ms", "20ms..80ms", "100ms"])
     if lossy:
         lose_records(draw, tables)
+    if disks:
+        spoil_disks(draw, cluster, tables)
     text = f'format = 1\nname = "Harsh {number}"\n' + table("run", times) + table("cluster", cluster)
     return text + "".join(table(f"{kind}.{name}", one) for kind, named in tables.items() for name, one in named.items())
 
@@ -353,6 +373,7 @@ def main():
     parser.add_argument("--sparse", action="store_true", help="like --calm, but with a few records a minute")
     parser.add_argument("--far", action="store_true", help="let each message take 5 to 100 ms")
     parser.add_argument("--lossy", action="store_true", help="add single faults that take committed records, and two readers")
+    parser.add_argument("--disks", action="store_true", help="have only one fault of a disk, and one or two stops after it")
     parser.add_argument("--out", type=Path, default=Path("target/harsh"), help="for scenarios and reports (default: %(default)s)")
     parser.add_argument("--same-as", metavar="PROGRAM", help="also list those for which this other build writes other results")
     asked = parser.parse_args()
@@ -374,7 +395,7 @@ def main():
     def problem(number):
         file, own, other = (asked.out / f"{number}{end}" for end in [".toml", "", "-other"])
         calm = asked.calm or asked.sparse
-        file.write_text(scenario(number, asked.load, times, asked.wide, calm, asked.sparse, asked.far, asked.lossy))
+        file.write_text(scenario(number, asked.load, times, asked.wide, calm, asked.sparse, asked.far, asked.lossy, asked.disks))
         ended, results = run(asked.tribunal, file, own)
         if asked.same_as and run(asked.same_as, file, other)[1] != results:
             return f"{file}: {own}/run.json and {other}/run.json differ"
