@@ -26,6 +26,7 @@ mod checkpoint;
 mod clean_shutdown;
 mod compaction;
 pub mod epoch_cache;
+mod epoch_check;
 mod foreign;
 mod index;
 mod io;

@@ -3,7 +3,7 @@
 //! After a clean shutdown the indexes, the epoch checkpoint and the end of the last segment say it all; only a last segment
 //! too small for an index entry is scanned. Otherwise every batch from the recovery point on is read and its CRC checked;
 //! what lies before was synced. A segment whose indexes are missing or cannot be right is scanned whatever was before, and so is everything if the
-//! epoch checkpoint is missing: the log files are the truth.
+//! epoch checkpoint is missing, or refuted by the few batches that `epoch_check` looks at: the log files are the truth.
 //!
 //! The log ends before the first batch that is torn, damaged, not where the one before ended, or of an epoch that
 //! cannot be; the rest of that segment is removed, and all later segments are renamed. What is left is synced, because the
@@ -23,6 +23,7 @@ use std::collections::BTreeSet;
 
 use super::checkpoint::Checkpoint;
 use super::epoch_cache::EpochCache;
+use super::epoch_check::disputed;
 use super::io::{LogCompletion, LogIo};
 use super::owner::{self, Owner};
 use super::partition_log::{EpochFile, PartitionLog};
@@ -342,6 +343,12 @@ impl PartitionLog {
             // The name of an empty file does not prove where the segment before it ends.
             let is_bounded = later.first().is_none_or(|(_, length)| *length > 0);
             if is_bounded && let Some(segment) = self.load(disk, *base, *length, next, notes).await? {
+                if let Some(stored) = &notes.epochs
+                    && let Some(at) = disputed(disk, &segment, next.is_none(), stored, notes.start).await?
+                    && self.refutes_epochs(disk, files, notes, at, notes.scan_from).await?
+                {
+                    return Ok(Reading::EpochsRefuted);
+                }
                 end = segment.end;
                 self.segments.push(segment);
                 continue;
@@ -362,7 +369,7 @@ impl PartitionLog {
             self.segments.push(segment);
             if let Some(reason) = damage {
                 if [OLD_EPOCH, OTHER_EPOCH].contains(&reason)
-                    && self.refutes_epochs(disk, files, notes, end).await?
+                    && self.refutes_epochs(disk, files, notes, end, Offset::ZERO).await?
                 {
                     return Ok(Reading::EpochsRefuted);
                 }
@@ -379,17 +386,20 @@ impl PartitionLog {
     }
 
     /// Whether the epoch checkpoint is taken for wrong, and not the batch that contradicts it at `disputed`. In doubt
-    /// it is: the records have a checksum, and Kafka cuts none for its epoch.
+    /// it is: the records have a checksum, and Kafka cuts none for its epoch. But not if a segment that ends by `spared` is damaged:
+    /// that may be what contradicts it, and a scan of everything would cut records off that are kept otherwise.
     async fn refutes_epochs<D: Disk>(
         &self,
         disk: &D,
         files: &[(Offset, u64)],
         notes: &Notes,
         disputed: Offset,
+        spared: Offset,
     ) -> Result<bool, DiskError> {
         let Some(stored) = &notes.epochs else { return Ok(false) };
         let (mut tail, mut found) = (Tail::default(), EpochCache::new());
-        for (base, length) in files {
+        for (index, (base, length)) in files.iter().enumerate() {
+            let next = files.get(index + 1).map_or(OFFSET_MAX, |(base, _)| *base);
             let mut scan = SegmentScan {
                 segment: Segment::new(&self.directory, *base),
                 index_interval_bytes: self.settings.index_interval_bytes,
@@ -402,6 +412,7 @@ impl PartitionLog {
             match scan.read(disk, *length).await? {
                 // The batches contradict each other, too.
                 Some(OLD_EPOCH) => return Ok(false),
+                Some(_) if next <= spared => return Ok(false),
                 Some(_) => break,
                 None => {}
             }

@@ -4,6 +4,8 @@
 //! were cut or damaged while the node was down, or that of controllers whose folders were replaced by older copies. The
 //! batch is written down when it is committed and durable, not before. So no crash and no loss of power leaves a log that
 //! ends earlier.
+//!
+//! A node does not follow controllers that lack the batch. So the file has a checksum: one rotten bit would keep it out for good.
 
 use bytes::Bytes;
 
@@ -15,7 +17,9 @@ use crate::time::{Duration, Instant};
 
 /// Name of the file: of a controller beside its metadata log, of a broker in the root of its data directory.
 pub const COMMITTED_METADATA: &str = "committed-metadata";
-const VERSION: &str = "version 0";
+const VERSION: &str = "version 1";
+/// That of earlier releases, which wrote no checksum.
+const VERSION_UNCHECKED: &str = "version 0";
 
 /// While much is committed, the newest batch is written down so often.
 const NOTE_INTERVAL: Duration = Duration::from_secs(1);
@@ -23,7 +27,12 @@ const NOTE_INTERVAL: Duration = Duration::from_secs(1);
 /// The content of the file.
 #[must_use]
 pub fn encode_committed(batch: &BatchId) -> Bytes {
-    Bytes::from(format!("{VERSION}\n{}\n", batch_to_line(batch)))
+    let line = batch_to_line(batch);
+    Bytes::from(format!("{VERSION}\n{line}\n{}\n", checksum(&line)))
+}
+
+fn checksum(line: &str) -> String {
+    format!("{:08x}", crc32c::crc32c(line.as_bytes()))
 }
 
 /// Reads the content of a file. One that cannot be read says nothing.
@@ -31,8 +40,9 @@ pub fn encode_committed(batch: &BatchId) -> Bytes {
 pub fn decode_committed(content: &[u8]) -> Option<BatchId> {
     let text = std::str::from_utf8(content).ok()?;
     let mut lines = text.lines();
-    lines.next().filter(|version| *version == VERSION)?;
-    batch_of_line(lines.next()?)
+    let (version, line) = (lines.next()?, lines.next()?);
+    let is_sound = version == VERSION_UNCHECKED || version == VERSION && lines.next()? == checksum(line);
+    batch_of_line(line).filter(|_| is_sound)
 }
 
 /// A batch as a line of a text file.
@@ -153,6 +163,21 @@ mod tests {
         for length in 0..content.len() - 1 {
             assert_eq!(decode_committed(&content[..length]), None, "{length}");
         }
+    }
+
+    #[test]
+    fn no_rotten_bit_makes_the_file_name_another_batch() {
+        let content = encode_committed(&BATCH);
+        for bit in 0..content.len() * 8 {
+            let mut rotten = content.to_vec();
+            rotten[bit / 8] ^= 1 << (bit % 8);
+            assert!(decode_committed(&rotten).is_none_or(|batch| batch == BATCH), "bit {bit}");
+        }
+    }
+
+    #[test]
+    fn a_file_without_a_checksum_is_read_as_before() {
+        assert_eq!(decode_committed(b"version 0\n40 42 3 000000ab .\n"), Some(BATCH));
     }
 
     #[test]

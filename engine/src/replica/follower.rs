@@ -8,11 +8,11 @@ use crate::epoch::LeaderEpoch;
 use crate::error::ErrorCode;
 use crate::event::{Event, TruncationReason};
 use crate::id::NodeId;
-use crate::log::{AppendError, LogIo};
+use crate::log::LogIo;
 use crate::machine::Effects;
 use crate::message::{DivergingEpoch, FetchPartition, FetchedPartition};
 use crate::offset::Offset;
-use crate::record::batches;
+use crate::record::{BatchHead, batches};
 use crate::time::{Duration, Instant, Now};
 use crate::variant::{Guard, LastResort, Reconciliation, Truncation};
 
@@ -167,6 +167,14 @@ impl Replica {
             }
             return self.restart_at(leader_start, io, effects);
         }
+        // The leader's log starts in the middle of a batch, and we have cut ours to there: only an empty log can take that batch.
+        if !empty
+            && leader_start == self.log.end_offset()
+            && BatchHead::read(&fetched.records)
+                .is_ok_and(|head| head.is_some_and(|it| it.base < leader_start))
+        {
+            return self.restart_at(leader_start, io, effects);
+        }
         // Files that are missing at the start of a log come back only with all of it.
         let is_strict = self.settings.variant.last_resort == LastResort::LongestLog;
         if is_strict
@@ -200,7 +208,7 @@ impl Replica {
 
     /// Appends the batches of a fetch. False if it stops at one that is damaged or out of place.
     fn copy(&mut self, fetched: &FetchedPartition, io: &mut LogIo, effects: &mut Effects) -> bool {
-        // If the logs were not compared, an older epoch may only mean that they differ.
+        // If the logs were not compared, an older epoch or offset may only mean that they differ.
         let is_compared = self.compares_logs();
         let mut all = batches(fetched.records.clone());
         for batch in &mut all {
@@ -217,14 +225,12 @@ impl Replica {
                 // The leader's log was compacted below its high watermark, which may still be on its way back.
                 self.log.allow_gaps_before(fetched.high_watermark.max(batch.next_offset()), io);
             }
-            let batch = match self.log.append_fetched(&batch, io) {
-                Ok(batch) => batch,
-                // Epochs never go back in a log, so that of this batch or of one before it has rotted.
-                Err(AppendError::OldEpoch { .. }) if is_compared => {
+            let Ok(batch) = self.log.append_fetched(&batch, io) else {
+                // Neither epochs nor offsets go back in a log, so one of this batch or of one before it has rotted.
+                if is_compared {
                     self.note_damage(effects);
-                    return false;
                 }
-                Err(_) => return false,
+                return false;
             };
             effects.note(Event::Appended { partition: self.partition().clone(), batch, as_leader: false });
         }

@@ -113,8 +113,9 @@ fn a_follower_takes_no_batch_of_a_later_epoch_than_its_leaders() {
 }
 
 #[test]
-fn a_follower_tells_of_epochs_that_go_back_in_the_log_of_its_leader() {
-    for (epochs, told) in [([0, 1], 0), ([1, 0], 1)] {
+fn a_follower_tells_of_epochs_and_offsets_that_go_back_in_the_log_of_its_leader() {
+    let answers = [([4, 5], [0, 1], 0), ([4, 5], [1, 0], 1), ([4, 1], [0, 0], 1), ([0, 5], [0, 0], 1)];
+    for (bases, epochs, told) in answers {
         let mut bench = Bench::cutting_at(4);
         bench.perform_all();
         let mut batch = BatchBuilder::new(Compression::None);
@@ -123,11 +124,36 @@ fn a_follower_tells_of_epochs_that_go_back_in_the_log_of_its_leader() {
         let placed = |(base, epoch)| batch.clone().with_position(Offset(base), LeaderEpoch(epoch)).to_bytes();
         let asked = bench.replica.fetch_position().expect("all is written");
         let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
-        fetched.records = (4..).zip(epochs).flat_map(placed).collect();
+        fetched.records = bases.into_iter().zip(epochs).flat_map(placed).collect();
         bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
         let is_told = |effect: &Effect| matches!(effect, Effect::Note(Event::BatchDamaged { .. }));
         assert_eq!(bench.effects.drain().filter(is_told).count(), told);
     }
+}
+
+#[test]
+fn a_follower_that_was_cut_to_a_start_in_the_middle_of_a_batch_begins_anew_with_that_batch() {
+    // Its own records end at 4. The leader has others from 3 to 5, and has deleted those before 4.
+    let mut bench = Bench::cutting_at(4);
+    let mut batch = BatchBuilder::new(Compression::None);
+    (0..3).for_each(|_| batch.push(Timestamp(0), None, None, &[]));
+    let batch = RecordBatch::parse(batch.build()).expect("built").with_position(Offset(3), LeaderEpoch(1));
+    let mut fetched = FetchedPartition::new(bench.replica.partition().partition);
+    (fetched.records, fetched.log_start_offset, fetched.high_watermark) =
+        (batch.to_bytes(), Offset(4), Offset(6));
+    for offset in [Offset(4), Offset(4), Offset(6)] {
+        bench.perform_all();
+        let asked = bench.replica.fetch_position().expect("all is written");
+        assert_eq!(asked.offset, offset);
+        if offset == fetched.high_watermark {
+            fetched.records.clear();
+        }
+        bench.replica.on_fetched(NOW, asked, &fetched, Duration::ZERO, &mut bench.io, &mut bench.effects);
+    }
+    bench.perform_all();
+    let log = bench.replica.log();
+    assert_eq!((log.start_offset(), log.end_offset()), (Offset(4), Offset(6)));
+    assert!(!bench.effects.drain().any(|effect| matches!(effect, Effect::Note(Event::BatchDamaged { .. }))));
 }
 
 #[test]

@@ -396,6 +396,58 @@ fn a_bit_flipped_anywhere_in_the_checkpoint_cuts_nothing() {
 }
 
 #[test]
+fn a_closed_log_believes_no_checkpoint_that_its_batches_contradict() {
+    // Each segment has an index, so none is scanned. One is long enough for several reads between two entries.
+    for (batches, index_interval_bytes, in_a_segment) in
+        [(2, 1, 4), (3, 1, 3), (3, 100, 12), (200, 12_000, 800)]
+    {
+        let segment_bytes = in_a_segment * batch(2, 0).size();
+        let mut bench =
+            Bench::with(LogSettings { segment_bytes, index_interval_bytes, ..LogSettings::default() });
+        for epoch in [0, 2, 5, 8].into_iter().flat_map(|epoch| std::iter::repeat_n(epoch, batches)) {
+            bench.append(2, 0, epoch);
+        }
+        bench.log.close(&mut bench.io);
+        bench.perform_all();
+        let (sound, end) = (bench.checkpoint(), bench.log.end_offset());
+        let rotten = (0..sound.len() * 8).map(|bit| {
+            let mut content = sound.clone().into_bytes();
+            content[bit / 8] ^= 1 << (bit % 8);
+            content
+        });
+        let outdated = sound.replace("0\n4\n", "0\n3\n").replace(&format!("8 {}\n", 6 * batches), "");
+        for content in rotten.chain([outdated.into_bytes()]) {
+            bench.disk.write(DIRECTORY, EPOCH_CHECKPOINT, &content);
+            let (log, cut) = found_as(&bench, Found::Closed);
+            let text = String::from_utf8_lossy(&content);
+            assert_eq!((log.epochs(), log.end_offset(), cut), (bench.log.epochs(), end, None), "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_check_of_the_epochs_cuts_no_closed_log_at_damage() {
+    let size = batch(2, 0).size();
+    let settings =
+        LogSettings { segment_bytes: 8 * size, index_interval_bytes: 250, ..LogSettings::default() };
+    let mut bench = Bench::with(settings);
+    (0..16).for_each(|salt| _ = bench.append(2, 0, if salt < 5 { 0 } else { 2 }));
+    bench.log.close(&mut bench.io);
+    bench.perform_all();
+    let is_kept = |bench: &Bench| {
+        let (log, cut) = found_as(bench, Found::Closed);
+        (log.end_offset(), cut) == (Offset(32), None)
+    };
+    // The last batch of epoch 0 moves from 8 to 12, where compaction may have left a gap.
+    Checkpoint::Gaps.write(&DIRECTORY.into(), &partition(), Offset(16), &mut bench.io);
+    bench.perform_all();
+    bench.disk.damage(DIRECTORY, SEGMENTS[0], |content| content[4 * size + 7] ^= 4);
+    assert!(is_kept(&bench), "a head has rotted");
+    bench.disk.write(DIRECTORY, EPOCH_CHECKPOINT, b"0\n2\n1 0\n2 10\n");
+    assert!(is_kept(&bench), "and the checkpoint, too");
+}
+
+#[test]
 fn a_wrong_epoch_of_segments_that_need_no_scan_cuts_nothing_behind_them() {
     let mut bench = Bench::with_three_segments();
     bench.log.close(&mut bench.io);
