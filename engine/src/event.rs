@@ -159,7 +159,7 @@ pub enum Event {
     },
     /// The controller committed another ISR.
     IsrChanged { partition: TopicPartition, isr: Vec<NodeId>, partition_epoch: PartitionEpoch },
-    /// Recovery cut a damaged tail.
+    /// Recovery cut a damaged tail. Or, with [`Event::MISSING_START`] and no bytes, it found that the log begins later than it should.
     RecoveryCut { partition: TopicPartition, at: Offset, bytes: u64, reason: &'static str },
     /// A log had everything before `from` in the broker's last boot, and ends at `to` now: the power went before it was
     /// flushed, or somebody deleted or cut files. The broker does not claim to be whole.
@@ -435,6 +435,9 @@ impl fmt::Display for Event {
 }
 
 impl Event {
+    /// The reason of a [`Event::RecoveryCut`] that cuts nothing: the first segments of the log are gone.
+    pub const MISSING_START: &'static str = "files before it are missing";
+
     /// Whether it tells of a record of the metadata. A controller that begins to lead tells of all those again that it learns
     /// to be committed, after the [`Event::MetadataCommitted`] of their batch.
     #[must_use]

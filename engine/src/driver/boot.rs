@@ -27,8 +27,6 @@ use crate::time::Now;
 use crate::variant::LastResort;
 use crate::wire::Listener;
 
-const MISSING_START: &str = "files before it are missing";
-
 /// Why a process could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum BootError {
@@ -205,7 +203,7 @@ async fn recover_logs<P: Platform>(
         }
         if log.lacks_start() {
             let (partition, at) = (log.partition().clone(), log.start_offset());
-            let event = Event::RecoveryCut { partition, at, bytes: 0, reason: MISSING_START };
+            let event = Event::RecoveryCut { partition, at, bytes: 0, reason: Event::MISSING_START };
             observer.note(platform.clock().now(), &event);
         }
         logs.push(log);

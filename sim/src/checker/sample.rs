@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, ElectionReason, Event, TruncationReason};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, ProducerId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
@@ -360,6 +360,24 @@ impl Sample {
         let (partition, directory) = (self.partition.clone(), "orders-0.1-stray".to_owned());
         self.event(broker, Event::ReplicaSetAside { partition, end: Offset(1), directory });
         self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
+    }
+
+    /// A machine loses power, and misses the first segments of a log that ends at `end`.
+    pub(crate) fn comes_back_without_its_start(&mut self, broker: i32, end: i64) {
+        self.process(broker, What::PowerLost);
+        self.process(broker, What::Started);
+        let (partition, reason) = (self.partition.clone(), Event::MISSING_START);
+        self.event(broker, Event::RecoveryCut { partition, at: Offset(1), bytes: 0, reason });
+        self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset(end) });
+    }
+
+    /// A broker is elected, and gets a marker of producer 7 at the end of its log.
+    pub(crate) fn leads_and_ends(&mut self, reason: ElectionReason, broker: i32, epoch: i32) {
+        self.elect_because(reason, broker, epoch, &[broker]);
+        let (partition, producer) = (self.partition.clone(), ProducerId(7));
+        let at = self.view.partitions[&partition].replicas[&NodeId(broker)].end();
+        self.append(broker, at.0, at.0, epoch, true);
+        self.event(broker, Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at });
     }
 
     /// A machine loses power and comes back with its log up to `end`.

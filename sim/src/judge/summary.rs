@@ -310,7 +310,9 @@ fn seen(run: &RunOutcome) -> BTreeMap<Seen, u64> {
             What::Event(Event::Truncated { .. }) => count(Seen::Truncations, 1),
             What::Event(Event::BrokerFenced { .. }) => count(Seen::FencedBrokers, 1),
             What::Event(Event::IsrChanged { .. }) => count(Seen::IsrChanges, 1),
-            What::Event(Event::RecoveryCut { .. }) => count(Seen::DamagedTails, 1),
+            What::Event(Event::RecoveryCut { reason, .. }) if *reason != Event::MISSING_START => {
+                count(Seen::DamagedTails, 1);
+            }
             What::Event(Event::StorageFailed { .. }) => count(Seen::DiskFailures, 1),
             What::Event(Event::GroupRebalanceBegan { .. }) => count(Seen::Rebalances, 1),
             What::Event(Event::GroupMemberLeft {

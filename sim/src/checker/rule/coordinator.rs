@@ -12,9 +12,10 @@ use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
 use super::copies::trusted_without_files;
+use super::restart::clean_stop;
 use super::unclean::unclean;
 use super::{Excuse, ROT, TOO_SOON, blame_disk, broken_disk};
-use crate::evidence::view::{Gamble, Happening, What};
+use crate::evidence::view::{Gamble, What};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
@@ -190,7 +191,8 @@ impl<'a> FinishedRun<'a> {
         })
     }
 
-    fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
+    /// [`Log::copies`] and [`Log::least`] of one of these logs.
+    pub(super) fn replication_of(&self, name: &TopicPartition) -> [(&'static str, usize); 2] {
         let config = &self.plan.cluster.config;
         let count = |value: i64| usize::try_from(value).unwrap_or(usize::MAX);
         let (copies, least) = match name.topic.as_str() {
@@ -209,17 +211,14 @@ impl<'a> FinishedRun<'a> {
                 ("transaction.state.log.min.isr", count(config.transaction.state_log_min_isr.into())),
             ),
         };
+        [copies, (least.0, least.1.min(copies.1))]
+    }
+
+    fn log(&self, name: &TopicPartition, from: Instant, until: Instant) -> Log<'a> {
+        let [copies, least] = self.replication_of(name);
         let then = |gamble: &&Gamble| gamble.partition == *name && from <= gamble.at && gamble.at <= until;
         let gambles = self.view.internal_gambles.iter().filter(then).collect();
-        Log {
-            name: name.clone(),
-            from,
-            until,
-            holders: self.holders(name),
-            gambles,
-            copies,
-            least: (least.0, least.1.min(copies.1)),
-        }
+        Log { name: name.clone(), from, until, holders: self.holders(name), gambles, copies, least }
     }
 
     /// As many brokers as a record needs lost their power. Or as many stopped uncleanly, so that the controller trusted none of
@@ -292,14 +291,7 @@ impl<'a> FinishedRun<'a> {
     /// mark of a clean stop.
     fn led_without_its_files(&self, log: &Log<'_>) -> Option<Excuse> {
         let was_trusted = |broker: NodeId, lost: Instant| {
-            let last = |all: &[&Happening], wanted: &dyn Fn(&Happening) -> bool| {
-                all.iter().rfind(|it| it.node == Some(broker) && wanted(it)).map(|it| it.at)
-            };
-            // The mark stays until the broker has come back in full: a crash on the way leaves it.
-            let back = last(self.happenings_of_log(&log.name), &|it| {
-                it.at < lost && matches!(it.what, What::Event(Event::Recovered { .. }))
-            });
-            back < last(self.general_happenings(), &|it| it.at <= lost && it.what == What::Stopped)
+            clean_stop(&self.ends_since_read(&log.name, broker, lost).1).is_some()
                 && self
                     .elected_on_trust(&log.name, broker, lost)
                     .is_some_and(|at| (log.from..=log.until).contains(&at))
@@ -390,37 +382,6 @@ impl<'a> FinishedRun<'a> {
             _ => false,
         });
         came_back.then_some(excuse)
-    }
-
-    /// How many replicas must be in sync for a log to commit anything.
-    pub(super) fn least_in_sync(&self, log: &TopicPartition) -> usize {
-        let config = &self.plan.cluster.config;
-        match self.partition(log) {
-            Some(state) => state.min_insync_replicas,
-            None if log.topic.as_str() == TopicName::CONSUMER_OFFSETS => {
-                config.topic_defaults.min_insync_replicas
-            }
-            None => usize::try_from(config.transaction.state_log_min_isr).unwrap_or(0),
-        }
-    }
-
-    /// The replicas that the controller had in the ISR of a log at a time.
-    pub(super) fn in_sync_at(&self, log: &TopicPartition, at: Instant) -> &'a [NodeId] {
-        let mut past = self.happenings_of_log(log).iter().rev().filter(|one| one.at <= at);
-        let isr = past.find_map(|one| match &one.what {
-            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
-            _ => None,
-        });
-        isr.map_or(&[], Vec::as_slice)
-    }
-
-    /// The brokers that ever were in sync for a log.
-    pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
-        let in_sync = self.happenings_of_log(log).iter().filter_map(|happening| match &happening.what {
-            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
-            _ => None,
-        });
-        in_sync.flatten().copied().collect()
     }
 
     /// The first time between the two that a broker lost files of all its partitions, and how.

@@ -10,7 +10,6 @@ use std::ops::RangeInclusive;
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{TopicName, TopicPartition};
-use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -277,26 +276,7 @@ pub(in crate::checker) fn waits_for_an_operator(
             let mut leaderless = at_end.chain(run.leaderless_at(is_needed, until).map(|name| (name, until)));
             leaderless.find_map(|(name, at)| run.voter_cannot_start(&Pending::NoLeader(name.clone()), at))
         })
-        .or_else(|| {
-            logs_that_must_commit(run, table).iter().find_map(|log| run.replica_cannot_start(log, until))
-        })
-}
-
-/// The logs whose high watermarks must move for a group to get further. A transaction that could not begin has told of no log, so
-/// all those of their coordinators count.
-fn logs_that_must_commit(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
-    let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
-    let has_transactions = run.plan.writers().any(|writer| {
-        let is_read = table.config.read_committed && table.topics.contains(writer.topic);
-        writer.config.transactional_id.is_some() && (is_read || writer.name == table.name)
-    });
-    let must_commit = |log: &&TopicPartition| {
-        output.is_some_and(|output| output.topic == log.topic)
-            || table.topics.contains(&log.topic) && run.needs_high_watermark_to_move(table, log)
-            || has_transactions && log.topic.as_str() == TopicName::TRANSACTION_STATE
-    };
-    let all = run.view.partitions.keys().chain(run.view.internal_leaders.keys());
-    all.filter(must_commit).cloned().chain(logs_of(run, table)).collect()
+        .or_else(|| run.waits_for_a_node(table, until))
 }
 
 /// Whether a coordinator may have lost by `until` how a transaction of the group ended: then nobody ends it, its offsets stay undecided, and
@@ -474,9 +454,10 @@ mod tests {
     use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::message::Acks;
     use tribunal_engine::offset::Offset;
-    use tribunal_engine::time::Instant;
+    use tribunal_engine::time::{Duration, Instant};
 
     use crate::checker::group::sample::GroupSample;
+    use crate::checker::sample::Sample;
     use crate::evidence::view::{Rot, What};
     use crate::judge::promise::{Verdict, judge};
     use crate::scenario::Guarantee;
@@ -679,22 +660,97 @@ mod tests {
     }
 
     #[test]
+    fn an_unclean_election_is_not_named_if_it_took_the_longest_log_right_after_all_had_lost_their_power() {
+        let named = |elected: u64, longest: i32| {
+            let mut sample = GroupSample::new();
+            let log = sample.sample.finished().log_of_group("billing");
+            (1..=3).for_each(|broker| sample.happens(30, broker, What::PowerLost));
+            for broker in 1..=3 {
+                let (partition, end) = (log.clone(), Offset((broker == longest).into()));
+                sample.happens(40, broker, What::Event(Event::Recovered { partition, end }));
+            }
+            sample.gambles_on_coordinator(elected, 2, ElectionReason::Unclean);
+            let until = Instant::START.after(Duration::from_millis(elected));
+            sample
+                .sample
+                .finished()
+                .coordinator_lost(&log, Instant::START, until)
+                .expect("it is lost")
+                .setting
+        };
+        assert_eq!(named(50, 2), "log.flush.interval.messages (default)");
+        assert_eq!(named(50, 1), "unclean.leader.election.enable=true", "another had more");
+        assert_eq!(
+            named(600_000, 2),
+            "unclean.leader.election.enable=true",
+            "the others may have got more since"
+        );
+    }
+
+    /// Flushes lie on node 1, which is a controller, too. It is stopped in this way, and then ends at every start.
+    fn cannot_start(run: &mut Sample, stop: What) {
+        for voter in 1..=3 {
+            let (role, epoch) = (QuorumRole::Unattached, LeaderEpoch(1));
+            run.event(voter, Event::QuorumRoleChanged { role, epoch, leader: None });
+        }
+        run.disk_fault("fsync-lies", &[1], 1);
+        for what in [stop, What::Started, What::DiskFailed, What::Started, What::DiskFailed] {
+            run.process(1, what);
+        }
+    }
+
+    #[test]
+    fn a_rebalance_may_wait_for_the_replica_of_a_node_that_cannot_start() {
+        let verdict = |min: usize, stop: What| {
+            let mut sample = GroupSample::new();
+            sample.life("billing-0", "a");
+            sample.drop_timeouts();
+            sample.sample.plan.cluster.config.topic_defaults.min_insync_replicas = min;
+            let run = &mut sample.sample;
+            cannot_start(run, stop);
+            sample.gambles_on_coordinator(100, 2, ElectionReason::LeaderLost);
+            sample.rebalances(200, None);
+            sample.sample.judged(Guarantee::RebalanceEnds)
+        };
+        assert_eq!(verdict(2, What::PowerLost), "fsync-lies (illegal hardware)");
+        assert_eq!(verdict(1, What::PowerLost), "Broken", "the coordinator commits alone");
+        assert_eq!(verdict(2, What::Crashed), "Broken", "the lies took nothing");
+    }
+
+    #[test]
+    fn a_group_may_wait_above_a_high_watermark_that_went_back_while_a_node_cannot_start() {
+        // The group stands at 5 of 10.
+        let verdict = |mark: i64, min: usize| {
+            let mut sample = GroupSample::new();
+            sample.life("billing-0", "a");
+            sample.drop_timeouts();
+            let run = &mut sample.sample;
+            run.elect(2, 0, &[2, 1]);
+            run.append(2, 0, 9, 0, true);
+            run.high_watermark(2, 10);
+            run.view.partitions.get_mut(&run.partition).expect("it is there").min_insync_replicas = min;
+            cannot_start(run, What::PowerLost);
+            run.power_cycle(2, 10);
+            run.elect(2, 1, &[2]);
+            run.high_watermark(2, mark);
+            sample.committed(200, 0, 5, ("a", 1, 1));
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(5, 2), "fsync-lies (illegal hardware)");
+        assert_eq!(verdict(6, 2), "Broken", "it could read on");
+        assert_eq!(verdict(5, 1), "Broken", "the leader commits alone");
+    }
+
+    #[test]
     fn a_group_waits_for_a_partition_whose_node_cannot_read_its_spoiled_files() {
         let verdict = |stop: What, is_led: bool| {
             let mut sample = GroupSample::new();
             sample.life("billing-0", "a");
             sample.drop_timeouts();
             let run = &mut sample.sample;
-            for voter in 1..=3 {
-                let (role, epoch) = (QuorumRole::Unattached, LeaderEpoch(1));
-                run.event(voter, Event::QuorumRoleChanged { role, epoch, leader: None });
-            }
             run.append(2, 0, 9, 0, false);
             run.high_watermark(2, 10);
-            run.disk_fault("fsync-lies", &[1], 1);
-            for what in [stop, What::Started, What::DiskFailed, What::Started, What::DiskFailed] {
-                run.process(1, what);
-            }
+            cannot_start(run, stop);
             if is_led {
                 run.elect(2, 1, &[2]);
             }

@@ -1,7 +1,7 @@
 //! Finds what checkers and rules ask about a partition, a process or a key without a walk through the whole run. They ask once for
 //! each lost record, and a long run loses hundreds of thousands.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::epoch::LeaderEpoch;
@@ -200,6 +200,11 @@ impl<'a> FinishedRun<'a> {
         &self.by_partition().general
     }
 
+    /// The ends of processes, in order.
+    pub(super) fn stops(&self) -> &[&'a Happening] {
+        &self.by_partition().stops
+    }
+
     fn by_partition(&self) -> &ByPartition<'a> {
         self.known.happenings.get_or_init(|| ByPartition::of(&self.view.happenings))
     }
@@ -212,7 +217,26 @@ impl<'a> FinishedRun<'a> {
         })?
     }
 
-    /// Whether it has had an election since a time.
+    /// The replicas that the controller had in the ISR of a log at a time.
+    pub(super) fn in_sync_at(&self, log: &TopicPartition, at: Instant) -> &'a [NodeId] {
+        let mut past = self.happenings_of_log(log).iter().rev().filter(|one| one.at <= at);
+        let isr = past.find_map(|one| match &one.what {
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
+            _ => None,
+        });
+        isr.map_or(&[], Vec::as_slice)
+    }
+
+    /// The brokers that ever were in sync for a log.
+    pub(super) fn holders(&self, log: &TopicPartition) -> BTreeSet<NodeId> {
+        let in_sync = self.happenings_of_log(log).iter().filter_map(|happening| match &happening.what {
+            What::Event(Event::LeaderElected { isr, .. } | Event::IsrChanged { isr, .. }) => Some(isr),
+            _ => None,
+        });
+        in_sync.flatten().copied().collect()
+    }
+
+    /// Whether a partition of the scenario has had an election since a time.
     pub(super) fn had_election_since(&self, name: &TopicPartition, at: Instant) -> bool {
         let mut later = self.happenings_of(name).iter().rev().take_while(|it| at < it.at);
         later.any(|it| matches!(it.what, What::Event(Event::LeaderElected { .. })))

@@ -8,7 +8,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
-use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
+use crate::evidence::history::{RecordId, TransactionEnd};
 use crate::evidence::view::What;
 
 /// The markers that no leader has given up, by producer and offset: whether each is a commit.
@@ -27,7 +27,7 @@ impl FinishedRun<'_> {
             return None;
         }
         self.transaction_of(record)
-            .map_or(Some(true), |(_, one)| self.ends_with_a_commit(one, partition, offset))
+            .map_or(Some(true), |(_, one)| self.next_marker(partition, one.owner.0, offset))
     }
 
     /// The same for a record that the final read has found in a log that was never cleaned, has no rot, and has not changed its
@@ -43,16 +43,17 @@ impl FinishedRun<'_> {
             && !self.history.compacted.contains(partition)
             && self.rot_in(partition, "").next().is_none()
             && !self.had_election_since(partition, self.history.final_read_began.unwrap_or(self.end));
-        is_plain.then(|| self.ends_with_a_commit(self.transaction_of(record)?.1, partition, offset))?
+        is_plain.then(|| self.next_marker(partition, self.transaction_of(record)?.1.owner.0, offset))?
     }
 
-    fn ends_with_a_commit(
+    /// Whether the first of the [`Markers`] of a producer from an offset on is a commit, if there is one.
+    pub(super) fn next_marker(
         &self,
-        one: &Transaction,
         partition: &TopicPartition,
+        producer: ProducerId,
         offset: Offset,
     ) -> Option<bool> {
-        let behind = (one.owner.0, offset)..(one.owner.0, Offset(i64::MAX));
+        let behind = (producer, offset)..(producer, Offset(i64::MAX));
         self.kept_markers(partition)?.range(behind).next().map(|(_, is_commit)| *is_commit)
     }
 

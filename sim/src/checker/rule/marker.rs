@@ -5,19 +5,17 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::event::{BatchId, Event};
-use tribunal_engine::id::{NodeId, ProducerId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 use tribunal_engine::variant::TransactionProtocol;
 
 use super::super::FinishedRun;
 use super::late_request::decided_by_a_late_request;
-use super::unclean::unclean;
 use super::{Excuse, blame_disk};
 use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
 use crate::evidence::view::{Append, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
-use crate::scenario::plan::Action;
 
 impl FinishedRun<'_> {
     /// Whether the nearest marker behind a record at `offset` was an abort at `until`, whatever became of it later.
@@ -118,16 +116,13 @@ impl FinishedRun<'_> {
             Some(back.at)
         };
         let replicas = &self.partition(wanted)?.replicas;
-        let lost = self.faults.iter().filter_map(|fault| {
-            let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
-            let has_lied = matches!(disk.kind, DiskFaultKind::FsyncLies { .. })
-                && disk.partition.as_ref().is_none_or(|only| only == wanted)
-                && matches!(disk.files, FileKind::All | FileKind::Index)
-                && fault.struck.is_some_and(|struck| struck > 0)
-                && fault.ended.is_none_or(|ended| one.began <= ended);
-            let since = fault.began.filter(|_| has_lied)?.max(one.began);
-            let hit = replicas.keys().filter(|broker| fault.targets.contains(&format!("broker {broker}")));
-            Some((hit.filter_map(|broker| read_back(*broker, since)).min()?, disk.kind))
+        let lost = replicas.keys().flat_map(|&broker| {
+            let lies = self.bad_flushes(wanted, broker, FileKind::Index).filter(|(time, fault)| {
+                matches!(fault, DiskFaultKind::FsyncLies { .. }) && one.began <= *time.end()
+            });
+            lies.filter_map(move |(time, fault)| {
+                Some((read_back(broker, one.began.max(*time.start()))?, fault))
+            })
         });
         let (since, fault) = lost.min_by_key(|(since, _)| *since)?;
         let sentence = "The disk called the index of aborted transactions (.txnindex) durable, and the power took it. Kafka does not build it anew below the recovery point: readers of committed records get what was aborted.";
@@ -176,62 +171,17 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         // There are several if a leader was deposed before it had committed its marker.
         let markers = || self.markers(transaction, wanted, offset);
-        let cut = markers().take_while(|marker| !self.stayed(wanted, marker)).find_map(|lost| {
+        let stayed = markers().enumerate().find(|(_, marker)| self.stayed(wanted, marker));
+        let cut = markers().take(stayed.map_or(usize::MAX, |(lost, _)| lost)).find_map(|lost| {
             // It was gone when a later leader wrote the marker that stayed. If a deposed leader wrote that, the time says nothing.
-            let next = markers().find(|marker| self.stayed(wanted, marker));
-            let next = next.filter(|next| lost.batch.epoch < next.batch.epoch);
+            let next = stayed.map(|(_, next)| next).filter(|next| lost.batch.epoch < next.batch.epoch);
             self.why_gone(wanted, lost, next.map_or(by, |next| by.min(next.at)))
         });
         cut.or_else(|| self.moved_marker(wanted, markers().next()?.batch.base))
     }
 
-    /// The transaction at whose first record readers stop at the end, if that record is still there. At the start of the log they stop
-    /// for any that began below it.
-    pub(super) fn open_at(&self, wanted: &TopicPartition, offset: Offset) -> Option<&Transaction> {
-        let is_inside = self.partition(wanted)?.log_start < offset;
-        let record = self.left_at(wanted, offset).flatten().filter(|_| is_inside)?;
-        Some(self.transaction_of(record)?.1)
-    }
-
-    /// Excuses that a transaction is open at `offset` at the end: the last leader lacks the last marker of its producer. That one may
-    /// have stood before the offset, at a leader without the records. If the record is gone, it may be any producer's that has no
-    /// marker behind it.
-    pub(super) fn last_marker_lost(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
-        let state = self.partition(wanted)?;
-        let owner = self.open_at(wanted, offset).map(|one| one.owner.0);
-        let has_one_behind = |producer: ProducerId| {
-            let behind = (producer, offset)..(producer, Offset(i64::MAX));
-            self.kept_markers(wanted).is_some_and(|kept| kept.range(behind).next().is_some())
-        };
-        let mut ended = BTreeSet::new();
-        self.markers_since(wanted, Instant::START).iter().rev().find_map(|it| {
-            let What::Event(Event::TransactionEnded { producer, at, .. }) = it.what else { return None };
-            if ended.contains(&producer) || owner.is_some_and(|owner| owner != producer) {
-                return None;
-            }
-            let marker = state.held(it.node?, at, it.at)?;
-            let is_lost = !self.stayed(wanted, marker) && !has_one_behind(producer);
-            if !is_lost {
-                ended.insert(producer);
-            }
-            is_lost
-                .then(|| self.why_gone(wanted, marker, self.end))
-                .flatten()
-                .or_else(|| self.never_copied(wanted, marker))
-        })
-    }
-
-    /// Excuses that the last leader had an older record in the place of a marker. A leader forgets its epochs with its records, so a
-    /// follower that comes back after retention cuts only down to the leader's start, and keeps what was given up before that.
-    fn never_copied(&self, wanted: &TopicPartition, marker: &Append) -> Option<Excuse> {
-        let (state, BatchId { base, epoch, .. }) = (self.partition(wanted)?, marker.batch);
-        let old = state.held(state.legitimate_leader()?.0, base, self.end)?.batch.epoch;
-        let election = self.unclean_between(wanted, old, epoch).then(unclean);
-        (old < epoch).then(|| self.cause_of_loss(election, (wanted, base, Some(old)), marker.at))?
-    }
-
     /// What allows that a marker which did not stay was gone `by` a time.
-    fn why_gone(&self, wanted: &TopicPartition, marker: &Append, by: Instant) -> Option<Excuse> {
+    pub(super) fn why_gone(&self, wanted: &TopicPartition, marker: &Append, by: Instant) -> Option<Excuse> {
         let BatchId { base, epoch, .. } = marker.batch;
         self.cause_of_loss(self.unclean_after(wanted, epoch, by), (wanted, base, Some(epoch)), by)
     }
@@ -247,7 +197,7 @@ impl FinishedRun<'_> {
     }
 
     /// Whether nothing has cut a marker by the end. Where the last leader has a gap, or has deleted its records, only the lineage tells.
-    fn stayed(&self, wanted: &TopicPartition, marker: &Append) -> bool {
+    pub(super) fn stayed(&self, wanted: &TopicPartition, marker: &Append) -> bool {
         let log = self.partition(wanted).and_then(|state| {
             state.legitimate_leader().map(|(_, leader)| leader).or(state.replicas.get(&marker.broker))
         });
@@ -343,9 +293,10 @@ impl FinishedRun<'_> {
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
     use tribunal_engine::event::ElectionReason;
+    use tribunal_engine::id::ProducerId;
 
     use super::*;
-    use crate::checker::sample::{Sample, plan};
+    use crate::checker::sample::plan;
     use crate::checker::transaction::no_aborted_read::NoAbortedRead;
     use crate::checker::transaction::sample::TransactionSample;
     use crate::checker::transaction::transactions_atomic::TransactionsAtomic;
@@ -530,15 +481,6 @@ mod tests {
         assert!(!allowed(4, 4, false), "what it loaded was older than the transaction");
     }
 
-    /// A broker is elected, and gets a marker of producer 7 at the end of its log.
-    fn leads_and_ends(sample: &mut Sample, reason: ElectionReason, broker: i32, epoch: i32) {
-        sample.elect_because(reason, broker, epoch, &[broker]);
-        let (partition, producer) = (sample.partition.clone(), ProducerId(7));
-        let at = sample.view.partitions[&partition].replicas[&NodeId(broker)].end();
-        sample.append(broker, at.0, at.0, epoch, true);
-        sample.event(broker, Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at });
-    }
-
     #[test]
     fn no_election_is_to_blame_for_a_marker_that_had_been_replaced_before() {
         // Broker 1 is deposed with a marker that nobody else has, and broker 2 gets another.
@@ -547,33 +489,14 @@ mod tests {
             run.transaction(1, TransactionEnd::Committed);
             let sample = &mut run.sample;
             [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 0, broker == 1));
-            leads_and_ends(sample, CLEAN, 1, 0);
-            leads_and_ends(sample, first, 2, 1);
+            sample.leads_and_ends(CLEAN, 1, 0);
+            sample.leads_and_ends(first, 2, 1);
             sample.elect_because(second, 2, 2, &[2]);
             let record = RecordId { producer: 0, sequence: 0 };
             sample.finished().marker_of_record_lost(record, &sample.partition, Offset(0)).is_some()
         };
         assert!(is_excused(ElectionReason::Unclean, CLEAN));
         assert!(!is_excused(CLEAN, ElectionReason::Unclean));
-    }
-
-    #[test]
-    fn a_transaction_may_stay_open_if_its_marker_went_to_a_leader_without_its_records() {
-        // Only broker 1 has the record at offset 1. Broker 2 gets the marker at offset 0, and then broker 1 leads again.
-        let is_excused = |reason: ElectionReason, ends_again: bool| {
-            let mut sample = Sample::new();
-            sample.elect(1, 0, &[1]);
-            sample.append(1, 0, 1, 0, true);
-            leads_and_ends(&mut sample, reason, 2, 1);
-            match ends_again {
-                true => leads_and_ends(&mut sample, reason, 1, 2),
-                false => sample.elect_because(reason, 1, 2, &[1]),
-            }
-            sample.finished().last_marker_lost(&sample.partition, Offset(1)).is_some()
-        };
-        assert!(is_excused(ElectionReason::Unclean, false));
-        assert!(!is_excused(ElectionReason::Unclean, true), "the next marker ends it");
-        assert!(!is_excused(CLEAN, false), "nothing allows the loss");
     }
 
     /// An aborted record at offset 0 is read as committed. The log goes on to offset 3, with a marker of `producer` at offset

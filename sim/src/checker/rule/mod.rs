@@ -18,6 +18,7 @@ use crate::evidence::history::{Delivery, RecordId, Send};
 use crate::scenario::disk_fault::DiskFaultKind;
 
 mod absence;
+mod commit;
 pub(super) mod compaction;
 mod coordinator;
 mod copies;
@@ -30,6 +31,7 @@ pub(super) mod late_request;
 mod later_fault;
 mod lineage;
 mod marker;
+mod open;
 mod operator;
 mod quorum;
 mod readership;

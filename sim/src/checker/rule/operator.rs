@@ -34,7 +34,7 @@ impl FinishedRun<'_> {
         leaderless.any(|partition| self.none_is_whole(partition, (by, until))).then(|| {
             Excuse::new(
                 "protocol=longest-log-leads",
-                "Every replica that was last in sync or eligible has lost its log, or has an empty one. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
+                "No replica that was last in sync or eligible can lead: its log is lost, empty or without its start, or lacks committed records that only a log without its start has. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
             )
         })
     }
@@ -85,6 +85,8 @@ impl FinishedRun<'_> {
         let (mut in_sync, mut eligible) = (&[][..], &[][..]);
         let mut eligible_since_then: BTreeSet<&NodeId> = BTreeSet::new();
         let mut ends: BTreeMap<NodeId, (Instant, Offset)> = BTreeMap::new();
+        // Those that came back last with less than they knew to be committed.
+        let mut short = BTreeSet::new();
         let (mut is_led, mut asks) = (true, false);
         for happening in self.happenings_of_log(wanted).iter().take_while(|it| it.at <= until) {
             let What::Event(event) = &happening.what else { continue };
@@ -102,7 +104,9 @@ impl FinishedRun<'_> {
                 Event::LeaderAwaited { of, .. } => asks = of.is_empty(),
                 Event::Recovered { end, .. } => {
                     ends.extend(happening.node.map(|node| (node, (happening.at, *end))));
+                    short.remove(&happening.node);
                 }
+                Event::LogShrank { .. } => short.extend([happening.node]),
                 _ => {}
             }
         }
@@ -112,11 +116,23 @@ impl FinishedRun<'_> {
                 let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
                 self.lost_files(wanted, *broker, *at).is_some()
                     || self.set_aside_for_rot(wanted, *broker, *at).is_some()
+                    || self.lost_its_start(wanted, *broker, *at).is_some()
                     || *end == Offset::ZERO
                         && (is_first_write || dark.contains(broker) || self.rotted(wanted, *broker, *at))
             })
         };
-        !is_led && asks && in_sync.iter().chain(eligible_since_then).all(has_lost)
+        let mut trusted = in_sync.iter().chain(eligible_since_then.iter().copied());
+        // The controller does not elect a log that is known to be short while one without its start has newer records.
+        let lacks_start = |(broker, (at, _)): &(&NodeId, &(Instant, Offset))| {
+            self.lost_its_start(wanted, **broker, *at).is_some()
+        };
+        let (without_start, with_start): (Vec<_>, Vec<_>) = ends.iter().partition(lacks_start);
+        let gives_up_records = with_start.iter().any(|(broker, (_, end))| {
+            trusted.clone().any(|it| it == *broker)
+                && short.contains(&Some(**broker))
+                && without_start.iter().any(|(_, (_, newer))| end < newer)
+        });
+        !is_led && asks && (gives_up_records || trusted.all(has_lost))
     }
 
     /// Whether a log was written to, and nothing is committed. Of the brokers' own logs only the second is known.
@@ -185,6 +201,40 @@ mod tests {
         assert_eq!(judged(2, "orders-0/partition.metadata"), "Broken", "on another disk");
         assert_eq!(judged(1, "orders-1/partition.metadata"), "Broken", "of another log");
         assert_eq!(judged(1, "orders-0/0.index"), "Broken", "another file");
+    }
+
+    #[test]
+    fn a_log_without_its_start_holds_an_election_up_if_it_is_the_only_one_or_the_other_is_short() {
+        // Broker 1 comes back without its start, and ends at 9. Broker 2 ends at `end`, and knew `committed`.
+        let judged = |lies: bool, isr: &[i32], (end, committed): (i64, i64)| {
+            let mut sample = Sample::new();
+            sample.plan.protocol.last_resort = LastResort::LongestLog;
+            sample.plan.run.settle = sample.plan.recovery_time();
+            sample.recovery = Recovery::Pending(vec![Pending::NoLeader(sample.partition.clone())]);
+            let partition = || TopicPartition::new("orders", 0);
+            sample.elect(1, 0, isr);
+            sample.disk_fault("fsync-lies", &[1], lies.into());
+            let (epoch, reason) = (LeaderEpoch(1), ElectionReason::LeaderLost);
+            sample.event(
+                100,
+                Event::LeaderElected { partition: partition(), leader: None, epoch, isr: Vec::new(), reason },
+            );
+            sample.comes_back_without_its_start(1, 9);
+            sample.power_cycle(2, end);
+            if end < committed {
+                sample.event(
+                    2,
+                    Event::LogShrank { partition: partition(), from: Offset(committed), to: Offset(end) },
+                );
+            }
+            sample.event(100, Event::LeaderAwaited { partition: partition(), of: Vec::new() });
+            sample.judged(Guarantee::Recovers)
+        };
+        assert_eq!(judged(true, &[1], (5, 5)), "protocol=longest-log-leads");
+        assert_eq!(judged(false, &[1], (5, 5)), "Broken", "nothing explains that the start is missing");
+        assert_eq!(judged(true, &[1, 2], (5, 7)), "protocol=longest-log-leads");
+        assert_eq!(judged(true, &[1, 2], (5, 5)), "Broken", "the other may have all that was committed");
+        assert_eq!(judged(true, &[1, 2], (9, 12)), "Broken", "the other goes as far");
     }
 
     #[test]

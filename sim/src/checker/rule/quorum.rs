@@ -14,7 +14,7 @@ use super::coordinator::brokers_struck;
 use super::{Excuse, ROT, blame_disk};
 use crate::evidence::view::{Happening, Phase, What};
 use crate::scenario::Guarantee;
-use crate::scenario::disk_fault::DiskFaultKind;
+use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
@@ -263,8 +263,9 @@ impl FinishedRun<'_> {
         let log = TopicPartition::cluster_metadata();
         let rot =
             self.rot_in(&log, kind).filter(|rot| rot.node == voter).map(|rot| (rot.at, ROT, What::Started));
-        let flushes =
-            self.bad_flushes(&log, voter).map(|(time, fault)| (*time.start(), fault, What::PowerLost));
+        let flushes = self
+            .bad_flushes(&log, voter, FileKind::Log)
+            .map(|(time, fault)| (*time.start(), fault, What::PowerLost));
         rot.chain(flushes).find_map(|(began, fault, shown_by)| {
             let shown = brokers_struck(self, began.max(*time.start()), *time.end(), |what| *what == shown_by);
             shown.contains(&voter).then_some(fault)

@@ -14,12 +14,12 @@ use tribunal_engine::variant::LastResort;
 use super::super::FinishedRun;
 use super::ROT;
 use super::index::{ByEpoch, by_epoch};
-use crate::evidence::view::{Cut, LOST_AT_RESTART, What};
+use crate::evidence::view::{Cut, Happening, LOST_AT_RESTART, PartitionView, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
-/// Records that a replica found gone after a restart.
+/// Records that a replica found gone after a restart, or had to give up for what it found then.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Loss<'a> {
     pub(super) cut: &'a Cut,
@@ -48,49 +48,37 @@ impl<'a> FinishedRun<'a> {
     /// The losses of a partition, by time. With an epoch, only those that took a batch of it.
     pub(super) fn losses(&self, partition: &TopicPartition, epoch: Option<LeaderEpoch>) -> &[Loss<'a>] {
         let all = self.known.losses.get_or_init(|| {
-            let partitions = self.view.partitions.iter().filter(|(_, state)| !state.cuts.is_empty());
-            partitions.map(|(name, state)| (name, self.losses_by_epoch(name, &state.cuts))).collect()
+            let partitions = self.view.partitions.iter();
+            partitions.map(|(name, state)| (name, self.losses_by_epoch(name, state))).collect()
         });
         all.get(partition).and_then(|losses| losses.get(&epoch)).map_or(&[], Vec::as_slice)
     }
 
-    fn losses_by_epoch(&self, partition: &TopicPartition, cuts: &'a [Cut]) -> ByEpoch<Vec<Loss<'a>>> {
+    fn losses_by_epoch(
+        &self,
+        partition: &TopicPartition,
+        state: &'a PartitionView,
+    ) -> ByEpoch<Vec<Loss<'a>>> {
+        let mut cuts: Vec<&Cut> = state.cuts.iter().chain(&state.lost_starts).collect();
+        cuts.sort_by_key(|cut| cut.at);
         let epochs = |cut: &Cut| cut.lost.iter().map(|batch| batch.epoch).collect::<BTreeSet<_>>();
-        let cuts = cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
-        by_epoch(cuts.map(|cut| (self.loss(partition, cut), epochs(cut))))
+        let losses = cuts.into_iter().filter_map(|cut| match cut.why == LOST_AT_RESTART {
+            true => Some(self.loss(partition, cut)),
+            false => self.loss_with_the_start(partition, cut),
+        });
+        by_epoch(losses.map(|loss| (loss, epochs(loss.cut))))
     }
 
     fn loss(&self, partition: &TopicPartition, cut: &'a Cut) -> Loss<'a> {
-        let (mut stopped, mut power_failed) = (cut.at, false);
-        // How it went down first counts: a crash before the next registration leaves the mark of a clean stop where it is.
-        let mut first_end = None;
-        let mut read_before = Instant::START;
-        // Back to when the replica was read before. There may be several boots in between, none of which came far enough to look.
-        for happening in self.past_of_replica(partition, cut.broker, cut.at) {
-            match &happening.what {
-                What::Crashed => stopped = happening.at,
-                What::PowerLost => (stopped, power_failed) = (happening.at, true),
-                What::Event(Event::Recovered { .. }) if happening.at < cut.at => {
-                    read_before = happening.at;
-                    break;
-                }
-                _ => {}
-            }
-            if happening.at < cut.at
-                && matches!(happening.what, What::Stopped | What::Crashed | What::PowerLost)
-            {
-                first_end = Some(happening);
-            }
-        }
-        let clean_stop = first_end.filter(|end| matches!(end.what, What::Stopped));
-        let trusted = clean_stop.and_then(|stop| self.trusted(partition, cut, stop.at));
+        let (read_before, ends) = self.ends_since_read(partition, cut.broker, cut.at);
+        let stopped = ends.iter().find(|it| it.what != What::Stopped).map_or(cut.at, |it| it.at);
+        let power_failed = ends.iter().any(|it| it.what == What::PowerLost);
+        let trusted = clean_stop(&ends).and_then(|stop| self.trusted(partition, cut, stop));
         // The power is cause enough. Then the disk is to blame only for a fault that can have struck where the log was cut.
         let written =
             LazyCell::new(|| if power_failed { self.written_since(partition, cut) } else { Instant::START });
-        let mut rot = self.rot_in(partition, ".log");
-        let rotted = rot.any(|rot| rot.node == cut.broker && rot.at <= cut.at && *written <= rot.at)
-            || self.set_aside_for_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at);
-        let mut bad_flushes = self.bad_flushes(partition, cut.broker);
+        let rotted = self.last_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at);
+        let mut bad_flushes = self.bad_flushes(partition, cut.broker, FileKind::Log);
         let bad_flush = bad_flushes.find(|(time, _)| *time.start() <= cut.at && *written <= *time.end());
         // Rot needs no power loss to do harm, so no other fault may hide it.
         let disk_fault = rotted.then_some(ROT).or(bad_flush.map(|(_, kind)| kind));
@@ -107,6 +95,73 @@ impl<'a> FinishedRun<'a> {
             files,
             trusted,
         }
+    }
+
+    /// When a broker had last read a log back before `at`, and how its processes have ended since. There may be several boots, none
+    /// of which came far enough to look.
+    pub(super) fn ends_since_read(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> (Instant, Vec<&'a Happening>) {
+        let moves = self.happenings_of_log(log);
+        let read = moves[..moves.partition_point(|it| it.at < at)]
+            .iter()
+            .rfind(|it| it.node == Some(broker) && matches!(it.what, What::Event(Event::Recovered { .. })))
+            .map_or(Instant::START, |it| it.at);
+        let stops = self.stops();
+        let since = stops[stops.partition_point(|it| it.at < read)..].iter().take_while(|it| it.at <= at);
+        (read, since.filter(|it| it.node == Some(broker)).copied().collect())
+    }
+
+    /// What a follower cut off because its log had counted as empty in the election.
+    fn loss_with_the_start(&self, partition: &TopicPartition, cut: &'a Cut) -> Option<Loss<'a>> {
+        let (stopped, fault) = self.lost_its_start(partition, cut.broker, cut.at)?;
+        Some(Loss { cut, stopped, has_cause: true, disk_fault: Some(fault), files: None, trusted: None })
+    }
+
+    /// Since when a log counts as empty at a time, and for which fault of the disk. A bad flush has cost it its first segment; or that
+    /// or rot has cost it the note of where it begins, so that what retention had deleted seems to be missing. `longest-log-leads`
+    /// elects no such log, since the others would delete their first records, too.
+    pub(super) fn lost_its_start(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<(Instant, DiskFaultKind)> {
+        if self.plan.protocol.last_resort != LastResort::LongestLog {
+            return None;
+        }
+        let rot = self.rot_in(log, "log-start-offset-checkpoint").filter(|rot| rot.node == broker);
+        let flushes =
+            self.bad_flushes(log, broker, FileKind::Log).map(|(time, fault)| (*time.start(), fault));
+        let shown = rot.map(|rot| (rot.at, ROT)).chain(flushes).filter_map(|(began, fault)| {
+            let since = self.stops()[self.stops().partition_point(|it| it.at < began)..].iter();
+            // A bad flush takes nothing while the power is on.
+            let mut own = since.take_while(|it| it.at <= at).filter(|it| it.node == Some(broker));
+            Some((own.find(|it| fault == ROT || it.what == What::PowerLost)?.at, fault))
+        });
+        let first = shown.min_by_key(|(stopped, _)| *stopped)?;
+        // It tells of it at every boot, before it is back.
+        let (all, mut is_in_boot) = (self.happenings_of_log(log), false);
+        for it in all[..all.partition_point(|it| it.at <= at)].iter().rev().take_while(|it| first.0 <= it.at)
+        {
+            let What::Event(event) = &it.what else { continue };
+            match event {
+                Event::IsrChanged { isr, .. } | Event::LeaderElected { isr, .. }
+                    if !is_in_boot && isr.contains(&broker) =>
+                {
+                    break;
+                }
+                _ if it.node != Some(broker) => {}
+                Event::RecoveryCut { reason: Event::MISSING_START, .. } => return Some(first),
+                Event::Recovered { .. } if is_in_boot => break,
+                Event::Recovered { .. } => is_in_boot = true,
+                _ => {}
+            }
+        }
+        None
     }
 
     /// Since when a replica had what is around a cut. The last batch that stayed counts, too: rot in its offset shows only in the next
@@ -157,11 +212,12 @@ impl<'a> FinishedRun<'a> {
         None
     }
 
-    /// When flushes of a log have failed or lied on a broker's disk.
+    /// When flushes of such files of a log have failed or lied on a broker's disk.
     pub(super) fn bad_flushes(
         &self,
         log: &TopicPartition,
         broker: NodeId,
+        files: FileKind,
     ) -> impl Iterator<Item = (RangeInclusive<Instant>, DiskFaultKind)> {
         self.faults.iter().filter_map(move |fault| {
             let Action::Disk(disk) = &fault.planned(self.plan)?.1.action else { return None };
@@ -169,7 +225,7 @@ impl<'a> FinishedRun<'a> {
             let here =
                 matches!(disk.kind, DiskFaultKind::FsyncError { .. } | DiskFaultKind::FsyncLies { .. })
                     && disk.partition.as_ref().is_none_or(|only| only == log)
-                    && matches!(disk.files, FileKind::All | FileKind::Log)
+                    && [FileKind::All, files].contains(&disk.files)
                     && fault.targets.contains(&name)
                     && fault.struck.is_some_and(|struck| struck > 0);
             here.then_some((fault.began?..=fault.ended.unwrap_or(self.end), disk.kind))
@@ -213,8 +269,15 @@ impl<'a> FinishedRun<'a> {
     }
 }
 
+/// When a broker left the mark of a clean stop, given how its processes have ended since it last ran in full. The first end counts: a
+/// crash before the next registration leaves the mark where it is.
+pub(super) fn clean_stop(ends: &[&Happening]) -> Option<Instant> {
+    ends.first().filter(|end| end.what == What::Stopped).map(|end| end.at)
+}
+
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::epoch::PartitionEpoch;
     use tribunal_engine::offset::Offset;
 
     use super::*;
@@ -242,5 +305,61 @@ mod tests {
         assert_eq!(found(Some(1)), [], "a follower that cuts its log loses nothing");
         assert_eq!(found(Some(2)), [with_the_power, with_the_process]);
         assert_eq!(found(Some(3)), [with_the_power]);
+    }
+
+    #[test]
+    fn the_first_batches_are_lost_if_a_log_comes_back_without_them_and_had_not_deleted_them() {
+        let lost = |deleted: i64| {
+            let mut sample = Sample::new();
+            (0..4).for_each(|offset| sample.append(1, offset, offset, 1, false));
+            let (partition, log_start) = (sample.partition.clone(), Offset(deleted));
+            sample.event(1, Event::LogStart { partition, log_start });
+            sample.comes_back_without_its_start(1, 4);
+            let run = sample.finished();
+            let batches = run.losses(&sample.partition, None).iter().flat_map(|loss| &loss.cut.lost);
+            batches.map(|batch| batch.base.0).collect::<Vec<_>>()
+        };
+        assert_eq!([lost(0), lost(1)], [vec![0], vec![]]);
+    }
+
+    #[test]
+    fn what_a_log_without_its_start_gives_up_is_lost_to_the_disk_until_it_is_in_sync_again() {
+        let blamed = |last_resort: LastResort, spoil: fn(&mut Sample), is_in_sync_again: bool| {
+            let mut sample = Sample::new();
+            sample.plan.protocol.last_resort = last_resort;
+            // Retention has deleted the first record.
+            let (partition, log_start) = (sample.partition.clone(), Offset(1));
+            sample.event(1, Event::LogStart { partition, log_start });
+            (1..4).for_each(|offset| sample.append(1, offset, offset, 1, false));
+            spoil(&mut sample);
+            sample.comes_back_without_its_start(1, 4);
+            if is_in_sync_again {
+                let (partition, isr) = (sample.partition.clone(), vec![NodeId(1), NodeId(2)]);
+                sample.event(100, Event::IsrChanged { partition, isr, partition_epoch: PartitionEpoch(3) });
+            }
+            sample.truncate(1, 3);
+            let run = sample.finished();
+            run.losses(&sample.partition, None)
+                .iter()
+                .find_map(|loss| loss.disk_fault)
+                .map(DiskFaultKind::name)
+        };
+        let lies: fn(&mut Sample) = |it| it.disk_fault("fsync-lies", &[1], 1);
+        let own = |spoil| blamed(LastResort::LongestLog, spoil, false);
+        assert_eq!(own(lies), Some("fsync-lies"));
+        assert_eq!(own(|it| it.rots(1, "orders-0/log-start-offset-checkpoint")), Some("disk-corrupt"));
+        assert_eq!(own(|_| {}), None, "the power alone takes no start");
+        assert_eq!(own(|it| it.rots(1, "orders-0/0.index")), None, "another file");
+        let mut crashed = Sample::new();
+        crashed.plan.protocol.last_resort = LastResort::LongestLog;
+        lies(&mut crashed);
+        crashed.process(1, What::Crashed);
+        let (partition, reason) = (crashed.partition.clone(), Event::MISSING_START);
+        crashed.event(1, Event::RecoveryCut { partition, at: Offset(1), bytes: 0, reason });
+        let run = crashed.finished();
+        assert_eq!(run.lost_its_start(&crashed.partition, NodeId(1), run.end), None, "the lies took nothing");
+        assert_eq!(own(|it| it.disk_fault("fsync-lies", &[2], 1)), None, "another disk");
+        assert_eq!(blamed(LastResort::LongestLog, lies, true), None);
+        assert_eq!(blamed(LastResort::LastKnownLeader, lies, false), None, "Kafka elects such a log");
     }
 }

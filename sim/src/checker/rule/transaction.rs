@@ -13,7 +13,6 @@ use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::transaction::Torn;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
 use crate::evidence::history::{RecordId, Send, Transaction, TransactionEnd};
-use crate::evidence::view::holds;
 use crate::scenario::Plan;
 use crate::scenario::plan::Commit;
 
@@ -103,49 +102,21 @@ pub(in crate::checker) fn hangs(
     left_open_unverified(run.plan)
         .or_else(|| run.last_marker_lost(partition, offset))
         .or_else(|| run.misplaced(partition, offset))
-        .or_else(|| stays_open(run, partition, offset))
+        .or_else(|| run.stays_open(partition, offset))
         .or_else(|| run.quorum_lost())
-}
-
-/// Whether nobody may end the transaction that is open at an offset: its marker was lost, or the coordinator forgot it,
-/// or knows it and cannot store its end.
-fn stays_open(run: &FinishedRun<'_>, partition: &TopicPartition, offset: Offset) -> Option<Excuse> {
-    let appends = &run.partition(partition)?.appends;
-    // Compaction changes the checksum of a batch, not its epoch.
-    let epoch = appends.iter().rfind(|append| holds(&append.batch, offset, None))?.batch.epoch;
-    let written = appends.iter().find(|append| holds(&append.batch, offset, Some(epoch)))?.at;
-    let own = run.open_at(partition, offset);
-    let then = run.history.transactions.iter().filter(|one| {
-        own.is_none_or(|own| own.owner.0 == one.owner.0)
-            && one.began <= written
-            && one.ended.is_none_or(|ended| written <= ended)
-    });
-    // The record may have come after its own had ended.
-    let mut open = then.chain(own);
-    let is_known =
-        |id: &str| run.history.committed_read.as_ref().is_some_and(|read| read.unfinished.contains_key(id));
-    open.find_map(|one| {
-        let not_stored = || takes_no_write(run, &run.log_of_transactions(&one.id));
-        run.end_lost(one, partition, offset).or_else(|| is_known(&one.id).then(not_stored)?)
-    })
 }
 
 /// Whether the transaction of an id may stay in a state: a fault of a disk keeps its coordinator from storing the next one. Or its end
 /// is decided, and the log of its group does not take the marker.
 pub(in crate::checker) fn stays_unfinished(run: &FinishedRun<'_>, id: &str, state: &str) -> Option<Excuse> {
-    takes_no_write(run, &run.log_of_transactions(id))
+    run.commits_nothing(&run.log_of_transactions(id), run.end)
         .or_else(|| {
             let mut tables = run.plan.consumers.iter().filter(|_| state != "Ongoing");
             let table =
                 tables.find(|table| super::group::transactions_of(run, table).any(|one| one.id == id))?;
-            takes_no_write(run, &run.log_of_group(&table.group.as_ref()?.id))
+            run.commits_nothing(&run.log_of_group(&table.group.as_ref()?.id), run.end)
         })
         .or_else(|| run.stopped_by_a_limit(None))
-}
-
-/// Whether a log may lack replicas in sync for good: they cannot copy it, or cannot start.
-fn takes_no_write(run: &FinishedRun<'_>, log: &TopicPartition) -> Option<Excuse> {
-    run.blocked_by_rot(log).or_else(|| run.replica_cannot_start(log, run.end))
 }
 
 /// Whether a write that came after its transaction may have opened one that nobody ends: the leader does not ask the coordinator,

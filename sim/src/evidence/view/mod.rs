@@ -267,6 +267,8 @@ pub struct PartitionView {
     pub readable: Vec<(Instant, Offset)>,
     /// Every cut.
     pub cuts: Vec<Cut>,
+    /// The first batches of logs that came back without them, though they had not deleted them. [`Cut::to`] is where these began.
+    pub lost_starts: Vec<Cut>,
     /// Some replica was compacted up to here: below it replicas may hold different parts of the same log.
     pub compacted_before: Offset,
     /// The first record that every replica may still have: what lay before was deleted.
@@ -376,6 +378,7 @@ impl PartitionView {
             high_watermarks: Vec::new(),
             readable: Vec::new(),
             cuts: Vec::new(),
+            lost_starts: Vec::new(),
             compacted_before: Offset::ZERO,
             most_unreplicated: None,
             log_start: Offset::ZERO,
@@ -782,6 +785,9 @@ impl ClusterView {
                     isr,
                 });
             }
+            Event::RecoveryCut { at: start, reason: Event::MISSING_START, .. } => {
+                lose_start(partition, at, node, *start);
+            }
             Event::Truncated { to, .. } => cut(partition, at, node, *to, &event.to_string()),
             Event::Compacted { to, .. } => {
                 partition.compacted_before = partition.compacted_before.max(*to);
@@ -877,6 +883,18 @@ fn cut(partition: &mut PartitionView, at: Instant, broker: NodeId, to: Offset, w
         replica.cut(to);
         partition.cuts.push(Cut { at, broker, lost, to, why: why.to_owned() });
     }
+}
+
+/// A log came back that has nothing before `start`.
+fn lose_start(partition: &mut PartitionView, at: Instant, broker: NodeId, start: Offset) {
+    let Some(replica) = partition.replicas.get_mut(&broker) else { return };
+    let gone = replica.log.get(replica.batches_before(replica.log_start)..replica.batches_before(start));
+    if let Some(lost @ [first, ..]) = gone {
+        let (lost, why) = (lost.to_vec(), LOST_AT_RESTART.to_owned());
+        partition.lost_starts.push(Cut { at, broker, lost, to: first.base, why });
+    }
+    // Its high watermark begins there, and it tells of none that does not move.
+    replica.log_start = replica.log_start.max(start);
 }
 
 /// A log came back that ends at `end` with a batch of `epoch`. If its process ended before a cut was on disk, it has the batches

@@ -36,7 +36,7 @@ fn histogram_of(values: &[u64]) -> Histogram<u64> {
     histogram
 }
 
-/// What the histogram of some values would answer. To fill one takes a hundred times as long, and a report asks for each of its windows.
+/// What the histogram of some values would answer. A report asks for each of its windows: too often to fill one every time.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

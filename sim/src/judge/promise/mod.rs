@@ -101,7 +101,7 @@
 //! | | a broker cannot register again, because controllers depose every idle leader | allowed: `controller.quorum.fetch.timeout.ms` |
 //! | | brokers are fenced between two heartbeats | allowed: `broker.session.timeout.ms`, also where groups stand still, rebalance without end, or transactions stay open |
 //! | | writes have heaped up and still get through, or did until the probe began; the new replica of a reassignment still copies | undecided: raise `settle` |
-//! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs, or never had a record that another has | allowed: an operator must elect |
+//! | | `longest-log-leads`, and all that were last in sync or eligible lost their logs or the starts of them, or never had a record that another has; or one is known to be short, and a log without its start has newer records | allowed: an operator must elect |
 //! | | a group waits for offsets of a transaction whose end a coordinator lost | allowed: what allows that loss |
 //! | | sends are stuck, and none of this concerns a log that their client needs | broken |
 //! | | otherwise | broken: all other faults are healed by then |

@@ -21,8 +21,18 @@ impl FinishedRun<'_> {
 
     /// Whether bits rotted in the records of a replica before `at`, or rot has cost it all of them.
     pub(super) fn rotted(&self, partition: &TopicPartition, broker: NodeId, at: Instant) -> bool {
-        self.rot_in(partition, ".log").any(|rot| rot.node == broker && rot.at <= at)
-            || self.set_aside_for_rot(partition, broker, at).is_some()
+        self.last_rot(partition, broker, at).is_some()
+    }
+
+    /// When that happened last.
+    pub(super) fn last_rot(
+        &self,
+        partition: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<Instant> {
+        let own = self.rot_in(partition, ".log").filter(|rot| rot.node == broker && rot.at <= at);
+        own.map(|rot| rot.at).chain(self.set_aside_for_rot(partition, broker, at)).max()
     }
 
     /// When a broker last set a log aside, no later than `at`, after rot in `partition.metadata`. The file has no checksum: with

@@ -3,20 +3,18 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use tribunal_engine::config::OffsetReset;
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
-use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{RecordBatch, batches};
 use tribunal_engine::time::{Duration, Instant};
 
-use super::super::group::{hanging_transaction_ahead, logs_of};
+use super::super::group::hanging_transaction_ahead;
 use super::super::{Excuse, ROT, broken_disk};
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
 use crate::checker::group::lag::Lag;
-use crate::evidence::view::{PartitionView, What};
+use crate::evidence::view::What;
 use crate::scenario::plan::ConsumerPlan;
 
 /// What a consumer comes to next in a log.
@@ -41,9 +39,7 @@ impl FinishedRun<'_> {
     /// a group needs a while to go on once a sound copy has taken over.
     pub(in crate::checker) fn stopped_by_rot(&self, table: &ConsumerPlan, until: Instant) -> Option<Excuse> {
         let group = self.group_of(table)?;
-        let output = table.output.as_ref().filter(|output| output.config.acks == Acks::All);
-        let is_written = |one: &&TopicPartition| output.is_some_and(|output| output.topic == one.topic);
-        let logs = logs_of(self, table);
+        let written = self.logs_written_by(table);
         let is_stopped = |before: Duration| {
             let at = Instant::START.after(until.since(Instant::START).saturating_sub(before));
             let waiting =
@@ -51,16 +47,10 @@ impl FinishedRun<'_> {
             let (damaged, sound): (Vec<_>, Vec<_>) = waiting.partition(|(_, at_damage)| *at_damage);
             let cannot_read = !damaged.is_empty()
                 && sound.iter().all(|(one, _)| hanging_transaction_ahead(self, group, one, at).is_some());
-            let mut needed = self.view.partitions.keys().filter(is_written).chain(&logs);
-            cannot_read || needed.any(|log| self.followers_wait_at_damage(log, at))
+            cannot_read || written.iter().any(|log| self.followers_wait_at_damage(log, at))
         };
         // The step that ends a standstill is no part of it.
         [Duration::from_nanos(1), self.recovery_time()].into_iter().any(is_stopped).then(|| broken_disk(ROT))
-    }
-
-    /// Excuses that a log takes no write with `acks=all` at the end of the run.
-    pub(in crate::checker) fn blocked_by_rot(&self, log: &TopicPartition) -> Option<Excuse> {
-        self.followers_wait_at_damage(log, self.end).then(|| broken_disk(ROT))
     }
 
     /// Whether rot keeps the group from the next record of a partition; `None` if no record waits there.
@@ -141,28 +131,6 @@ impl FinishedRun<'_> {
         ends.any(|needed| needed < end(leader) && self.lost_since(name, leader, needed, at))
     }
 
-    /// Whether a consumer may not even get what lies below the high watermark while that stands still: it waits for the marker of a
-    /// transaction; or it is to begin at the end, which a new leader does not tell before all that it began with is committed.
-    pub(in crate::checker::rule) fn needs_high_watermark_to_move(
-        &self,
-        table: &ConsumerPlan,
-        name: &TopicPartition,
-    ) -> bool {
-        let mut writers = self.plan.writers().filter(|writer| *writer.topic == name.topic);
-        if table.config.read_committed && writers.any(|writer| writer.config.transactional_id.is_some()) {
-            return true;
-        }
-        let Some((broker, leader)) = self.partition(name).and_then(PartitionView::legitimate_leader) else {
-            return false;
-        };
-        let mut own = self.view.happenings.iter().rev().filter(|one| one.node == Some(broker));
-        let start = own.find_map(|one| match &one.what {
-            What::Event(Event::BecameLeader { partition, start, .. }) if partition == name => Some(*start),
-            _ => None,
-        });
-        table.config.auto_offset_reset == OffsetReset::Latest && Some(leader.high_watermark) < start
-    }
-
     /// Whether a log has too few replicas in sync at a time, and followers cannot copy what has rotted at its leader.
     pub(in crate::checker::rule) fn followers_wait_at_damage(
         &self,
@@ -194,7 +162,7 @@ impl FinishedRun<'_> {
                 _ => {}
             }
         }
-        // Nobody tells of a rotten offset: a follower refuses the batch, or takes it and is told to cut it off again.
+        // A rotten offset may go untold: a follower takes a batch that lies too far ahead for one behind a gap.
         let replicas = self.partition(log).into_iter().flat_map(|state| &state.replicas);
         let mut ends = replicas.filter(|(broker, _)| Some(**broker) != led_by).map(|(_, it)| it.end());
         let is_stuck = is_told
@@ -243,6 +211,7 @@ impl Place {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::config::OffsetReset;
     use tribunal_engine::epoch::{LeaderEpoch, PartitionEpoch};
     use tribunal_engine::event::ElectionReason;
     use tribunal_engine::record::{BatchBuilder, Compression};
@@ -386,7 +355,8 @@ mod tests {
                     Event::IsrChanged { partition: partition(), isr, partition_epoch: PartitionEpoch(1) };
                 sample.happens(left, 100, What::Event(changed));
             }
-            sample.sample.finished().blocked_by_rot(&partition()).is_some()
+            let run = sample.sample.finished();
+            run.commits_nothing(&partition(), run.end).is_some()
         };
         assert!(is_blocked(2, 59_000));
         assert!(!is_blocked(2, 1_000), "it has stayed in sync since");
