@@ -321,14 +321,15 @@ impl<'a> ChangeBuilder<'a> {
         self.logs.as_ref()?.get(&broker).filter(|_| (self.acceptable)(broker))
     }
 
-    /// The longest log of these brokers; of equal ones the first in assignment order.
+    /// The longest log of these brokers; of equal ones the first in assignment order. Logs without their start count as empty,
+    /// but among empty ones they go by their ends, so that no offset is used twice. Their starts and epochs are not known here.
     fn longest(&self, brokers: &[NodeId]) -> Option<(NodeId, Reach)> {
         let known = self.replicas.iter().enumerate().filter(|(_, replica)| brokers.contains(replica));
-        let logs = known
-            .filter_map(|(place, broker)| Some((self.log_of(*broker)?.reach(), Reverse(place), *broker)));
+        let logs = known.filter_map(|(place, broker)| Some((self.log_of(*broker)?, Reverse(place), *broker)));
         let deleted = self.deleted();
-        let longest = logs.max_by_key(|(log, place, _)| (log.end >= deleted, *log, *place));
-        longest.map(|(log, _, broker)| (broker, log))
+        let longest = logs
+            .max_by_key(|(log, place, _)| (log.end >= deleted, log.reach(), log.end_without_start(), *place));
+        longest.map(|(log, _, broker)| (broker, log.reach()))
     }
 
     /// Up to where retention has emptied a log of those that were in sync. Such a log has no epoch to be compared by; but all that

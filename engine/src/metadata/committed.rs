@@ -5,7 +5,7 @@
 //! batch is written down when it is committed and durable, not before. So no crash and no loss of power leaves a log that
 //! ends earlier.
 //!
-//! A node does not follow controllers that lack the batch. So the file has a checksum: one rotten bit would keep it out for good.
+//! A node does not follow controllers that lack the batch. So the file has a checksum: one rotten bit would keep the node out for good.
 
 use bytes::Bytes;
 

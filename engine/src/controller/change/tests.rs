@@ -259,6 +259,15 @@ fn logs_that_have_lost_committed_records_wait_for_every_replica_and_the_longest_
 }
 
 #[test]
+fn of_logs_that_all_lack_their_start_the_longest_leads() {
+    let without_start = |broker, end| (broker, (-1, 0), Some((-1, end)));
+    let logs = [without_start(1, 78), without_start(2, 85), without_start(3, 80)];
+    assert_eq!(longest_of(&[1, 2, 3], &logs), Some(NodeId(2)));
+    let beside_an_empty_one = [(1, (-1, 0), None), without_start(2, 85)];
+    assert_eq!(longest_of(&[1, 2], &beside_an_empty_one), Some(NodeId(2)));
+}
+
+#[test]
 fn an_empty_log_that_was_alone_in_sync_leads_only_if_every_replica_has_nothing() {
     let (nothing, some): (Log, Log) = ((-1, 0), (4, 90));
     let logs = |second: Log| [(1, nothing, None), (2, second, None), (3, nothing, None)];
