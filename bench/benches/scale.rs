@@ -32,7 +32,7 @@ struct Axis {
     grow: fn(&mut Plan, u16),
 }
 
-const AXES: [Axis; 17] = [
+const AXES: [Axis; 18] = [
     Axis {
         name: "brokers",
         sizes: &[3, 6, 12, 25, 50],
@@ -94,6 +94,11 @@ const AXES: [Axis; 17] = [
         name: "partitions of a group",
         sizes: &[10, 100, 1_000, 10_000],
         grow: |plan, size| *plan = with_group(size, 10),
+    },
+    Axis {
+        name: "partitions of a member",
+        sizes: &[10, 100, 1_000, 10_000],
+        grow: |plan, size| *plan = with_group(size, 1),
     },
     Axis { name: "members", sizes: &[5, 20, 100, 500], grow: |plan, size| *plan = with_group(size, size) },
     Axis {

@@ -22,7 +22,7 @@ use crate::message::{
 };
 use crate::offset::Offset;
 use crate::record::CommittedOnly;
-use crate::sorted::{SortedMap, SortedSet, push_sparingly};
+use crate::sorted::{SortedMap, SortedSet, sparingly};
 use crate::time::{Instant, Timestamp};
 
 /// A partition whose position a request asks about.
@@ -399,7 +399,7 @@ impl<P: Platform> Shared<P> {
             if !state.sessions.has_waiting(broker)
                 && let Some(connection) = self.free_connection(state, broker, purpose, &mut next)
             {
-                push_sparingly(&mut free, (broker, connection));
+                sparingly(&mut free).push((broker, connection));
             }
         }
         for (broker, connection) in free {

@@ -347,7 +347,9 @@ impl Membership for Classic {
     }
 
     fn gave_up(&mut self, partitions: &[TopicPartition]) {
-        self.owned.retain(|owned| !partitions.contains(owned));
+        for partition in partitions {
+            self.owned.remove(partition);
+        }
         if matches!(self.phase, Phase::Assigned(_)) {
             self.rejoin = Some("partitions were given up that another member waits for");
         }

@@ -5,6 +5,7 @@
 //! one. So an automatic commit waits for the answer to the last one, and there is nothing for it to wait behind. A
 //! commit that may have been carried out is never called failed.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::lane::Ticket;
@@ -180,10 +181,9 @@ impl<P: Platform> Group<P> {
     }
 
     fn take_commit(&self, sent: &Identity, offsets: &Offsets, response: &OffsetCommitResponse) -> Attempt {
-        let outcome_of =
-            |partition: &TopicPartition| response.partitions.iter().find(|one| one.partition == *partition);
-        let errors = offsets.keys().map(|partition| outcome_of(partition).map(|outcome| outcome.error));
-        let mut errors: Vec<Option<ErrorCode>> = errors.collect();
+        let told: BTreeMap<_, _> =
+            response.partitions.iter().map(|one| (&one.partition, one.error)).collect();
+        let mut errors: Vec<_> = offsets.keys().map(|partition| told.get(partition).copied()).collect();
         let some_done = errors.contains(&Some(ErrorCode::None));
         errors.retain(|error| *error != Some(ErrorCode::None));
         let error = match errors.first() {
@@ -278,10 +278,10 @@ impl<P: Platform> Group<P> {
             }
             return Err(ClientError::Broker(error));
         }
+        let told: BTreeMap<_, _> = fetched.partitions.iter().map(|one| (&one.partition, one)).collect();
         let mut found = Vec::with_capacity(partitions.len());
         for partition in partitions {
-            let offset = fetched.partitions.iter().find(|one| one.partition == partition);
-            let offset = offset.ok_or(ClientError::Incomplete(ApiKey::OffsetFetch))?;
+            let offset = told.get(&partition).ok_or(ClientError::Incomplete(ApiKey::OffsetFetch))?;
             // A deposed leader does not know this epoch, and its answer would reset the position (KIP-320).
             self.cluster.learn_epoch(&partition, offset.leader_epoch);
             let position = Position { offset: offset.offset, leader_epoch: offset.leader_epoch };

@@ -327,7 +327,9 @@ impl Membership for ConsumerMember {
     }
 
     fn gave_up(&mut self, partitions: &[TopicPartition]) {
-        self.owned.retain(|owned| !partitions.contains(owned));
+        for partition in partitions {
+            self.owned.remove(partition);
+        }
         self.news = true;
     }
 
