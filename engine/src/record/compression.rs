@@ -7,15 +7,20 @@ use std::cell::Cell;
 use std::io::{Read, Write};
 
 use bytes::Bytes;
-use zstd::zstd_safe::CCtx;
+use zstd::zstd_safe::{CCtx, DCtx, find_frame_compressed_size};
 
 use super::snappy;
 
 thread_local! {
-    /// To make one takes longer than to compress a small batch, and what it writes does not depend on its past. A decoder is not
-    /// kept: with the buffer of an earlier frame it would accept one that reaches back beyond its own window.
+    /// To make one takes longer than to compress a small batch, and what it writes does not depend on its past.
     static ZSTD_ENCODER: Cell<Option<CCtx<'static>>> = const { Cell::new(None) };
+    /// Only for single frames with the usual header, which all need a buffer of the same size. With the larger buffer of an earlier
+    /// frame it would accept one that reaches back beyond its own window.
+    static ZSTD_DECODER: Cell<Option<DCtx<'static>>> = const { Cell::new(None) };
 }
+
+/// How a stream at the default level begins: the magic number, no content size, and a window of 2 MiB.
+const ZSTD_USUAL_HEADER: [u8; 6] = [0x28, 0xb5, 0x2f, 0xfd, 0x00, 0x58];
 
 /// How the records of a batch are compressed; the low three bits of its attributes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -144,6 +149,17 @@ impl Compression {
             Compression::Lz4 => {
                 self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max)
             }
+            Compression::Zstd
+                if content.starts_with(&ZSTD_USUAL_HEADER)
+                    && find_frame_compressed_size(content) == Ok(content.len()) =>
+            {
+                let mut context = ZSTD_DECODER.take().unwrap_or_default();
+                let decoder = zstd::stream::read::Decoder::with_context(&content[..], &mut context);
+                // After an error it would be in the middle of a frame.
+                let plain = self.read_bounded(decoder, bytes_max)?;
+                ZSTD_DECODER.set(Some(context));
+                Ok(plain)
+            }
             Compression::Zstd => {
                 let decoder =
                     zstd::stream::read::Decoder::with_buffer(&content[..]).map_err(|_| self.malformed())?;
@@ -208,6 +224,21 @@ mod tests {
                 let compressed = Compression::Zstd.compress(&content);
                 let afresh = zstd::stream::encode_all(&content[..], zstd::DEFAULT_COMPRESSION_LEVEL).unwrap();
                 prop_assert_eq!(&compressed, &afresh);
+            }
+        }
+
+        #[test]
+        fn zstd_reads_the_same_whatever_it_read_before(
+            frames in prop::collection::vec((prop::collection::vec(0_u8..4, 1..3000), any::<Option<prop::sample::Index>>()), 1..8),
+        ) {
+            for (content, damage) in frames {
+                let mut frame = Compression::Zstd.compress(&content).to_vec();
+                prop_assert!(frame.starts_with(&ZSTD_USUAL_HEADER));
+                if let Some(at) = damage {
+                    *at.get_mut(&mut frame) ^= 4;
+                }
+                let afresh = zstd::stream::decode_all(&frame[..]).ok().filter(|plain| plain.len() <= 2500);
+                prop_assert_eq!(Compression::Zstd.decompress(&frame.into(), 2500).ok(), afresh.map(Bytes::from));
             }
         }
 
