@@ -118,20 +118,26 @@ impl fmt::Debug for TopicId {
     }
 }
 
-/// Name of a topic. Cheap to clone, and cheap to compare with its clones: most names of a process are clones of one.
+/// Name of a topic. Cheap to clone and to compare: the text is looked at only for long names that begin alike and are no clones.
 #[derive(Clone, Default, Eq)]
-pub struct TopicName(Arc<str>);
+pub struct TopicName {
+    /// Its first bytes, filled up with zeros, as a number that sorts as they do.
+    head: u64,
+    text: Arc<str>,
+}
+
+const HEAD_BYTES: usize = size_of::<u64>();
 
 impl PartialEq for TopicName {
     #[inline]
     fn eq(&self, other: &TopicName) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0 == other.0
+        self.cmp(other).is_eq()
     }
 }
 
 impl Hash for TopicName {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.hash(state);
+        self.text.hash(state);
     }
 }
 
@@ -144,16 +150,29 @@ impl PartialOrd for TopicName {
 impl Ord for TopicName {
     #[inline]
     fn cmp(&self, other: &TopicName) -> Ordering {
-        if Arc::ptr_eq(&self.0, &other.0) { Ordering::Equal } else { by_letters(&self.0, &other.0) }
+        if self.head != other.head {
+            self.head.cmp(&other.head)
+        } else if self.text.len() <= HEAD_BYTES {
+            self.text.len().cmp(&other.text.len())
+        } else {
+            compare_names(&self.text, &other.text)
+        }
     }
+}
+
+/// The order of texts, for names that are most often clones of each other.
+#[inline]
+pub(crate) fn compare_names(one: &Arc<str>, another: &Arc<str>) -> Ordering {
+    if Arc::ptr_eq(one, another) { Ordering::Equal } else { by_letters(one, another) }
 }
 
 /// One copy of this for all searches keeps each of them short.
 #[inline(never)]
 fn by_letters(one: &str, another: &str) -> Ordering {
-    // A search among a broker's partitions passes those of `__consumer_offsets`: the first letter decides without a call.
+    // A search among a broker's files passes those of `__consumer_offsets`: the first letter decides without a call.
     match (one.as_bytes(), another.as_bytes()) {
         ([one, ..], [another, ..]) if one != another => one.cmp(another),
+        ([], _) | (_, []) => one.len().cmp(&another.len()),
         (one, another) => one.cmp(another),
     }
 }
@@ -174,13 +193,14 @@ impl TopicName {
     /// Wraps a name as it is. Use [`TopicName::check`] on names from outside.
     #[must_use]
     pub fn new(name: &str) -> Self {
-        TopicName(Arc::from(name))
+        let head = std::array::from_fn(|at| name.as_bytes().get(at).copied().unwrap_or(0));
+        TopicName { head: u64::from_be_bytes(head), text: Arc::from(name) }
     }
 
     /// The name as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.text
     }
 
     /// What stands in the place of a name where a request names the topic by its id only.
@@ -192,7 +212,7 @@ impl TopicName {
     /// The id this stands for; `None` if it is a name.
     #[must_use]
     pub fn stands_for(&self) -> Option<TopicId> {
-        Some(TopicId(Uuid::parse_str(self.0.strip_prefix(ID_PREFIX)?).ok()?))
+        Some(TopicId(Uuid::parse_str(self.text.strip_prefix(ID_PREFIX)?).ok()?))
     }
 
     /// Whether the topic belongs to the brokers: `__consumer_offsets` and `__transaction_state` (Kafka
@@ -240,13 +260,13 @@ impl From<&TopicName> for TopicName {
 
 impl fmt::Debug for TopicName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:?}", &self.0)
+        write!(formatter, "{:?}", &self.text)
     }
 }
 
 impl fmt::Display for TopicName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
+        formatter.write_str(&self.text)
     }
 }
 
@@ -320,5 +340,28 @@ impl FromStr for Endpoint {
 impl fmt::Display for Endpoint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}:{}", self.host, self.port)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_compare_as_their_texts_do() {
+        let starts = ["", "a", "payment", "payments", "payments.", "paymentä"];
+        let texts = starts.map(|start| ["", "\0", "\0\0", "a", "s", "ä"].map(|end| [start, end].concat()));
+        for one in texts.as_flattened() {
+            for other in texts.as_flattened() {
+                let names = (TopicName::new(one), TopicName::new(other));
+                assert_eq!(
+                    (names.0.cmp(&names.1), names.0 == names.1),
+                    (one.cmp(other), one == other),
+                    "{names:?}"
+                );
+                assert_eq!(by_letters(one, other), one.cmp(other), "{names:?}");
+            }
+        }
+        assert_eq!(TopicName::default(), TopicName::new(""));
     }
 }

@@ -14,6 +14,7 @@ mod file;
 pub mod mem;
 pub mod progress;
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::file_range::FileRange;
+use crate::id::compare_names;
 
 #[cfg(test)]
 pub(crate) use crate::record::{BatchBuilder, Compression};
@@ -29,7 +31,7 @@ pub use file::DiskFile;
 pub use progress::Progress;
 
 /// A file: a directory and a name within it. Directories are flat; `orders-0/00000000000000000000.log`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct FileName {
     /// The directory; operations within one are ordered.
     pub directory: Arc<str>,
@@ -42,6 +44,19 @@ impl FileName {
     #[must_use]
     pub fn new(directory: &Arc<str>, name: &str) -> Self {
         FileName { directory: directory.clone(), name: Arc::from(name) }
+    }
+}
+
+impl PartialOrd for FileName {
+    fn partial_cmp(&self, other: &FileName) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for FileName {
+    #[inline]
+    fn cmp(&self, other: &FileName) -> Ordering {
+        compare_names(&self.directory, &other.directory).then_with(|| compare_names(&self.name, &other.name))
     }
 }
 

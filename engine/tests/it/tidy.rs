@@ -34,7 +34,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("message", &["id", "epoch", "offset", "time", "error", "file_range", "codec"]),
     ("event", &["id", "epoch", "offset", "message"]),
     ("config", &["message", "time", "record"]),
-    ("storage", &["offset", "file_range", "record"]),
+    ("storage", &["id", "offset", "file_range", "record"]),
     ("record", &[]),
     ("wire", &["codec"]),
     ("fetch_session", &[]),
