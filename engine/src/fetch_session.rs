@@ -11,7 +11,7 @@ use std::hint::cold_path;
 use crate::error::ErrorCode;
 use crate::id::{TopicId, TopicPartition};
 use crate::message::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
-use crate::sorted::{SortedMap, push_sparingly};
+use crate::sorted::{SortedMap, sparingly};
 
 /// What is asked of a partition, and of which topic under its name.
 pub(crate) type Asked = (TopicId, FetchPartition);
@@ -125,7 +125,7 @@ impl FetchSession {
             let Some((id, fetch)) = asked else { continue };
             match latest(&mut topics).iter_mut().rfind(|entry| entry.id == id && entry.name == name) {
                 Some(entry) => entry.partitions.push(fetch),
-                None => _ = push_sparingly(&mut topics, FetchTopic { name, id, partitions: vec![fetch] }),
+                None => sparingly(&mut topics).push(FetchTopic { name, id, partitions: vec![fetch] }),
             }
         }
         topics.sort_by_key(|topic| topic.id);

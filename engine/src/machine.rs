@@ -166,6 +166,15 @@ pub enum Effect {
     Note(Event),
 }
 
+#[cfg(feature = "driver")]
+impl Effect {
+    /// Moves it out, and leaves one that does nothing.
+    #[inline]
+    pub(crate) fn take(&mut self) -> Effect {
+        std::mem::replace(self, Effect::Disconnect { from: NodeId::NONE, lane: Lane::Control })
+    }
+}
+
 /// Why a machine wants to be woken.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Wakeup {
@@ -211,9 +220,11 @@ impl Effects {
     pub const COUNT_MAX: usize = 10_000_000;
 
     /// Adds an effect.
+    #[inline(always)]
     pub fn push(&mut self, effect: Effect) {
-        assert!(self.pending.len() < Self::COUNT_MAX, "a step had more than {} effects", Self::COUNT_MAX);
-        self.pending.push(effect);
+        // Inlined, only the fields of this kind of effect are written, and not the bytes of the largest.
+        self.pending.extend(std::iter::once(effect));
+        assert!(self.pending.len() <= Self::COUNT_MAX, "a step had more than {} effects", Self::COUNT_MAX);
     }
 
     /// Adds a fact for the trace.
@@ -240,6 +251,13 @@ impl Effects {
     /// Takes all effects in order, leaving the buffer empty with its memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect> {
         self.pending.drain(..)
+    }
+
+    /// The same without moving them: an effect has hundreds of bytes, and most are only looked at.
+    #[cfg(feature = "driver")]
+    pub(crate) fn take_each(&mut self, each: impl FnMut(&mut Effect)) {
+        self.pending.iter_mut().for_each(each);
+        self.pending.clear();
     }
 
     /// True if there is nothing to do.

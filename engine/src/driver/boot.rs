@@ -1,8 +1,13 @@
 //! Boot: recover what is on disk, then run. Plain async code; nothing is promised to anybody yet.
+//!
+//! Recovery is a boxed future, and gives a boxed node. Otherwise its locals would be in the stack frame of the loop, whose twenty pages
+//! would be probed one by one each time that the node wakes up.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
+
+use futures_util::FutureExt;
 
 use super::limits::ConnectionLimits;
 use super::node::{Node, Observer};
@@ -54,6 +59,24 @@ pub async fn start_broker<P: Platform>(
     observer: Rc<dyn Observer<Broker>>,
     shutdown: &ShutdownSignal,
 ) -> Result<(), BootError> {
+    let others = settings.config.other_listeners.iter().map(|(_, endpoint)| endpoint);
+    let endpoints = [&settings.endpoint].into_iter().chain(others).cloned().collect();
+    let (mut node, mark) = recover_broker(platform.clone(), settings, observer).boxed_local().await?;
+    let ended = node.run_to_end(endpoints, shutdown).await;
+    // A broker that never registered has not touched its logs: its last stop is still a clean one, as in Kafka, which takes
+    // the mark only after the registration.
+    if !ended.as_ref().is_ok_and(|broker| broker.has_registered()) {
+        put_back(platform.disk(), mark.as_ref()).await;
+    }
+    ended?.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
+}
+
+/// The broker, and the mark of its last clean stop if that is believed.
+async fn recover_broker<P: Platform>(
+    platform: P,
+    settings: BrokerSettings,
+    observer: Rc<dyn Observer<Broker>>,
+) -> Result<(Box<Node<P, Broker>>, Option<CleanShutdown>), DiskError> {
     let defaults = settings.config.topic_defaults;
     let left = CleanShutdown::take(platform.disk()).await?;
     let found = if left.is_some() { Found::Closed } else { Found::Open };
@@ -100,8 +123,6 @@ pub async fn start_broker<P: Platform>(
     if has_mark {
         put_back(platform.disk(), mark.as_ref()).await;
     }
-    let others = settings.config.other_listeners.iter().map(|(_, endpoint)| endpoint);
-    let endpoints = [&settings.endpoint].into_iter().chain(others).cloned().collect();
     let frame_bytes_max = settings.config.socket_request_max_bytes;
     let limits = ConnectionLimits::of(&settings.config);
     let name = format!("broker-{}", settings.node);
@@ -114,16 +135,8 @@ pub async fn start_broker<P: Platform>(
         .with_lost_logs(lost)
         .with_committed_metadata(committed)
         .with_recovery_points(points);
-    let ended = Node::new(platform.clone(), broker, Listener::Broker, name, frame_bytes_max, observer)
-        .with_connection_limits(limits)
-        .run_to_end(endpoints, shutdown)
-        .await;
-    // A broker that never registered has not touched its logs: its last stop is still a clean one, as in Kafka, which takes
-    // the mark only after the registration.
-    if !ended.as_ref().is_ok_and(Broker::has_registered) {
-        put_back(platform.disk(), mark.as_ref()).await;
-    }
-    ended?.unfit_metadata().map_or(Ok(()), |error| Err(error.into()))
+    let node = Node::new(platform, broker, Listener::Broker, name, frame_bytes_max, observer);
+    Ok((Box::new(node.with_connection_limits(limits)), mark))
 }
 
 /// Leaves the mark of the last clean stop on the disk again.
@@ -147,16 +160,23 @@ pub async fn start_controller<P: Platform>(
     observer: Rc<dyn Observer<Controller>>,
     shutdown: &ShutdownSignal,
 ) -> Result<(), BootError> {
+    let mut node = recover_controller(platform, settings, observer).boxed_local().await?;
+    let controller = node.run_to_end(vec![endpoint], shutdown).await?;
+    controller.failure().map_or(Ok(()), |error| Err(error.into()))
+}
+
+async fn recover_controller<P: Platform>(
+    platform: P,
+    settings: ControllerSettings,
+    observer: Rc<dyn Observer<Controller>>,
+) -> Result<Box<Node<P, Controller>>, QuorumError> {
     let quorum = Quorum::recover(platform.disk(), settings.quorum()).await?;
     let (name, frame_bytes_max) =
         (format!("controller-{}", settings.node), settings.config.socket_request_max_bytes);
     let limits = ConnectionLimits::of(&settings.config);
     let controller = Controller::new(settings, quorum);
-    let controller = Node::new(platform, controller, Listener::Controller, name, frame_bytes_max, observer)
-        .with_connection_limits(limits)
-        .run_to_end(vec![endpoint], shutdown)
-        .await?;
-    controller.failure().map_or(Ok(()), |error| Err(error.into()))
+    let node = Node::new(platform, controller, Listener::Controller, name, frame_bytes_max, observer);
+    Ok(Box::new(node.with_connection_limits(limits)))
 }
 
 /// The partitions whose logs are on the disk. Folders that only have the name of a log are set aside.

@@ -151,16 +151,16 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
     ///
     /// # Errors
     /// If `endpoint` cannot be listened on.
-    pub async fn run(self, endpoint: Endpoint, shutdown: &ShutdownSignal) -> io::Result<()> {
+    pub async fn run(mut self, endpoint: Endpoint, shutdown: &ShutdownSignal) -> io::Result<()> {
         self.run_to_end(vec![endpoint], shutdown).await.map(drop)
     }
 
     /// The same with several listeners; answers the machine as it stopped.
     pub(super) async fn run_to_end(
-        mut self,
+        &mut self,
         endpoints: Vec<Endpoint>,
         shutdown: &ShutdownSignal,
-    ) -> io::Result<M> {
+    ) -> io::Result<&M> {
         for (number, endpoint) in (0..).zip(&endpoints) {
             let listener = self.platform.network().bind(endpoint).await?;
             self.accept(number, listener);
@@ -189,7 +189,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
             // not wait until it has heard of all of them.
             self.platform.spawner().take_turns().await;
         }
-        Ok(self.machine)
+        Ok(&self.machine)
     }
 
     /// Ready when there is mail, with the bytes that it makes work for, or when the machine is to be woken without any. Mail goes
@@ -292,17 +292,15 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
         if cfg!(debug_assertions) {
             self.machine.invariants();
         }
-        for effect in effects.drain() {
-            self.perform(now, effect);
-        }
+        effects.take_each(|effect| self.perform(now, effect));
         self.effects = effects;
         self.observer.stepped(now, &self.machine);
     }
 
-    fn perform(&mut self, now: Now, effect: Effect) {
-        match effect {
-            Effect::Respond { context, response } => {
-                self.answer(context.connection, Answer::Done(context.correlation, response));
+    fn perform(&mut self, now: Now, effect: &mut Effect) {
+        match *effect {
+            Effect::Respond { ref context, ref mut response } => {
+                self.answer(context.connection, Answer::Done(context.correlation, response.take()));
             }
             Effect::Throttle { connection, wait } => self.answer(connection, Answer::Wait(wait)),
             Effect::Close { connection, reason } => {
@@ -311,17 +309,25 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 }
                 self.answer(connection, Answer::Close(reason));
             }
+            Effect::Disconnect { from, lane } => {
+                if let Some(peer) = self.peers.get(&(from, lane, false)) {
+                    peer.disconnect();
+                }
+            }
+            Effect::Note(ref event) => self.observer.note(now, event),
+            Effect::Call { .. } | Effect::Disk { .. } => self.begin(now, effect.take()),
+        }
+    }
+
+    /// Begins a call or a disk operation.
+    fn begin(&mut self, now: Now, effect: Effect) {
+        match effect {
             Effect::Call { to, endpoint, lane, token, request, timeout } => {
                 let deadline = now.mono.after(timeout);
                 // Ends wait for followers. Behind them, no transaction of any other partition could begin. They would have a
                 // lane of their own, if programs that name every lane went on compiling.
                 let are_ends = matches!(request, Request::WriteTxnMarkers(_));
                 self.peer(to, lane, are_ends).calls.send(Outgoing { endpoint, token, request, deadline });
-            }
-            Effect::Disconnect { from, lane } => {
-                if let Some(peer) = self.peers.get(&(from, lane, false)) {
-                    peer.disconnect();
-                }
             }
             Effect::Disk { token, op } if self.machine.is_in_background(token) => {
                 self.directories.of(&op).perform_in_background(token, op);
@@ -330,7 +336,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                 self.directories.of(&op).perform_passing(token, op);
             }
             Effect::Disk { token, op } => self.directories.of(&op).perform(token, op),
-            Effect::Note(event) => self.observer.note(now, &event),
+            _ => unreachable!("other effects are performed where they lie"),
         }
     }
 

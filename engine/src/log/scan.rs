@@ -198,6 +198,9 @@ pub(super) async fn read_bytes<D: Disk>(
         if part.is_empty() {
             break;
         }
+        if content.is_empty() && part.len() as u64 == length {
+            return Ok(part);
+        }
         left = left.saturating_sub(part.len() as u64);
         content.extend_from_slice(&part);
     }

@@ -191,13 +191,13 @@ pub(crate) fn in_step<'a, K: Ord + 'a, V>(
     }
 }
 
-/// Adds to a list that often has a single item. By itself a `Vec` makes room for four, and in a slower way.
+/// Gets a list ready for a push if it often has a single item. By itself a `Vec` makes room for four, and in a slower way.
 #[inline]
-pub(crate) fn push_sparingly<T>(items: &mut Vec<T>, item: T) -> &mut T {
+pub(crate) fn sparingly<T>(items: &mut Vec<T>) -> &mut Vec<T> {
     if items.capacity() == 0 {
         *items = Vec::with_capacity(1);
     }
-    items.push_mut(item)
+    items
 }
 
 fn take_out<T>(run: &mut Vec<T>, place: usize) -> T {
@@ -252,7 +252,7 @@ impl<K: Ord, V> SortedMap<K, V> {
             return self.insert_at(self.number_of(&entry.0), place, entry);
         }
         if place == self.first.len() {
-            return &mut push_sparingly(&mut self.first, entry).1;
+            return &mut sparingly(&mut self.first).push_mut(entry).1;
         }
         &mut self.first.insert_mut(place, entry).1
     }

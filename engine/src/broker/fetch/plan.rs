@@ -13,7 +13,7 @@ use crate::log::ReadPlan;
 use crate::message::{DivergingEpoch, FetchedPartition, LeaderIdAndEpoch};
 use crate::offset::Offset;
 use crate::replica::{ReadBound, Replica};
-use crate::sorted::{SortedMap, push_sparingly};
+use crate::sorted::{SortedMap, sparingly};
 
 /// The first version whose consumers may be served by a follower (KIP-392).
 const FOLLOWER_FETCHING: i16 = 11;
@@ -135,7 +135,7 @@ impl Plan {
             answer = failed(broker, reader, target, error);
         }
         if self.reads.len() > reads || target.wanted.is_news(&answer) {
-            push_sparingly(&mut self.answers, (target.wanted.clone(), answer));
+            sparingly(&mut self.answers).push((target.wanted.clone(), answer));
         }
     }
 
@@ -190,7 +190,7 @@ impl Plan {
                 answer.aborted_transactions = log.aborted_within(fetch.fetch_offset, log.end_of_read(&read));
             }
             self.bytes += read.bytes;
-            push_sparingly(&mut self.reads, (self.answers.len(), read));
+            sparingly(&mut self.reads).push((self.answers.len(), read));
         }
         Ok(())
     }

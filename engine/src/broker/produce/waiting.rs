@@ -11,7 +11,7 @@ use crate::id::{ConnectionId, TopicPartition};
 use crate::machine::{RequestContext, Wakeup};
 use crate::message::{Acks, ProducedPartition};
 use crate::offset::Offset;
-use crate::sorted::{SortedMap, SortedSet, push_sparingly};
+use crate::sorted::{SortedMap, SortedSet, sparingly};
 use crate::time::Instant;
 
 /// A request some of whose records are not acknowledged yet.
@@ -112,7 +112,7 @@ impl ParkedProduces {
                 if !is_due(id) {
                     break;
                 }
-                push_sparingly(&mut due, *id);
+                sparingly(&mut due).push(*id);
             }
         }
         debug_assert_eq!(

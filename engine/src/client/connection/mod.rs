@@ -162,6 +162,7 @@ impl Drop for Handle {
 
 impl Connection {
     /// Starts to connect to `endpoint`. `client` is raised when the status changes and when a request ends.
+    #[cold]
     pub(super) fn open<P: Platform>(
         platform: &P,
         endpoint: Endpoint,

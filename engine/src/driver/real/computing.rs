@@ -140,14 +140,14 @@ mod tests {
             steps: Vec::new(),
         };
         let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
-        let ended = runtime.block_on(tokio::task::LocalSet::new().run_until(async {
+        let steps = runtime.block_on(tokio::task::LocalSet::new().run_until(async {
             let platform = RealPlatform::new(network, disk, LocalSpawner::default());
-            let node =
+            let mut node =
                 Node::new(platform, machine, Listener::Broker, "broker-1".to_owned(), 1 << 20, Rc::new(()));
             let both = futures_util::future::join(clients, node.run_to_end(vec![endpoint], &shutdown));
-            RealClock::start().timeout(Duration::from_secs(60), both).await
+            let ended = RealClock::start().timeout(Duration::from_secs(60), both).await;
+            ended.expect("in time").1.expect("a free port").steps.clone()
         }));
-        let steps = ended.expect("in time").1.expect("a free port").steps;
         assert_eq!(steps, [(OTHER, None), (0, Some(0)), (1, None), (2, Some(2)), (3, None)]);
     }
 
