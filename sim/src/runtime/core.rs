@@ -94,6 +94,7 @@ impl Runtime {
     }
 
     /// Adds a task to boot `boot` of `host`; it is dropped at once if that boot is over.
+    #[cold]
     pub(super) fn spawn(
         &self,
         host: HostId,

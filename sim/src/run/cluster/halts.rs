@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use futures_util::FutureExt;
 use tribunal_engine::driver::Platform;
 use tribunal_engine::id::NodeId;
 use tribunal_engine::storage::{Disk, DiskError, DiskOp, DiskOutcome};
@@ -153,13 +154,13 @@ pub(super) struct HaltingDisk {
 }
 
 impl Disk for HaltingDisk {
-    async fn execute(&self, op: DiskOp) -> DiskOutcome {
+    fn execute(&self, op: DiskOp) -> impl Future<Output = DiskOutcome> {
         let is_checkpoint = is_checkpoint(&op);
-        let outcome = self.disk.execute(op).await;
-        if is_checkpoint && outcome.is_err() {
-            (self.halt)();
-        }
-        outcome
+        self.disk.execute(op).inspect(move |outcome| {
+            if is_checkpoint && outcome.is_err() {
+                (self.halt)();
+            }
+        })
     }
 
     async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>, DiskError> {

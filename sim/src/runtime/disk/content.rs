@@ -5,7 +5,7 @@
 //! are free again are read into again, and touching new memory costs more than copying.
 //!
 //! All but the end of a large file can be compressed. Few readers come back to it, and the values of scenarios are mostly filling.
-//! Replicas write the same bytes, so their disks share what is compressed.
+//! Replicas write the same bytes, so their disks share whole blocks, plain and compressed.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -17,10 +17,9 @@ use zstd::bulk::{Compressor, Decompressor};
 
 /// Parts below this size are copied together.
 const COPY_BELOW: usize = 16 * 1024;
-/// Room for copied parts, at least and at most.
-const ROOM_MIN: usize = 512;
-const ROOM_MAX: usize = 64 * 1024;
-/// So many bytes are compressed together.
+/// Room for copied parts at the beginning of a file. It grows with the file, up to the rest of a block.
+const ROOM_MIN: u64 = 512;
+/// So many bytes are shared or compressed together.
 const BLOCK: u64 = 32 * 1024;
 /// So many bytes at the end of a file are not compressed.
 const PLAIN: u64 = 512 * 1024;
@@ -31,12 +30,14 @@ const OFTEN: u8 = 16;
 /// The level of zstd. At it, zstd is nearly as fast as LZ4, leaves less than half as many bytes, and unpacks the filling of values three times as fast.
 const LEVEL: i32 = -1;
 
-/// The blocks that the disks of a simulation have compressed last. Cheap to clone.
+/// The blocks that the disks of a simulation have filled or compressed last. Cheap to clone.
 #[derive(Clone, Default)]
 pub(in crate::runtime) struct RecentBlocks(Rc<RefCell<Recent>>);
 
 #[derive(Default)]
 struct Recent {
+    /// The newest first.
+    filled: VecDeque<Chunk>,
     /// Each as it was and compressed, the newest first.
     blocks: VecDeque<(Bytes, Rc<[u8]>)>,
     /// Made when it is needed: most runs compress nothing.
@@ -44,10 +45,22 @@ struct Recent {
 }
 
 impl RecentBlocks {
+    /// Puts a recent block in the place of this one, if there is one with the same bytes.
+    fn share(&self, block: &mut Chunk) {
+        let filled = &mut self.0.borrow_mut().filled;
+        match filled.iter().find(|known| known.start == block.start && known.bytes == block.bytes) {
+            Some(known) => block.bytes = known.bytes.clone(),
+            None => {
+                filled.truncate(RECENT - 1);
+                filled.push_front(block.clone());
+            }
+        }
+    }
+
     /// These bytes, compressed: a recent block, if there is one.
-    fn share(&self, plain: Bytes) -> Rc<[u8]> {
-        let Recent { blocks, compressor } = &mut *self.0.borrow_mut();
-        if let Some((_, known)) = blocks.iter().find(|(bytes, _)| *bytes == plain) {
+    fn compressed(&self, plain: Bytes) -> Rc<[u8]> {
+        let Recent { blocks, compressor, .. } = &mut *self.0.borrow_mut();
+        if let Some((_, known)) = blocks.iter().find(|(bytes, _)| are_equal(bytes, &plain)) {
             return Rc::clone(known);
         }
         let compressor =
@@ -86,6 +99,8 @@ pub(super) struct Content {
     chunks: Vec<Chunk>,
     /// Copied small parts behind the last chunk.
     tail: BytesMut,
+    /// Whether a tail has become full since blocks were shared.
+    has_filled: bool,
     /// What was read of the tail last: each follower and each consumer reads the same. Or what is read again and again.
     last_read: Option<Chunk>,
     /// Where the last read before the tail began, and how many in a row have begun there.
@@ -104,18 +119,37 @@ impl Content {
             return;
         }
         if part.len() < COPY_BELOW {
-            if self.tail.capacity() - self.tail.len() < part.len() {
-                self.seal();
-                let grown = usize::try_from(self.length).unwrap_or(ROOM_MAX).clamp(ROOM_MIN, ROOM_MAX);
-                self.tail = BytesMut::with_capacity(grown.max(part.len()));
-            }
-            self.length += part.len() as u64;
-            self.tail.extend_from_slice(&part);
+            self.copy(&part);
         } else {
             self.seal();
             let start = self.length;
             self.length += part.len() as u64;
             self.chunks.push(Chunk { start, bytes: part });
+        }
+    }
+
+    fn copy(&mut self, mut part: &[u8]) {
+        loop {
+            let fits = part.len().min(self.tail.capacity() - self.tail.len());
+            self.tail.extend_from_slice(&part[..fits]);
+            self.length += fits as u64;
+            part = &part[fits..];
+            if part.is_empty() {
+                return;
+            }
+            self.seal();
+            self.has_filled = true;
+            let room = self.length.max(ROOM_MIN).max(part.len() as u64).min(BLOCK - self.length % BLOCK);
+            self.tail = BytesMut::with_capacity(offset(room));
+        }
+    }
+
+    /// Gives up the block that was filled last, if another file has it.
+    pub(super) fn share(&mut self, recent: &RecentBlocks) {
+        if std::mem::take(&mut self.has_filled)
+            && let Some(last) = self.chunks.last_mut().filter(|last| last.bytes.len() as u64 == BLOCK)
+        {
+            recent.share(last);
         }
     }
 
@@ -127,7 +161,7 @@ impl Content {
     pub(super) fn compress(&mut self, recent: &RecentBlocks) {
         while self.end_of_blocks() + BLOCK + PLAIN <= self.length {
             let block = self.read(self.end_of_blocks(), BLOCK);
-            self.blocks.push(recent.share(block));
+            self.blocks.push(recent.compressed(block));
             let gone = self.chunks.partition_point(|chunk| chunk.end() <= self.end_of_blocks());
             self.chunks.drain(..gone);
         }
@@ -167,9 +201,6 @@ impl Content {
             let bytes = Bytes::copy_from_slice(&self.tail[offset(position - sealed)..offset(end - sealed)]);
             return self.last_read.insert(Chunk { start: position, bytes }).bytes.clone();
         }
-        if end > sealed {
-            self.seal();
-        }
         let times = if self.repeated.0 == position { self.repeated.1.saturating_add(1) } else { 1 };
         let bytes = if position < self.end_of_blocks() {
             self.decompress(position, end)
@@ -183,7 +214,7 @@ impl Content {
         bytes
     }
 
-    /// Reads from the chunks.
+    /// Reads from a position within the chunks.
     fn join(&self, position: u64, end: u64) -> Bytes {
         let first = self.chunks.partition_point(|chunk| chunk.end() <= position);
         let slice = |chunk: &Chunk| {
@@ -198,6 +229,8 @@ impl Content {
         for chunk in self.chunks[first..].iter().take_while(|chunk| chunk.start < end) {
             joined.extend_from_slice(&slice(chunk));
         }
+        let sealed = self.length - self.tail.len() as u64;
+        joined.extend_from_slice(&self.tail[..offset(end.saturating_sub(sealed))]);
         joined.freeze()
     }
 
@@ -211,7 +244,7 @@ impl Content {
         let mut position = shared as u64 * BLOCK;
         while position < self.length {
             let end = self.end_of_piece(position).min(other.end_of_piece(position));
-            if self.read(position, end - position) != other.read(position, end - position) {
+            if !are_equal(&self.read(position, end - position), &other.read(position, end - position)) {
                 return false;
             }
             position = end;
@@ -294,6 +327,11 @@ impl Content {
             self.chunks.push(Chunk { start, bytes });
         }
     }
+}
+
+/// Shared bytes need not be looked at.
+fn are_equal(one: &[u8], other: &[u8]) -> bool {
+    std::ptr::eq(one, other) || one == other
 }
 
 fn offset(within: u64) -> usize {
@@ -420,6 +458,27 @@ mod tests {
         one.flip(BLOCK, 0);
         one.compress(&recent);
         assert!(one.read(0, u64::MAX) != bytes && other.read(0, u64::MAX) == bytes);
+    }
+
+    #[test]
+    fn files_share_plain_blocks_however_they_were_written_and_read() {
+        let bytes: Bytes = (0..5 * BLOCK).map(|at| (at / 999).to_le_bytes()[0]).collect();
+        let recent = RecentBlocks::default();
+        let written = |bytes: &Bytes, size: usize| {
+            let mut content = Content::default();
+            for part in bytes.chunks(size) {
+                content.append(bytes.slice_ref(part));
+                content.share(&recent);
+                assert_eq!(content.read(content.length() - part.len() as u64, u64::MAX), part);
+            }
+            content
+        };
+        let (mut one, mut other) = (written(&bytes, 700), written(&bytes, 3_001));
+        assert_eq!(one.read(2 * BLOCK, BLOCK).as_ptr(), other.read(2 * BLOCK, BLOCK).as_ptr());
+        one.flip(3 * BLOCK - 1, 0);
+        assert!(!one.equals(&mut other) && other.read(0, u64::MAX) == bytes);
+        let rotten = one.read(0, u64::MAX);
+        assert!(written(&rotten, 700).read(0, u64::MAX) == rotten, "a copy keeps its rot");
     }
 
     #[test]

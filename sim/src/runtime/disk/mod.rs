@@ -228,6 +228,7 @@ impl DiskState {
                     self.appended += part.len() as u64;
                     content.append(part);
                 }
+                content.seen.share(&self.recent);
                 if self.appended > PLAIN_BYTES_MAX {
                     content.seen.compress(&self.recent);
                 }
