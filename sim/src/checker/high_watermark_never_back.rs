@@ -70,9 +70,6 @@ impl Checker for HighWatermarkNeverBack {
         );
         let Some(partition) = partition_of(event).filter(|_| relevant) else { return };
         let Some(state) = view.partitions.get(partition) else { return };
-        if !self.watches.contains_key(partition) {
-            self.watches.insert(partition.clone(), Watch::NEW);
-        }
         self.look(happening, event, partition, state, &view.rot);
     }
 
@@ -112,7 +109,7 @@ impl HighWatermarkNeverBack {
     ) {
         let Some((leader, replica)) = state.legitimate_leader() else { return };
         let Some(epoch) = replica.leads else { return };
-        let Some(watch) = self.watches.get_mut(partition) else { return };
+        let watch = self.watches.entry(partition.clone()).or_insert(Watch::NEW);
         self.checked += 1;
         // Its own word for where it begins: after a power failure its log may be longer than what is known of it.
         let begins = match event {

@@ -71,6 +71,9 @@ struct Disagreement {
 fn disagreements(run: &FinishedRun<'_>) -> (u64, Vec<Disagreement>) {
     let history = run.history;
     let (mut checked, doubtful) = sift(history);
+    if doubtful.is_empty() {
+        return (checked, Vec::new());
+    }
     let mut kept: BTreeMap<&TopicPartition, Vec<Sighting<'_>>> = BTreeMap::new();
     for (partition, sighting) in sightings(history).chain(final_sightings(history)) {
         if doubtful.contains(&(partition, sighting.offset)) {
@@ -103,7 +106,10 @@ fn sift(history: &History) -> (u64, BTreeSet<(&TopicPartition, Offset)>) {
     }
     for (partition, Sighting { offset, record, .. }) in sightings(history) {
         let confirmed = finals.get_mut(partition).and_then(|(records, confirmed)| {
-            confirmed.get_mut(records.binary_search(&(offset, record)).ok()?)
+            // In a log without gaps the offset tells the place.
+            let guess = usize::try_from(offset.0.saturating_sub(records.first()?.0.0)).ok();
+            let place = guess.filter(|place| records.get(*place) == Some(&(offset, record)));
+            confirmed.get_mut(place.or_else(|| records.binary_search(&(offset, record)).ok())?)
         });
         match confirmed {
             Some(confirmed) => *confirmed = true,

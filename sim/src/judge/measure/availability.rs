@@ -126,11 +126,11 @@ impl Observed {
         found
     }
 
-    /// The sends that had no partition are added to every partition in order. A stable sort makes use of that.
+    /// Each client's sends come in order, and so do those that had no partition. A stable sort makes use of that.
     fn sort(&mut self) {
         self.wanted.sort();
         self.failed.sort();
-        self.acked.sort_unstable();
+        self.acked.sort();
     }
 
     /// Adds the sends that failed before they had a partition. They may be many, and each partition of their topic gets them.
@@ -373,7 +373,7 @@ pub(super) fn measure(
         }
     }
     for times in taken.values_mut() {
-        times.sort_unstable();
+        times.sort();
         times.dedup();
         times.shrink_to_fit();
     }
@@ -386,7 +386,7 @@ pub(super) fn measure(
             .filter(|send| send.acknowledged().is_some())
             .filter_map(|send| send.completed)
             .collect();
-        answers.sort_unstable();
+        answers.sort();
         let mut free_of_it = Vec::new();
         let first = sends.first().map_or(0, |send| send.record.producer);
         let started = started.get(&first).copied().unwrap_or(Instant::START);
@@ -439,7 +439,7 @@ pub(super) fn measure(
             free.entry(table.topic).or_default().append(&mut free_of_it);
         }
     }
-    free.values_mut().for_each(|times| times.sort_unstable());
+    free.values_mut().for_each(|times| times.sort());
     homeless.values_mut().for_each(Observed::sort);
     let healed =
         run.faults.iter().filter_map(|fault| super::active(fault, load.end)).map(|time| time.end).max();

@@ -1,7 +1,5 @@
 //! How the records of the load ended, and how many had not got through when it was over.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
@@ -43,10 +41,11 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &
     let in_time = load_end.after(linger);
     let mut last_answer = in_time;
     let mut counts = Counts::default();
-    let mut answers: BTreeSet<(u32, Instant)> = BTreeSet::new();
+    let mut answers: Vec<(u32, Instant)> = Vec::new();
     for (producer, send) in run.history.measured_sends() {
         if let Some(at) = send.completed.filter(|_| send.acknowledged().is_some()) {
-            answers.insert((send.record.producer, at));
+            answers.pop_if(|last| *last == (send.record.producer, at));
+            answers.push((send.record.producer, at));
             // A client that starts at the end of the load waits for its connection, not behind others.
             let is_start = || started.get(&send.record.producer) == Some(&at);
             if send.intended.since(start) >= plan.run.duration {
@@ -69,6 +68,8 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &
     let read = run.history.readers.iter().map(|reader| reader.reads.len() as u64);
     let given = run.history.members.iter().map(|life| life.deliveries.len() as u64);
     counts.consumed = read.chain(given).sum();
+    answers.sort_unstable();
+    answers.dedup();
     counts.requests = answers.len() as u64;
     if last_answer.since(in_time) <= ON_ITS_WAY {
         counts.late = 0;

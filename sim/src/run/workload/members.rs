@@ -17,7 +17,7 @@ pub struct Members(Rc<RefCell<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    members: BTreeMap<String, Member>,
+    members: BTreeMap<String, Rc<RefCell<Member>>>,
     last: u64,
 }
 
@@ -38,24 +38,20 @@ impl Members {
     #[must_use]
     pub fn work_factor(&self, host: &str) -> u32 {
         let state = self.0.borrow();
-        state.members.get(host).and_then(|member| member.slow.values().max().copied()).unwrap_or(1)
+        state.members.get(host).and_then(|member| member.borrow().slow.values().max().copied()).unwrap_or(1)
     }
 
     /// Whether the member is to leave its group and end its process.
     #[must_use]
     pub fn must_leave(&self, host: &str) -> bool {
-        self.0.borrow().members.get(host).is_some_and(|member| member.leaves)
+        self.0.borrow().members.get(host).is_some_and(|member| member.borrow().leaves)
     }
 
     /// Ready when the member is to leave its group and end its process.
     pub async fn leave_asked(&self, host: &str) {
+        let member = self.of(host);
         poll_fn(|context| {
-            let mut state = self.0.borrow_mut();
-            // A producer asks with every record: the name is copied once.
-            let member = match state.members.get_mut(host) {
-                Some(member) => member,
-                None => state.members.entry(host.to_owned()).or_default(),
-            };
+            let mut member = member.borrow_mut();
             if member.leaves {
                 return Poll::Ready(());
             }
@@ -70,37 +66,35 @@ impl Members {
     /// The member works so many times slower until [`Members::work_as_planned`].
     #[must_use = "without it the member stays slow"]
     pub fn work_slowly(&self, host: &str, factor: u32) -> SlowWork {
-        let mut state = self.0.borrow_mut();
-        state.last += 1;
-        let slow = SlowWork(state.last);
-        state.members.entry(host.to_owned()).or_default().slow.insert(slow, factor);
+        self.0.borrow_mut().last += 1;
+        let slow = SlowWork(self.0.borrow().last);
+        self.of(host).borrow_mut().slow.insert(slow, factor);
         slow
     }
 
     /// Takes slow work back.
     pub fn work_as_planned(&self, host: &str, slow: SlowWork) {
-        if let Some(member) = self.0.borrow_mut().members.get_mut(host) {
-            member.slow.remove(&slow);
-        }
+        self.of(host).borrow_mut().slow.remove(&slow);
     }
 
     /// Asks the member to leave its group and to end its process.
     pub fn ask_to_leave(&self, host: &str) {
-        let waiting = {
-            let mut state = self.0.borrow_mut();
-            let member = state.members.entry(host.to_owned()).or_default();
-            member.leaves = true;
-            std::mem::take(&mut member.waiting)
-        };
+        let member = self.of(host);
+        member.borrow_mut().leaves = true;
+        let waiting = std::mem::take(&mut member.borrow_mut().waiting);
         waiting.into_iter().for_each(Waker::wake);
     }
 
     /// A process of the member starts: what its last one was asked for is over. Slow work is the machine's and stays.
     pub fn started(&self, host: &str) {
-        if let Some(member) = self.0.borrow_mut().members.get_mut(host) {
-            member.leaves = false;
-            member.waiting.clear();
-        }
+        let member = self.of(host);
+        member.borrow_mut().leaves = false;
+        member.borrow_mut().waiting.clear();
+    }
+
+    fn of(&self, host: &str) -> Rc<RefCell<Member>> {
+        let members = &mut self.0.borrow_mut().members;
+        members.get(host).cloned().unwrap_or_else(|| members.entry(host.to_owned()).or_default().clone())
     }
 }
 

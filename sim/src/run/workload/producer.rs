@@ -14,12 +14,12 @@ use tribunal_engine::client::{
 };
 use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::driver::{Clock, Platform};
-use tribunal_engine::id::Endpoint;
+use tribunal_engine::id::{Endpoint, PartitionIndex};
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant, Now};
 
 use super::keys::KeyChoice;
-use super::transactions::{Draft, Placed, RESTART};
+use super::transactions::{Draft, RESTART};
 use super::{Load, Members};
 use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, WAITED};
 use crate::run::cluster::Cluster;
@@ -258,7 +258,11 @@ impl Client {
     }
 
     /// The next record of the schedule.
-    fn draft(&self, now: Now, intended: Instant) -> (RecordId, ProducerRecord, Placed) {
+    fn draft(
+        &self,
+        now: Now,
+        intended: Instant,
+    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
         let (size, key) = {
             let mut rng = self.rng.borrow_mut();
             let size = rng.between(self.kind.value_size.min, self.kind.value_size.max);

@@ -22,12 +22,13 @@ pub(super) struct Draft {
     pub(super) timestamp: Timestamp,
 }
 
-/// What tells the partition of a record.
-pub(super) type Placed = Box<dyn FnOnce(PartitionIndex)>;
-
 impl Load {
     /// The next record of a producing client, written down; the last is to be told its partition.
-    pub(super) fn hand_out(&self, producer: u32, draft: Draft) -> (RecordId, ProducerRecord, Placed) {
+    pub(super) fn hand_out(
+        &self,
+        producer: u32,
+        draft: Draft,
+    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
         let Draft { topic, intended, key, size, timestamp } = draft;
         let record = RecordId { producer, sequence: self.next_sequence(producer) };
         let (placed, completed, outcome) = (None, None, SendOutcome::Pending);
@@ -41,7 +42,7 @@ impl Load {
             timestamp: Some(timestamp),
         };
         let load = self.clone();
-        (record, wanted, Box::new(move |partition| load.placed(record, partition)))
+        (record, wanted, move |partition| load.placed(record, partition))
     }
 
     fn next_sequence(&self, producer: u32) -> u64 {

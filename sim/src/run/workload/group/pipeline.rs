@@ -14,7 +14,7 @@ use tribunal_engine::client::{
 };
 use tribunal_engine::config::ProducerConfig;
 use tribunal_engine::driver::{Clock as _, Platform as _};
-use tribunal_engine::id::TopicName;
+use tribunal_engine::id::{PartitionIndex, TopicName};
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::Instant;
 
@@ -24,7 +24,7 @@ use super::{GOODBYE, Load, Member, POLL, Worker, committed_behind};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::workload::DeathGuard;
 use crate::run::workload::producer::{rest_after_refusal, told};
-use crate::run::workload::transactions::{Draft, Placed};
+use crate::run::workload::transactions::Draft;
 use crate::runtime::SimPlatform;
 use crate::scenario::plan::{ConsumerPlan, OutputPlan, config_of_writer};
 
@@ -61,7 +61,11 @@ impl Output {
     }
 
     /// The record that comes of one.
-    fn draft(&self, platform: &SimPlatform, from: &ConsumedRecord) -> (RecordId, ProducerRecord, Placed) {
+    fn draft(
+        &self,
+        platform: &SimPlatform,
+        from: &ConsumedRecord,
+    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
         let key = {
             let history = self.load.history.borrow();
             let sent = from.value.as_deref().and_then(RecordId::of_value).and_then(|id| history.send(id));
