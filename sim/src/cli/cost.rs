@@ -93,6 +93,8 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     let load = plan.run.duration;
     let virtual_time = load.as_secs_f64() + 10.0;
     let (mut records, mut batches, mut bytes) = (0.0, 0.0, 0.0);
+    // With rot the checkers get every log whole.
+    let kept = if plan.has_rot() { 1.0 } else { KEPT_OF_VALUE };
     for producer in &plan.producers {
         let sent = producer.rate.per_second() * f64::from(producer.count) * load.as_secs_f64();
         let replicas = plan.topics.iter().find(|topic| topic.name == producer.topic);
@@ -102,7 +104,7 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
         );
         records += sent;
         batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
-        bytes += sent * replicas * value * KEPT_OF_VALUE;
+        bytes += sent * replicas * value * kept;
     }
     let members: u32 =
         plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
@@ -147,12 +149,23 @@ mod tests {
     use crate::scenario;
 
     fn cost(duration: &str, rate: &str) -> Cost {
+        cost_with(duration, rate, "")
+    }
+
+    fn cost_with(duration: &str, rate: &str, more: &str) -> Cost {
         let text = format!(
             "format = 1\nname = \"t\"\n[run]\nduration = \"{duration}\"\nseeds = \"1..10\"\n[topic.orders]\nreplication = 3\n\
-             [producer.shop]\ntopic = \"orders\"\nrate = \"{rate}\"\nvalue-size = \"1000B\"\n"
+             [producer.shop]\ntopic = \"orders\"\nrate = \"{rate}\"\nvalue-size = \"1000B\"\n{more}"
         );
         let (scenario, _) = scenario::parse("t", &text).expect("a scenario");
         Cost::of(&scenario, &CampaignOptions::of(&scenario, 2))
+    }
+
+    #[test]
+    fn with_rot_the_logs_count_whole() {
+        let rot = "[fault]\nrot = { at = \"1s\", action = \"disk-corrupt\", target = \"disk(broker 1)\" }";
+        let logs = 60 * 10_000 * 1_000 * 3;
+        assert!(cost("60s", "10000/s").bytes < logs / 2 && logs < cost_with("60s", "10000/s", rot).bytes);
     }
 
     #[test]

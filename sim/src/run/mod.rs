@@ -64,5 +64,7 @@ const KEPT_LOG_BYTES: u64 = 64 << 20;
 /// empty in [`RunOutcome::replica_logs`], and others begin with the last batch that they have in common: the checker looks there only for differences,
 /// and the pictures take the names of records from what was read, too.
 pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
-    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play()
+    // Only the bytes of the logs tell what rot has done, and so what it excuses.
+    let kept = if plan.has_rot() { u64::MAX } else { KEPT_LOG_BYTES };
+    phases::Run::new(plan, seed, RunOptions::default(), kept).play()
 }

@@ -10,9 +10,9 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::FinishedRun;
-use super::group::logs_of;
 use super::{Excuse, ROT, broken_disk};
 use crate::checker::group::lag::{Lag, next_record};
+use crate::evidence::history::Transaction;
 use crate::evidence::view::{PartitionView, What};
 use crate::scenario::plan::ConsumerPlan;
 
@@ -97,4 +97,20 @@ impl FinishedRun<'_> {
         });
         table.config.auto_offset_reset == OffsetReset::Latest && Some(leader.high_watermark) < start
     }
+}
+
+/// The logs without which a group cannot commit.
+pub(super) fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
+    let mut logs: BTreeSet<_> = table.group.iter().map(|group| run.log_of_group(&group.id)).collect();
+    logs.extend(transactions_of(run, table).map(|one| run.log_of_transactions(&one.id)));
+    logs
+}
+
+pub(super) fn transactions_of<'a>(
+    run: &'a FinishedRun<'_>,
+    table: &'a ConsumerPlan,
+) -> impl DoubleEndedIterator<Item = &'a Transaction> + Clone {
+    let writes =
+        |one: &&Transaction| run.producer(one.producer).is_some_and(|writer| writer.name == table.name);
+    run.history.transactions.iter().filter(writes)
 }

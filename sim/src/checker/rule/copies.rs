@@ -14,7 +14,7 @@ use tribunal_engine::variant::EligibleLeaders;
 
 use super::super::FinishedRun;
 use super::restart::{Loss, Taken};
-use super::{Excuse, ROT, TOO_SOON, broken_disk};
+use super::{Excuse, TOO_SOON, broken_disk};
 use crate::evidence::view::{Append, Cut, LOST_AT_RESTART, PartitionView, What, holds};
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::file_loss::FileLossKind;
@@ -55,7 +55,7 @@ impl LostCopies {
 pub(super) struct Fate {
     /// The moments that were no better than any before them, by time.
     worst: Vec<LostCopies>,
-    /// When a replica that had lost it after a clean stop was elected all the same.
+    /// When a replica that had lost it unnoticed was elected all the same.
     trusted: Option<(Instant, Taken)>,
     /// When the last known leader was elected without it.
     last_known: OnceCell<Option<(Instant, Excuse)>>,
@@ -109,7 +109,8 @@ impl FinishedRun<'_> {
                 let (offset, epoch) =
                     batch_of(loss.cut).map_or((offset, epoch), |it| (offset.max(it.base), Some(it.epoch)));
                 let again = self.copied_again(partition, loss.cut, offset, epoch);
-                (loss, again.into_iter().chain(replaced).min().unwrap_or(Instant::from_nanos(u64::MAX)))
+                let until = [again, replaced, loss.until].into_iter().flatten().min();
+                (loss, until.unwrap_or(Instant::from_nanos(u64::MAX)))
             })
             .collect()
     }
@@ -220,7 +221,7 @@ impl FinishedRun<'_> {
         last_known.map(|(_, excuse)| excuse).or_else(|| self.last_in_sync_lost()).or_else(|| {
             Some(match fate.trusted.filter(|(elected, _)| *elected <= by)?.1 {
                 Taken::Files(fault) => trusted_without_files(fault),
-                Taken::Rot => broken_disk(ROT),
+                Taken::Disk(fault) => broken_disk(fault),
             })
         })
     }

@@ -4,7 +4,6 @@
 //! and processes, promise at least once: what is committed has been processed. Commits before processing, and
 //! auto-commit with processing in another task, promise at most once.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use tribunal_engine::config::{GroupProtocol, OffsetReset};
@@ -14,12 +13,13 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::{FinishedRun, Pending, Violation};
+use super::commit::{logs_of, transactions_of};
 use super::{Excuse, compaction, record, transaction};
 use crate::checker::group::acknowledged_commit_survives::LostCommit;
 use crate::checker::group::at_least_once_processing::Unprocessed;
 use crate::checker::group::lag::{Lag, next_record};
 use crate::checker::group::{Group, Stored};
-use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send, Transaction};
+use crate::evidence::history::{Commit, CommitOutcome, PositionReset, Send};
 use crate::evidence::view::What;
 use crate::scenario::plan::{Commit as CommitWhen, ConsumerPlan};
 
@@ -225,22 +225,6 @@ pub(in crate::checker) fn lost_what_it_stored(
             None => run.written_by_the_deposed(&log, stored.since, until),
         }
     })
-}
-
-/// The logs without which a group cannot commit.
-pub(super) fn logs_of(run: &FinishedRun<'_>, table: &ConsumerPlan) -> BTreeSet<TopicPartition> {
-    let mut logs: BTreeSet<_> = table.group.iter().map(|group| run.log_of_group(&group.id)).collect();
-    logs.extend(transactions_of(run, table).map(|one| run.log_of_transactions(&one.id)));
-    logs
-}
-
-pub(super) fn transactions_of<'a>(
-    run: &'a FinishedRun<'_>,
-    table: &'a ConsumerPlan,
-) -> impl DoubleEndedIterator<Item = &'a Transaction> + Clone {
-    let writes =
-        |one: &&Transaction| run.producer(one.producer).is_some_and(|writer| writer.name == table.name);
-    run.history.transactions.iter().filter(writes)
 }
 
 /// Whether a group cannot rebalance from `by` on: the controllers are lost or keep fencing, or its log awaits an operator.

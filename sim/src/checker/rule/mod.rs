@@ -31,6 +31,7 @@ pub(super) mod late_request;
 mod later_fault;
 mod lineage;
 mod marker;
+mod missing_start;
 mod open;
 mod operator;
 mod quorum;

@@ -116,7 +116,7 @@ impl FinishedRun<'_> {
                 let dark = brokers_struck(self, Instant::START, *at, |what| *what == What::PowerLost);
                 self.lost_files(wanted, *broker, *at).is_some()
                     || self.set_aside_for_rot(wanted, *broker, *at).is_some()
-                    || self.lost_its_start(wanted, *broker, *at).is_some()
+                    || self.counts_as_empty(wanted, *broker, *at).is_some()
                     || *end == Offset::ZERO
                         && (is_first_write || dark.contains(broker) || self.rotted(wanted, *broker, *at))
             })
@@ -124,7 +124,7 @@ impl FinishedRun<'_> {
         let mut trusted = in_sync.iter().chain(eligible_since_then.iter().copied());
         // The controller does not elect a log that is known to be short while one without its start has newer records.
         let lacks_start = |(broker, (at, _)): &(&NodeId, &(Instant, Offset))| {
-            self.lost_its_start(wanted, **broker, *at).is_some()
+            self.counts_as_empty(wanted, **broker, *at).is_some()
         };
         let (without_start, with_start): (Vec<_>, Vec<_>) = ends.iter().partition(lacks_start);
         let gives_up_records = with_start.iter().any(|(broker, (_, end))| {

@@ -3,7 +3,7 @@
 use tribunal_engine::time::Instant;
 
 use super::Excuse;
-use super::group::transactions_of;
+use super::commit::transactions_of;
 use crate::checker::FinishedRun;
 use crate::checker::group::Group;
 use crate::checker::group::groups_progress::Reason;

@@ -14,17 +14,19 @@ use tribunal_engine::variant::LastResort;
 use super::super::FinishedRun;
 use super::ROT;
 use super::index::{ByEpoch, by_epoch};
-use crate::evidence::view::{Cut, Happening, LOST_AT_RESTART, PartitionView, What};
+use crate::evidence::view::{Cut, Happening, LOST_AT_RESTART, MissingStart, PartitionView, What};
 use crate::scenario::disk_fault::{DiskFaultKind, FileKind};
 use crate::scenario::file_loss::FileLossKind;
 use crate::scenario::plan::Action;
 
-/// Records that a replica found gone after a restart, or had to give up for what it found then.
+/// Records that a replica found gone after a restart, or that did not count in an election because of what it found then.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Loss<'a> {
     pub(super) cut: &'a Cut,
     /// When the process stopped that had them.
     pub(super) stopped: Instant,
+    /// When they counted again, if they did so without being copied anew.
+    pub(super) until: Option<Instant>,
     /// Whether the power, rot or a loss of files took them. A process that dies alone loses nothing that it has acknowledged.
     pub(super) has_cause: bool,
     /// The fault of the disk without which they might have stayed: rot, or a flush that failed or lied. A full, slow or unreadable
@@ -32,16 +34,17 @@ pub(super) struct Loss<'a> {
     pub(super) disk_fault: Option<DiskFaultKind>,
     /// The fault by which files of the replica are gone.
     pub(super) files: Option<FileLossKind>,
-    /// If they went after a clean stop: when the replica was elected for its mark, without having been in sync again.
+    /// When the replica was elected as if it had them: for the mark of a clean stop, without having been in sync again, or because
+    /// they seemed to be deleted.
     pub(super) trusted: Option<(Instant, Taken)>,
 }
 
-/// What took the records of a broker that had stopped in good order.
+/// What took the records of a broker that was trusted to have them.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Taken {
     Files(FileLossKind),
-    /// The log was set aside for rot in its topic id.
-    Rot,
+    /// The log was set aside for rot in its topic id, or has an old note of its start.
+    Disk(DiskFaultKind),
 }
 
 impl<'a> FinishedRun<'a> {
@@ -59,14 +62,24 @@ impl<'a> FinishedRun<'a> {
         partition: &TopicPartition,
         state: &'a PartitionView,
     ) -> ByEpoch<Vec<Loss<'a>>> {
-        let mut cuts: Vec<&Cut> = state.cuts.iter().chain(&state.lost_starts).collect();
-        cuts.sort_by_key(|cut| cut.at);
+        let tails = state.cuts.iter().filter(|cut| cut.why == LOST_AT_RESTART);
+        let starts = state.missing_starts.iter().filter_map(|log| log.gone.as_ref());
+        let mut losses: Vec<_> = tails.chain(starts).map(|cut| self.loss(partition, cut)).collect();
+        for MissingStart { whole: cut, .. } in &state.missing_starts {
+            losses.extend(self.passed_over(partition, cut.broker, cut.at).map(|passed_over| Loss {
+                cut,
+                stopped: passed_over.stopped,
+                until: passed_over.in_sync_again,
+                has_cause: true,
+                disk_fault: Some(passed_over.fault),
+                files: None,
+                trusted: None,
+            }));
+        }
+        losses.extend(state.disowned.iter().filter_map(|cut| self.loss_to_an_old_start(partition, cut)));
+        losses.sort_by_key(|loss| loss.cut.at);
         let epochs = |cut: &Cut| cut.lost.iter().map(|batch| batch.epoch).collect::<BTreeSet<_>>();
-        let losses = cuts.into_iter().filter_map(|cut| match cut.why == LOST_AT_RESTART {
-            true => Some(self.loss(partition, cut)),
-            false => self.loss_with_the_start(partition, cut),
-        });
-        by_epoch(losses.map(|loss| (loss, epochs(loss.cut))))
+        by_epoch(losses.into_iter().map(|loss| (loss, epochs(loss.cut))))
     }
 
     fn loss(&self, partition: &TopicPartition, cut: &'a Cut) -> Loss<'a> {
@@ -90,11 +103,25 @@ impl<'a> FinishedRun<'a> {
         Loss {
             cut,
             stopped,
+            until: None,
             has_cause: power_failed || rotted || files.is_some(),
             disk_fault,
             files,
             trusted,
         }
+    }
+
+    /// A log had gone back below its start, and a bad flush has brought the old note of that start back. Its broker cannot know. If it
+    /// leads, the others delete the same records, so this one copy is enough.
+    fn loss_to_an_old_start(&self, partition: &TopicPartition, cut: &'a Cut) -> Option<Loss<'a>> {
+        let loss = self.loss(partition, cut);
+        let taken = Taken::Disk(loss.disk_fault?);
+        let mut later = self
+            .happenings_of_log(partition)
+            .iter()
+            .filter(|it| cut.at <= it.at && it.node == Some(cut.broker));
+        let led = later.find(|it| matches!(it.what, What::Event(Event::BecameLeader { .. })));
+        Some(Loss { trusted: led.map(|it| (it.at, taken)), ..loss })
     }
 
     /// When a broker had last read a log back before `at`, and how its processes have ended since. There may be several boots, none
@@ -115,55 +142,6 @@ impl<'a> FinishedRun<'a> {
         (read, since.filter(|it| it.node == Some(broker)).copied().collect())
     }
 
-    /// What a follower cut off because its log had counted as empty in the election.
-    fn loss_with_the_start(&self, partition: &TopicPartition, cut: &'a Cut) -> Option<Loss<'a>> {
-        let (stopped, fault) = self.lost_its_start(partition, cut.broker, cut.at)?;
-        Some(Loss { cut, stopped, has_cause: true, disk_fault: Some(fault), files: None, trusted: None })
-    }
-
-    /// Since when a log counts as empty at a time, and for which fault of the disk. A bad flush has cost it its first segment; or that
-    /// or rot has cost it the note of where it begins, so that what retention had deleted seems to be missing. `longest-log-leads`
-    /// elects no such log, since the others would delete their first records, too.
-    pub(super) fn lost_its_start(
-        &self,
-        log: &TopicPartition,
-        broker: NodeId,
-        at: Instant,
-    ) -> Option<(Instant, DiskFaultKind)> {
-        if self.plan.protocol.last_resort != LastResort::LongestLog {
-            return None;
-        }
-        let rot = self.rot_in(log, "log-start-offset-checkpoint").filter(|rot| rot.node == broker);
-        let flushes =
-            self.bad_flushes(log, broker, FileKind::Log).map(|(time, fault)| (*time.start(), fault));
-        let shown = rot.map(|rot| (rot.at, ROT)).chain(flushes).filter_map(|(began, fault)| {
-            let since = self.stops()[self.stops().partition_point(|it| it.at < began)..].iter();
-            // A bad flush takes nothing while the power is on.
-            let mut own = since.take_while(|it| it.at <= at).filter(|it| it.node == Some(broker));
-            Some((own.find(|it| fault == ROT || it.what == What::PowerLost)?.at, fault))
-        });
-        let first = shown.min_by_key(|(stopped, _)| *stopped)?;
-        // It tells of it at every boot, before it is back.
-        let (all, mut is_in_boot) = (self.happenings_of_log(log), false);
-        for it in all[..all.partition_point(|it| it.at <= at)].iter().rev().take_while(|it| first.0 <= it.at)
-        {
-            let What::Event(event) = &it.what else { continue };
-            match event {
-                Event::IsrChanged { isr, .. } | Event::LeaderElected { isr, .. }
-                    if !is_in_boot && isr.contains(&broker) =>
-                {
-                    break;
-                }
-                _ if it.node != Some(broker) => {}
-                Event::RecoveryCut { reason: Event::MISSING_START, .. } => return Some(first),
-                Event::Recovered { .. } if is_in_boot => break,
-                Event::Recovered { .. } => is_in_boot = true,
-                _ => {}
-            }
-        }
-        None
-    }
-
     /// Since when a replica had what is around a cut. The last batch that stayed counts, too: rot in its offset shows only in the next
     /// one, and the two may share a page. But whatever an earlier cut took was written anew.
     fn written_since(&self, partition: &TopicPartition, cut: &Cut) -> Instant {
@@ -180,7 +158,9 @@ impl<'a> FinishedRun<'a> {
             // A new disk has no mark of a clean stop.
             Some(FileLossKind::Disk) => return None,
             Some(fault) => Taken::Files(fault),
-            None if self.set_aside_for_rot(partition, cut.broker, cut.at) >= Some(stopped) => Taken::Rot,
+            None if self.set_aside_for_rot(partition, cut.broker, cut.at) >= Some(stopped) => {
+                Taken::Disk(ROT)
+            }
             None => return None,
         };
         Some((self.elected_on_trust(partition, cut.broker, cut.at)?, taken))
@@ -277,7 +257,6 @@ pub(super) fn clean_stop(ends: &[&Happening]) -> Option<Instant> {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::epoch::PartitionEpoch;
     use tribunal_engine::offset::Offset;
 
     use super::*;
@@ -308,58 +287,24 @@ mod tests {
     }
 
     #[test]
-    fn the_first_batches_are_lost_if_a_log_comes_back_without_them_and_had_not_deleted_them() {
-        let lost = |deleted: i64| {
+    fn what_a_leader_takes_for_deleted_is_excused_only_by_a_fault_of_its_own_disk() {
+        let is_excused = |lying: i32, leader: i32, offset: i64| {
             let mut sample = Sample::new();
-            (0..4).for_each(|offset| sample.append(1, offset, offset, 1, false));
-            let (partition, log_start) = (sample.partition.clone(), Offset(deleted));
-            sample.event(1, Event::LogStart { partition, log_start });
-            sample.comes_back_without_its_start(1, 4);
-            let run = sample.finished();
-            let batches = run.losses(&sample.partition, None).iter().flat_map(|loss| &loss.cut.lost);
-            batches.map(|batch| batch.base.0).collect::<Vec<_>>()
-        };
-        assert_eq!([lost(0), lost(1)], [vec![0], vec![]]);
-    }
-
-    #[test]
-    fn what_a_log_without_its_start_gives_up_is_lost_to_the_disk_until_it_is_in_sync_again() {
-        let blamed = |last_resort: LastResort, spoil: fn(&mut Sample), is_in_sync_again: bool| {
-            let mut sample = Sample::new();
-            sample.plan.protocol.last_resort = last_resort;
-            // Retention has deleted the first record.
-            let (partition, log_start) = (sample.partition.clone(), Offset(1));
-            sample.event(1, Event::LogStart { partition, log_start });
-            (1..4).for_each(|offset| sample.append(1, offset, offset, 1, false));
-            spoil(&mut sample);
-            sample.comes_back_without_its_start(1, 4);
-            if is_in_sync_again {
-                let (partition, isr) = (sample.partition.clone(), vec![NodeId(1), NodeId(2)]);
-                sample.event(100, Event::IsrChanged { partition, isr, partition_epoch: PartitionEpoch(3) });
+            for broker in 1..=3 {
+                (0..4).for_each(|offset| sample.append(broker, offset, offset, 1, false));
             }
-            sample.truncate(1, 3);
+            sample.disk_fault("fsync-lies", &[lying], 1);
+            sample.power_cycle(1, 4);
+            let back = sample.view.happenings.last().expect("it is back").at;
+            sample.view.take_start(back, &sample.partition, NodeId(1), Offset(2));
+            sample.elect(leader, 2, &[1, 2, 3]);
             let run = sample.finished();
-            run.losses(&sample.partition, None)
-                .iter()
-                .find_map(|loss| loss.disk_fault)
-                .map(DiskFaultKind::name)
+            run.too_many_copies_lost(&sample.partition, Offset(offset), Some(LeaderEpoch(1)), run.end)
+                .is_some()
         };
-        let lies: fn(&mut Sample) = |it| it.disk_fault("fsync-lies", &[1], 1);
-        let own = |spoil| blamed(LastResort::LongestLog, spoil, false);
-        assert_eq!(own(lies), Some("fsync-lies"));
-        assert_eq!(own(|it| it.rots(1, "orders-0/log-start-offset-checkpoint")), Some("disk-corrupt"));
-        assert_eq!(own(|_| {}), None, "the power alone takes no start");
-        assert_eq!(own(|it| it.rots(1, "orders-0/0.index")), None, "another file");
-        let mut crashed = Sample::new();
-        crashed.plan.protocol.last_resort = LastResort::LongestLog;
-        lies(&mut crashed);
-        crashed.process(1, What::Crashed);
-        let (partition, reason) = (crashed.partition.clone(), Event::MISSING_START);
-        crashed.event(1, Event::RecoveryCut { partition, at: Offset(1), bytes: 0, reason });
-        let run = crashed.finished();
-        assert_eq!(run.lost_its_start(&crashed.partition, NodeId(1), run.end), None, "the lies took nothing");
-        assert_eq!(own(|it| it.disk_fault("fsync-lies", &[2], 1)), None, "another disk");
-        assert_eq!(blamed(LastResort::LongestLog, lies, true), None);
-        assert_eq!(blamed(LastResort::LastKnownLeader, lies, false), None, "Kafka elects such a log");
+        assert!(is_excused(1, 1, 1));
+        assert!(!is_excused(1, 1, 2), "it has that record");
+        assert!(!is_excused(1, 2, 1), "another broker leads");
+        assert!(!is_excused(2, 1, 1), "another disk lied");
     }
 }

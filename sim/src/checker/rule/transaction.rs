@@ -113,7 +113,7 @@ pub(in crate::checker) fn stays_unfinished(run: &FinishedRun<'_>, id: &str, stat
         .or_else(|| {
             let mut tables = run.plan.consumers.iter().filter(|_| state != "Ongoing");
             let table =
-                tables.find(|table| super::group::transactions_of(run, table).any(|one| one.id == id))?;
+                tables.find(|table| super::commit::transactions_of(run, table).any(|one| one.id == id))?;
             run.commits_nothing(&run.log_of_group(&table.group.as_ref()?.id), run.end)
         })
         .or_else(|| run.stopped_by_a_limit(None))

@@ -147,6 +147,15 @@ impl ReplicaView {
         self.log.partition_point(is_before)
     }
 
+    /// Its log is back and begins at `start`. Gives the batches before that which it had not deleted.
+    fn lose_before(&mut self, start: Offset, at: Instant, broker: NodeId) -> Option<Cut> {
+        let gone = self.batches_before(self.log_start)..self.batches_before(start);
+        // Its high watermark begins there, and it tells of none that does not move.
+        self.log_start = self.log_start.max(start);
+        let lost = self.log.get(gone)?.to_vec();
+        Some(Cut { at, broker, to: lost.first()?.base, lost, why: LOST_AT_RESTART.to_owned() })
+    }
+
     fn cut(&mut self, end: Offset) {
         let kept = self.log.partition_point(|batch| batch.last < end);
         self.log.truncate(kept);
@@ -218,6 +227,15 @@ pub struct Cut {
     pub why: String,
 }
 
+/// A log came back that begins later than its broker had noted.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MissingStart {
+    /// Its first batches, unless it had deleted them and has lost only the note. [`Cut::to`] is where they began.
+    pub gone: Option<Cut>,
+    /// All of it, with what it had deleted: what is lost if it counts as empty.
+    pub whole: Cut,
+}
+
 /// Records were deleted from the start of a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
@@ -267,8 +285,10 @@ pub struct PartitionView {
     pub readable: Vec<(Instant, Offset)>,
     /// Every cut.
     pub cuts: Vec<Cut>,
-    /// The first batches of logs that came back without them, though they had not deleted them. [`Cut::to`] is where these began.
-    pub lost_starts: Vec<Cut>,
+    /// The logs that came back without their start, by time.
+    pub missing_starts: Vec<MissingStart>,
+    /// The batches that brokers took for deleted at a boot, though they had not deleted them. [`Cut::to`] is where these began.
+    pub disowned: Vec<Cut>,
     /// Some replica was compacted up to here: below it replicas may hold different parts of the same log.
     pub compacted_before: Offset,
     /// The first record that every replica may still have: what lay before was deleted.
@@ -378,7 +398,8 @@ impl PartitionView {
             high_watermarks: Vec::new(),
             readable: Vec::new(),
             cuts: Vec::new(),
-            lost_starts: Vec::new(),
+            missing_starts: Vec::new(),
+            disowned: Vec::new(),
             compacted_before: Offset::ZERO,
             most_unreplicated: None,
             log_start: Offset::ZERO,
@@ -633,6 +654,15 @@ impl ClusterView {
         self.leaderless.iter().filter(|gap| gap.until.is_none()).map(|gap| &gap.partition)
     }
 
+    /// Takes where a log begins that was just read back. No event tells that.
+    pub(crate) fn take_start(&mut self, at: Instant, name: &TopicPartition, broker: NodeId, start: Offset) {
+        let Some(partition) = self.partitions.get_mut(name) else { return };
+        if let Some(replica) = partition.replicas.get_mut(&broker).filter(|it| it.log_start < start) {
+            partition.disowned.extend(replica.lose_before(start, at, broker));
+            replica.high_watermark = replica.high_watermark.max(start);
+        }
+    }
+
     /// Takes one happening.
     pub fn take(&mut self, happening: &Happening) {
         if let What::Event(event) = &happening.what {
@@ -786,7 +816,7 @@ impl ClusterView {
                 });
             }
             Event::RecoveryCut { at: start, reason: Event::MISSING_START, .. } => {
-                lose_start(partition, at, node, *start);
+                note_missing_start(partition, at, node, *start);
             }
             Event::Truncated { to, .. } => cut(partition, at, node, *to, &event.to_string()),
             Event::Compacted { to, .. } => {
@@ -886,15 +916,11 @@ fn cut(partition: &mut PartitionView, at: Instant, broker: NodeId, to: Offset, w
 }
 
 /// A log came back that has nothing before `start`.
-fn lose_start(partition: &mut PartitionView, at: Instant, broker: NodeId, start: Offset) {
+fn note_missing_start(partition: &mut PartitionView, at: Instant, broker: NodeId, start: Offset) {
     let Some(replica) = partition.replicas.get_mut(&broker) else { return };
-    let gone = replica.log.get(replica.batches_before(replica.log_start)..replica.batches_before(start));
-    if let Some(lost @ [first, ..]) = gone {
-        let (lost, why) = (lost.to_vec(), LOST_AT_RESTART.to_owned());
-        partition.lost_starts.push(Cut { at, broker, lost, to: first.base, why });
-    }
-    // Its high watermark begins there, and it tells of none that does not move.
-    replica.log_start = replica.log_start.max(start);
+    let whole =
+        Cut { at, broker, lost: replica.log.clone(), to: Offset::ZERO, why: LOST_AT_RESTART.to_owned() };
+    partition.missing_starts.push(MissingStart { gone: replica.lose_before(start, at, broker), whole });
 }
 
 /// A log came back that ends at `end` with a batch of `epoch`. If its process ended before a cut was on disk, it has the batches

@@ -294,7 +294,7 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
         What::Event(Event::RecoveryCut { partition, at, reason: Event::MISSING_START, .. }) => (
             85,
             format!(
-                "Broker {node} misses the start of its log of {partition}: it has no file before offset {at}."
+                "Broker {node} lacks the start of its log of {partition}: it has no file before offset {at}."
             ),
         ),
         What::Event(Event::RecoveryCut { partition, at, bytes, reason }) => {

@@ -3,6 +3,9 @@
 use std::cell::{Cell, Ref, RefCell};
 
 use tribunal_engine::event::Event;
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Instant;
 
 use crate::checker::Checker;
 use crate::evidence::fault::Hits;
@@ -45,6 +48,11 @@ impl Recorder {
     /// Notes where a bit has rotted.
     pub(super) fn take_rot(&self, rot: Rot) {
         self.view.borrow_mut().rot.push(rot);
+    }
+
+    /// Notes where a log begins that was just read back.
+    pub(super) fn take_start(&self, at: Instant, log: &TopicPartition, broker: NodeId, start: Offset) {
+        self.view.borrow_mut().take_start(at, log, broker, start);
     }
 
     /// Notes whom a fault hit.

@@ -1,13 +1,13 @@
 //! Hears what one machine says and hands it to the recorder.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use tribunal_engine::broker::Broker;
 use tribunal_engine::controller::Controller;
 use tribunal_engine::driver::Observer;
 use tribunal_engine::event::Event;
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 
@@ -27,6 +27,8 @@ pub(super) struct Witness {
     repeats: Cell<bool>,
     /// This broker has been seen to serve.
     serves: Cell<bool>,
+    /// The logs that this broker has taken into use in the present step.
+    recovered: RefCell<Vec<TopicPartition>>,
     /// Ends the process.
     halt: Rc<dyn Fn()>,
 }
@@ -48,6 +50,7 @@ impl Witness {
             told,
             repeats: Cell::new(false),
             serves: Cell::new(false),
+            recovered: RefCell::default(),
             halt,
         }
     }
@@ -85,15 +88,23 @@ impl Witness {
 
 impl Observer<Broker> for Witness {
     fn note(&self, _now: Now, event: &Event) {
+        if let Event::Recovered { partition, .. } = event {
+            self.recovered.borrow_mut().push(partition.clone());
+        }
         self.hear(event);
     }
 
-    /// A broker cannot tell of a replica that was moved away while it was down, if the files are gone, too.
     fn stepped(&self, _now: Now, broker: &Broker) {
+        while let Some(log) = self.recovered.borrow_mut().pop() {
+            if let Some(replica) = broker.replicas().get(&log) {
+                self.recorder.take_start(self.handle.now(), &log, self.node, replica.log().start_offset());
+            }
+        }
         if self.serves.get() || !broker.serves() {
             return;
         }
         self.serves.set(true);
+        // A broker cannot tell of a replica that was moved away while it was down, if the files are gone, too.
         let view = self.recorder.view();
         let had = view.partitions.iter().filter(|(_, state)| state.replicas.contains_key(&self.node));
         let is_elsewhere =

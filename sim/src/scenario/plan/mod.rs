@@ -17,6 +17,7 @@ use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::variant::ProtocolVariant;
 
+use super::disk_fault::DiskFaultKind;
 use super::expect::Expectation;
 use super::profile::{CpuModel, DiskModel, NetworkModel, Profile};
 use super::seeds::SeedSet;
@@ -148,6 +149,15 @@ impl Plan {
     #[must_use]
     pub fn has_transactions(&self) -> bool {
         self.writers().any(|writer| writer.config.transactional_id.is_some())
+    }
+
+    /// Whether a fault may turn bits over on a disk.
+    pub(crate) fn has_rot(&self) -> bool {
+        let mut strikes = self.faults.iter().flat_map(|fault| &fault.strikes);
+        strikes.any(|strike| match &strike.action {
+            Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Corrupt { .. }),
+            _ => false,
+        })
     }
 }
 

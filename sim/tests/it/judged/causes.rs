@@ -106,3 +106,15 @@ fn each_of_two_losses_keeps_its_own_cause() {
         format!("{disks}, {power}")
     );
 }
+
+#[test]
+fn a_missing_start_is_told_and_is_no_damaged_tail() {
+    let run = judged(
+        "../../../../scenarios/regressions/2027-01-03-leader-ends-below-the-lost-starts.toml",
+        &[],
+        &[73],
+    );
+    let story = &run.variants[0].exhibit.as_ref().expect("a run is shown").story;
+    let told = |part: &str| story.iter().filter(|step| step.text.contains(part)).count();
+    assert_eq!((told("lacks the start of its log of orders/0"), told("damaged tail")), (2, 1), "{story:?}");
+}

@@ -177,7 +177,7 @@ impl FinishedRun<'_> {
 }
 
 impl Place {
-    /// What comes next in the bytes of a log that ends at `end`. Of a large log none may be kept: then the fault has to do as proof.
+    /// What comes next in the bytes of a log that ends at `end`. Of a log that was cut or set aside none may be left: then the fault has to do as proof.
     fn next_in(&self, log: &Bytes, end: Offset) -> Next {
         // Places in the log: of the last damage, and of the last batch that the group has passed.
         let (mut damage, mut passed) = (log.is_empty().then_some(0), 0);
