@@ -19,7 +19,7 @@ pub(super) struct PassedOver {
 }
 
 impl FinishedRun<'_> {
-    /// What came of a start that a broker `found` missing. It does harm only if a leader is elected from outside the ISR before the
+    /// What came of a start that a broker `found` missing. It does harm only if a leader is elected for its log before the
     /// replica is in sync again: another broker, or this one after it has given up records.
     pub(super) fn passed_over(
         &self,
@@ -30,17 +30,19 @@ impl FinishedRun<'_> {
         let fault = self.counts_as_empty(log, broker, found)?;
         let stopped = self.ends_since_read(log, broker, found).1.first().map_or(found, |it| it.at);
         let (mut is_back, mut has_cut, mut does_harm) = (false, false, false);
-        let mut in_sync: &[NodeId] = &[];
+        let (mut in_sync, mut eligible): (&[NodeId], &[NodeId]) = (&[], &[]);
         let mut in_sync_again = None;
         for it in self.happenings_of_log(log) {
             let What::Event(event) = &it.what else { continue };
             let is_own = found <= it.at && it.node == Some(broker);
             match event {
                 Event::Recovered { .. } => is_back |= is_own,
+                Event::EligibleLeadersChanged { elr, .. } => eligible = elr,
                 Event::Truncated { .. } => has_cut |= is_own,
                 Event::LeaderElected { leader: Some(leader), .. } if is_back => {
                     // Without eligible leader replicas the last one stays in the ISR, and its loss has a rule of its own.
-                    does_harm |= !in_sync.contains(leader) && (*leader != broker || has_cut);
+                    let is_trusted = in_sync.contains(leader) || eligible.contains(leader);
+                    does_harm |= !is_trusted && (*leader != broker || has_cut);
                 }
                 _ => {}
             }
@@ -68,16 +70,15 @@ impl FinishedRun<'_> {
         if self.plan.protocol.last_resort != LastResort::LongestLog {
             return None;
         }
-        let rot = self.rot_in(log, "log-start-offset-checkpoint").filter(|rot| rot.node == broker);
-        let flushes =
-            self.bad_flushes(log, broker, FileKind::Log).map(|(time, fault)| (*time.start(), fault));
-        let shown = rot.map(|rot| (rot.at, ROT)).chain(flushes).filter_map(|(began, fault)| {
-            let since = self.stops()[self.stops().partition_point(|it| it.at < began)..].iter();
+        let rot = self.rot_in_the_start(log, broker, at);
+        let flushes = self.bad_flushes(log, broker, FileKind::Log).filter_map(|(time, fault)| {
+            let since = self.stops()[self.stops().partition_point(|it| it.at < *time.start())..].iter();
             // A bad flush takes nothing while the power is on.
             let mut own = since.take_while(|it| it.at <= at).filter(|it| it.node == Some(broker));
-            Some((own.find(|it| fault == ROT || it.what == What::PowerLost)?.at, fault))
+            Some((own.find(|it| it.what == What::PowerLost)?.at, fault))
         });
-        let (since, fault) = shown.min_by_key(|(stopped, _)| *stopped)?;
+        let (since, fault) =
+            rot.map(|at| (at, ROT)).into_iter().chain(flushes).min_by_key(|(since, _)| *since)?;
         // It tells of it at every boot, before it is back.
         let (all, mut is_in_boot) = (self.happenings_of_log(log), false);
         for it in all[..all.partition_point(|it| it.at <= at)].iter().rev().take_while(|it| since <= it.at) {

@@ -118,7 +118,10 @@ impl FinishedRun<'_> {
                     || self.set_aside_for_rot(wanted, *broker, *at).is_some()
                     || self.counts_as_empty(wanted, *broker, *at).is_some()
                     || *end == Offset::ZERO
-                        && (is_first_write || dark.contains(broker) || self.rotted(wanted, *broker, *at))
+                        && (is_first_write
+                            || dark.contains(broker)
+                            || self.rotted(wanted, *broker, *at)
+                            || self.rot_in_the_start(wanted, *broker, *at).is_some())
             })
         };
         let mut trusted = in_sync.iter().chain(eligible_since_then.iter().copied());

@@ -43,7 +43,7 @@ pub(super) struct Loss<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Taken {
     Files(FileLossKind),
-    /// The log was set aside for rot in its topic id, or has an old note of its start.
+    /// The log was set aside for rot in its topic id, or has a wrong note of its start.
     Disk(DiskFaultKind),
 }
 
@@ -76,7 +76,7 @@ impl<'a> FinishedRun<'a> {
                 trusted: None,
             }));
         }
-        losses.extend(state.disowned.iter().filter_map(|cut| self.loss_to_an_old_start(partition, cut)));
+        losses.extend(state.disowned.iter().filter_map(|cut| self.loss_to_a_wrong_note(partition, cut)));
         losses.sort_by_key(|loss| loss.cut.at);
         let epochs = |cut: &Cut| cut.lost.iter().map(|batch| batch.epoch).collect::<BTreeSet<_>>();
         by_epoch(losses.into_iter().map(|loss| (loss, epochs(loss.cut))))
@@ -90,7 +90,10 @@ impl<'a> FinishedRun<'a> {
         // The power is cause enough. Then the disk is to blame only for a fault that can have struck where the log was cut.
         let written =
             LazyCell::new(|| if power_failed { self.written_since(partition, cut) } else { Instant::START });
-        let rotted = self.last_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at);
+        // Of a log that retention has emptied, only the note of its start tells where it ends.
+        let rotted = self.last_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at)
+            || self.rot_in_the_start(partition, cut.broker, cut.at).is_some()
+                && self.is_below_an_earlier_start(partition, cut);
         let mut bad_flushes = self.bad_flushes(partition, cut.broker, FileKind::Log);
         let bad_flush = bad_flushes.find(|(time, _)| *time.start() <= cut.at && *written <= *time.end());
         // Rot needs no power loss to do harm, so no other fault may hide it.
@@ -111,17 +114,27 @@ impl<'a> FinishedRun<'a> {
         }
     }
 
-    /// A log had gone back below its start, and a bad flush has brought the old note of that start back. Its broker cannot know. If it
-    /// leads, the others delete the same records, so this one copy is enough.
-    fn loss_to_an_old_start(&self, partition: &TopicPartition, cut: &'a Cut) -> Option<Loss<'a>> {
+    /// The note of where a log begins says too much: it has rotted, or the log had gone back and a bad flush has kept the old note. Its
+    /// broker cannot know. If it leads, the others delete the same records, so this one copy is enough.
+    fn loss_to_a_wrong_note(&self, partition: &TopicPartition, cut: &'a Cut) -> Option<Loss<'a>> {
         let loss = self.loss(partition, cut);
-        let taken = Taken::Disk(loss.disk_fault?);
+        let old_note = || {
+            let mut bad_flushes = self.bad_flushes(partition, cut.broker, FileKind::All);
+            let (_, fault) = bad_flushes.find(|(time, _)| *time.start() <= cut.at)?;
+            (loss.has_cause && self.is_below_an_earlier_start(partition, cut)).then_some(fault)
+        };
+        let fault = self.rot_in_the_start(partition, cut.broker, cut.at).map(|_| ROT).or_else(old_note)?;
         let mut later = self
             .happenings_of_log(partition)
             .iter()
             .filter(|it| cut.at <= it.at && it.node == Some(cut.broker));
         let led = later.find(|it| matches!(it.what, What::Event(Event::BecameLeader { .. })));
-        Some(Loss { trusted: led.map(|it| (it.at, taken)), ..loss })
+        let trusted = led.map(|it| (it.at, Taken::Disk(fault)));
+        Some(Loss { has_cause: true, disk_fault: Some(fault), trusted, ..loss })
+    }
+
+    fn is_below_an_earlier_start(&self, partition: &TopicPartition, cut: &Cut) -> bool {
+        self.partition(partition).is_some_and(|state| state.was_deleted(cut.to, cut.at))
     }
 
     /// When a broker had last read a log back before `at`, and how its processes have ended since. There may be several boots, none
@@ -288,12 +301,12 @@ mod tests {
 
     #[test]
     fn what_a_leader_takes_for_deleted_is_excused_only_by_a_fault_of_its_own_disk() {
-        let is_excused = |lying: i32, leader: i32, offset: i64| {
+        let is_excused = |spoil: fn(&mut Sample), leader: i32, offset: i64| {
             let mut sample = Sample::new();
+            spoil(&mut sample);
             for broker in 1..=3 {
                 (0..4).for_each(|offset| sample.append(broker, offset, offset, 1, false));
             }
-            sample.disk_fault("fsync-lies", &[lying], 1);
             sample.power_cycle(1, 4);
             let back = sample.view.happenings.last().expect("it is back").at;
             sample.view.take_start(back, &sample.partition, NodeId(1), Offset(2));
@@ -302,9 +315,21 @@ mod tests {
             run.too_many_copies_lost(&sample.partition, Offset(offset), Some(LeaderEpoch(1)), run.end)
                 .is_some()
         };
-        assert!(is_excused(1, 1, 1));
-        assert!(!is_excused(1, 1, 2), "it has that record");
-        assert!(!is_excused(1, 2, 1), "another broker leads");
-        assert!(!is_excused(2, 1, 1), "another disk lied");
+        let rot: fn(&mut Sample) = |it| it.rots(1, "orders-0/log-start-offset-checkpoint");
+        assert!(is_excused(rot, 1, 1));
+        assert!(!is_excused(rot, 1, 2), "it has that record");
+        assert!(!is_excused(rot, 2, 1), "another broker leads");
+        assert!(!is_excused(|it| it.rots(2, "orders-0/log-start-offset-checkpoint"), 1, 1), "another disk");
+        assert!(!is_excused(|it| it.rots(1, "orders-0/0.log"), 1, 1), "another file");
+        assert!(!is_excused(|it| it.disk_fault("fsync-lies", &[1], 1), 1, 1), "it never began there");
+        let goes_back = |it: &mut Sample| {
+            it.event(1, Event::LogStart { partition: it.partition.clone(), log_start: Offset(2) });
+            it.disk_fault("fsync-lies", &[1], 1);
+            it.event(
+                1,
+                Event::EmptyLogWentBack { partition: it.partition.clone(), from: Offset(2), to: Offset(0) },
+            );
+        };
+        assert!(is_excused(goes_back, 1, 1));
     }
 }

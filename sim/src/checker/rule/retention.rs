@@ -66,7 +66,15 @@ impl FinishedRun<'_> {
         let written = self.written(wanted, offset, send);
         let (epoch, since) =
             written.map_or((None, send.invoked), |append| (Some(append.batch.epoch), append.at));
-        self.partition(wanted)?.deletion_of(offset, epoch, since)
+        let state = self.partition(wanted)?;
+        state.deletion_of(offset, epoch, since).or_else(|| {
+            // No checksum covers the epoch of a batch. For a rotten one a follower cuts its own copy, and gets the same records again.
+            let (own, rot) = (written?.batch, self.rot_in(wanted, ".log").next()?);
+            let mut copies = self.appends_at(wanted, offset, None).into_iter();
+            let copy = copies
+                .rfind(|it| rot.at <= it.at && it.batch.crc == own.crc && it.batch.epoch != own.epoch)?;
+            state.deletion_of(offset, Some(copy.batch.epoch), copy.at)
+        })
     }
 
     /// The append that a send was acknowledged for.

@@ -35,6 +35,17 @@ impl FinishedRun<'_> {
         own.map(|rot| rot.at).chain(self.set_aside_for_rot(partition, broker, at)).max()
     }
 
+    /// When rot first struck the note of where a replica's log begins, no later than `at`. As in Kafka, it has no checksum.
+    pub(super) fn rot_in_the_start(
+        &self,
+        log: &TopicPartition,
+        broker: NodeId,
+        at: Instant,
+    ) -> Option<Instant> {
+        let mut all = self.rot_in(log, "log-start-offset-checkpoint");
+        all.find(|rot| rot.node == broker && rot.at <= at).map(|rot| rot.at)
+    }
+
     /// When a broker last set a log aside, no later than `at`, after rot in `partition.metadata`. The file has no checksum: with
     /// another id in it, Kafka too takes the log for that of a deleted topic, and begins an empty one.
     pub(super) fn set_aside_for_rot(
