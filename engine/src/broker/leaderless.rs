@@ -118,12 +118,9 @@ impl Broker {
     /// What a log says that has lost files after a crash: see [`LogEnd::had`].
     fn shortfall(&self, replica: &Replica) -> Option<Reach> {
         let end = replica.log().end_offset();
-        if replica.log().lacks_start() {
-            return Some(Reach { last_epoch: LeaderEpoch::NONE, end });
-        }
         let committed = self.leaderless.committed.get(replica.partition())?;
         // Empty logs have rules of their own.
-        (Offset::ZERO < end && end < *committed).then_some(Reach::UNKNOWN)
+        (!replica.log().lacks_start() && Offset::ZERO < end && end < *committed).then_some(Reach::UNKNOWN)
     }
 
     /// What the next heartbeat says. A log whose disk failed is no log.
@@ -150,6 +147,7 @@ impl Broker {
                         .or_else(|| self.was_lost(replica))
                         .or_else(|| self.shortfall(replica))
                 }),
+                end_without_start: log.is_none().then(|| replica.log().end_offset()),
             }
         };
         followers.map(log_end).collect()

@@ -328,7 +328,7 @@ impl<'a> ChangeBuilder<'a> {
         let logs = known.filter_map(|(place, broker)| Some((self.log_of(*broker)?, Reverse(place), *broker)));
         let deleted = self.deleted();
         let longest = logs
-            .max_by_key(|(log, place, _)| (log.end >= deleted, log.reach(), log.end_without_start(), *place));
+            .max_by_key(|(log, place, _)| (log.end >= deleted, log.reach(), log.end_without_start, *place));
         longest.map(|(log, _, broker)| (broker, log.reach()))
     }
 
@@ -405,7 +405,8 @@ impl<'a> ChangeBuilder<'a> {
         let is_short = log.end > Offset::ZERO && self.log_of(leader).is_some_and(LogEnd::has_lost_records);
         if is_short {
             let longest = self.longest(&self.replicas).map(|(_, log)| log.end);
-            let has_newer = |it: &NodeId| self.log_of(*it).and_then(LogEnd::end_without_start) > longest;
+            let unusable_end = |log: &LogEnd| log.end_without_start.max(log.lost_end_without_epoch());
+            let has_newer = |it: &NodeId| self.log_of(*it).and_then(unusable_end) > longest;
             if told(&self.replicas) < self.replicas.len() || self.replicas.iter().any(has_newer) {
                 return None;
             }

@@ -317,8 +317,10 @@ pub struct LogEnd {
     pub end: Offset,
     /// How far it went when it was closed in order with every committed record in it, if it is shorter now. If that is how far
     /// it goes, it is known to have every committed record. If it is further than any log can go, the log has lost committed
-    /// records, and nobody knows how many. Without an epoch it is the end of a log that counts as empty because it lacks its start.
+    /// records, and nobody knows how many.
     pub had: Option<Reach>,
+    /// Where it really ends if it counts as empty because it lacks its start.
+    pub end_without_start: Option<Offset>,
 }
 
 impl LogEnd {
@@ -341,11 +343,11 @@ impl LogEnd {
 
     /// How far it went with every committed record in it, if that is known.
     pub(crate) fn whole_reach(&self) -> Option<Reach> {
-        self.had.filter(|_| !self.has_lost_records() && self.end_without_start().is_none())
+        self.had.filter(|_| !self.has_lost_records() && self.lost_end_without_epoch().is_none())
     }
 
-    /// Where it ends if it lacks its start.
-    pub(crate) fn end_without_start(&self) -> Option<Offset> {
+    /// Where it ended if it had no epoch then, and is shorter now. Another log that goes as far may have other records.
+    pub(crate) fn lost_end_without_epoch(&self) -> Option<Offset> {
         let is_such = |had: &Reach| had.last_epoch == LeaderEpoch::NONE && had.end > self.end;
         self.had.filter(is_such).map(|had| had.end)
     }
@@ -647,29 +649,37 @@ impl Wire for BrokerRegistrationRequest {
 
 /// Bytes of a [`LogEnd`] in a heartbeat.
 const LOG_END_BYTES: usize = 36;
-/// Bytes of a [`LogEnd::had`] in a heartbeat: its place among the log ends, and the reach.
-const HAD_BYTES: usize = 16;
+/// Bytes of what only some log ends have: the place among the log ends, and a reach.
+const REACH_BYTES: usize = 16;
 
 impl Wire for BrokerHeartbeatRequest {
-    /// How long the logs of leaderless partitions are, and how long they were if they are shorter now, is said in tagged
-    /// fields of our own, far from those that Kafka gives out. Others skip them.
+    /// How long the logs of leaderless partitions are, how long they were if they are shorter now, and where those without their
+    /// start end, is said in tagged fields of our own, far from those that Kafka gives out. Others skip them.
     fn exchange(&mut self, io: &mut Io<'_>) -> Outcome {
         self.broker.exchange(io)?;
         self.broker_epoch.exchange(io)?;
         self.current_metadata_offset.exchange(io)?;
         self.want_fence.exchange(io)?;
         self.want_shut_down.exchange(io)?;
-        let (mut ends, mut had) = (Raw(put_log_ends(&self.log_ends)), Raw(put_had(&self.log_ends)));
+        let mut ends = Raw(put_log_ends(&self.log_ends));
+        let mut had = Raw(put_reaches(&self.log_ends, |log| log.had));
+        let mut without_start = Raw(put_reaches(&self.log_ends, |log| {
+            Some(Reach { last_epoch: log.last_epoch, end: log.end_without_start? })
+        }));
         let mut offline = Vec::<DirectoryId>::new();
         let with_directories = io.is_in(1..);
         io.tags(&mut [
             (0, with_directories, &mut offline),
             (10_000, true, &mut ends),
             (10_001, true, &mut had),
+            (10_002, true, &mut without_start),
         ])?;
         if io.fills() {
             self.log_ends = log_ends(&ends.0)?;
-            read_had(&had.0, &mut self.log_ends)?;
+            read_reaches(&had.0, &mut self.log_ends, |log, reach| log.had = Some(reach))?;
+            read_reaches(&without_start.0, &mut self.log_ends, |log, reach| {
+                log.end_without_start = Some(reach.end);
+            })?;
         }
         Ok(())
     }
@@ -697,30 +707,30 @@ fn log_ends(bytes: &Bytes) -> Result<Vec<LogEnd>, Malformed> {
         leader_epoch: LeaderEpoch(bytes.get_i32()),
         last_epoch: LeaderEpoch(bytes.get_i32()),
         end: Offset(bytes.get_i64()),
-        had: None,
+        ..LogEnd::default()
     };
     Ok(bytes.chunks_exact(LOG_END_BYTES).map(end).collect())
 }
 
-fn put_had(ends: &[LogEnd]) -> Bytes {
+fn put_reaches(ends: &[LogEnd], get: fn(&LogEnd) -> Option<Reach>) -> Bytes {
     let mut out = BytesMut::new();
-    for (place, had) in (0..).zip(ends).filter_map(|(place, end)| Some((place, end.had?))) {
+    for (place, reach) in (0..).zip(ends).filter_map(|(place, end)| Some((place, get(end)?))) {
         out.put_u32(place);
-        out.put_i32(had.last_epoch.0);
-        out.put_i64(had.end.0);
+        out.put_i32(reach.last_epoch.0);
+        out.put_i64(reach.end.0);
     }
     out.freeze()
 }
 
-fn read_had(bytes: &Bytes, ends: &mut [LogEnd]) -> Outcome {
-    let torn = || malformed("the former log ends of a heartbeat are torn");
-    if !bytes.len().is_multiple_of(HAD_BYTES) {
+fn read_reaches(bytes: &Bytes, ends: &mut [LogEnd], set: fn(&mut LogEnd, Reach)) -> Outcome {
+    let torn = || malformed("the further log ends of a heartbeat are torn");
+    if !bytes.len().is_multiple_of(REACH_BYTES) {
         return Err(torn());
     }
-    for mut bytes in bytes.chunks_exact(HAD_BYTES) {
+    for mut bytes in bytes.chunks_exact(REACH_BYTES) {
         let end =
             usize::try_from(bytes.get_u32()).ok().and_then(|place| ends.get_mut(place)).ok_or_else(torn)?;
-        end.had = Some(Reach { last_epoch: LeaderEpoch(bytes.get_i32()), end: Offset(bytes.get_i64()) });
+        set(end, Reach { last_epoch: LeaderEpoch(bytes.get_i32()), end: Offset(bytes.get_i64()) });
     }
     Ok(())
 }

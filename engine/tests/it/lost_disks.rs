@@ -106,6 +106,39 @@ fn logs_that_were_cut_after_a_crash_do_not_lead_over_the_copy_of_a_broker_that_s
 }
 
 #[test]
+fn of_logs_without_their_start_the_one_that_ends_last_leads_also_if_it_was_closed_in_order() {
+    let mut cluster = MiniCluster::new(2, 1, &[("min.insync.replicas", "2")], ProtocolVariant::SERVED);
+    for id in [CONTROLLER, 1, 2] {
+        cluster.start(id);
+    }
+    cluster.advance(Duration::from_secs(1));
+    let topics = vec![NewTopic::new("orders", 1, 2)];
+    let create = CreateTopicsRequest { topics, timeout: Duration::from_secs(30), validate_only: false };
+    cluster.ask(1, 7, create.into()).expect("an answer");
+    let (longer, shorter) = if cluster.leader() == Some(1) { (1, 2) } else { (2, 1) };
+    let mut ends = Vec::new();
+    for value in ["a", "b", "c"] {
+        cluster.produce(longer, -1, &[value]);
+        cluster.advance(Duration::from_secs(1));
+        ends.push(cluster.log_bytes(longer).len());
+    }
+    cluster.power_loss(shorter, ends[1]);
+    cluster.advance(Duration::from_secs(12));
+    cluster.stop(longer);
+    cluster.advance(Duration::from_secs(12));
+    for id in [longer, shorter] {
+        let rest = cluster.log_bytes(id).slice(ends[0]..);
+        cluster.disk(id).remove("orders-0", "00000000000000000000.log");
+        cluster.disk(id).write("orders-0", "00000000000000000001.log", &rest);
+        cluster.start(id);
+    }
+    cluster.advance(Duration::from_secs(25));
+    assert_eq!(cluster.leader(), Some(longer), "{}", cluster.transcript);
+    let kept = cluster.disk(longer).content("orders-0", "00000000000000000001.log");
+    assert_eq!(kept.map(|bytes| bytes.len()), Some(ends[2] - ends[0]));
+}
+
+#[test]
 fn a_partition_in_which_nothing_was_written_needs_no_decision_after_a_crash() {
     let mut cluster = with_topics(ProtocolVariant::SERVED, &["orders"]);
     cluster.crash(1);

@@ -17,7 +17,7 @@ use tribunal_engine::id::{
 };
 use tribunal_engine::log::{CleanShutdown, LogSettings, PartitionLog, Shutdown};
 use tribunal_engine::machine::{CallError, CallToken, Effect, Effects, Input, Machine, RequestContext};
-use tribunal_engine::message::{Acks, ApiKey, ProducePartition, ProduceRequest, Request, Response};
+use tribunal_engine::message::{Acks, ApiKey, ProducePartition, ProduceRequest, Reach, Request, Response};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::quorum::Quorum;
 use tribunal_engine::record::{BatchBuilder, Compression};
@@ -178,10 +178,15 @@ impl MiniCluster {
             let partition = TopicPartition::new("orders", 0);
             let left = block_on(CleanShutdown::take(&host.disk)).expect("a readable disk");
             let last_shutdown = if left.is_some() { Shutdown::Clean } else { Shutdown::Unclean };
-            let previous_epoch = left.map_or(BrokerEpoch::NONE, |left| left.broker_epoch);
             let (log, _) =
-                block_on(PartitionLog::recover(&host.disk, partition, log_settings, last_shutdown))
+                block_on(PartitionLog::recover(&host.disk, partition.clone(), log_settings, last_shutdown))
                     .expect("a readable log");
+            // As at a real start: a log without its start is not the one that was closed.
+            let closed =
+                left.as_ref().and_then(|left| left.logs.get(&partition)).filter(|_| log.lacks_start());
+            let had = closed.and_then(|closed| Some(Reach { last_epoch: closed.whole?, end: closed.end }));
+            let left = left.filter(|_| had.is_none());
+            let previous_epoch = left.map_or(BrokerEpoch::NONE, |left| left.broker_epoch);
             let logs = if log.end_offset() > Offset::ZERO { vec![log] } else { Vec::new() };
             let is_empty = logs.is_empty()
                 && last_shutdown == Shutdown::Unclean
@@ -191,6 +196,7 @@ impl MiniCluster {
                 let lost = block_on(LostLogs::read(&host.disk, is_empty)).expect("a readable disk");
                 let committed = block_on(HighWatermarks::read(&host.disk)).expect("a readable disk");
                 broker = broker.with_lost_logs(lost).with_high_watermarks(committed);
+                broker = broker.with_shrunk_logs(had.map(|had| (partition, had)).into_iter().collect());
             }
             if self.variant.quorum_memory.notes_committed() {
                 let noted = block_on(read_committed_metadata(&host.disk)).expect("a readable disk");

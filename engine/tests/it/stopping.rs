@@ -119,7 +119,7 @@ fn partitions_of_a_broker_that_takes_long_to_stop_have_not_lost_their_logs() {
         leader_epoch: LeaderEpoch(1),
         last_epoch: LeaderEpoch(0),
         end: Offset(1),
-        had: None,
+        ..LogEnd::default()
     };
     for _ in 0..15 {
         let heartbeat = BrokerHeartbeatRequest {

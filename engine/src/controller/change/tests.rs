@@ -178,6 +178,9 @@ fn a_replica_is_replaced_although_too_few_are_in_sync_afterwards() {
 /// Latest epoch and end of a log.
 type Log = (i32, i64);
 
+/// In place of the epoch of what a log was: it lacks its start, and that is where it ends.
+const WITHOUT_START: i32 = -2;
+
 /// A partition whose replicas in sync, `suspects`, all stopped uncleanly, with the logs that brokers tell of, and what
 /// those were when they were closed in order, if they are shorter now.
 fn longest_of(suspects: &[i32], logs: &[(i32, Log, Option<Log>)]) -> Option<NodeId> {
@@ -192,8 +195,15 @@ fn longest_with_old(old: &[i32], suspects: &[i32], logs: &[(i32, Log, Option<Log
     let reach = |(epoch, end): Log| Reach { last_epoch: LeaderEpoch(epoch), end: Offset(end) };
     let told = logs.iter().map(|(broker, log, had)| {
         let Reach { last_epoch, end } = reach(*log);
-        let (topic, leader_epoch, had) = (TOPIC, before.leader_epoch, had.map(reach));
-        (NodeId(*broker), LogEnd { topic, partition: INDEX, leader_epoch, last_epoch, end, had })
+        let (topic, leader_epoch) = (TOPIC, before.leader_epoch);
+        let (had, end_without_start) = match *had {
+            Some((WITHOUT_START, end)) => (None, Some(Offset(end))),
+            had => (had.map(reach), None),
+        };
+        (
+            NodeId(*broker),
+            LogEnd { topic, partition: INDEX, leader_epoch, last_epoch, end, had, end_without_start },
+        )
     });
     let told: BTreeMap<NodeId, LogEnd> = told.collect();
     let alive: Vec<i32> = logs.iter().map(|(broker, ..)| *broker).collect();
@@ -208,6 +218,12 @@ fn a_copy_that_goes_as_far_as_a_lost_log_went_leads() {
     assert_eq!(lost((3, 95)), None, "these are of a leader that lost");
     assert_eq!(lost((-1, 90)), Some(NodeId(1)), "retention has emptied it");
     assert_eq!(lost((-1, 89)), None, "of all but a record that it never had");
+}
+
+#[test]
+fn a_lost_log_without_an_epoch_proves_no_other_whole() {
+    let logs = [(1, (-1, 0), Some((-1, 50))), (2, (-1, 0), Some((5, 50))), (3, (0, 55), None)];
+    assert_eq!(longest_of(&[1, 2], &logs), None, "the tail of broker 3 was never committed");
 }
 
 #[test]
@@ -253,14 +269,14 @@ fn logs_that_have_lost_committed_records_wait_for_every_replica_and_the_longest_
     assert_eq!(longest_of(&[2, 3], &[(1, (4, 90), None), short(2), short(3)]), Some(NodeId(1)));
     assert_eq!(longest_of(&[2, 3], &[(1, (4, 10), None), short(2), short(3)]), Some(NodeId(2)));
     assert_eq!(longest_of(&[2, 3], &[short(2), (3, (4, 90), None)]), Some(NodeId(3)), "one is whole");
-    let without_start = |end| [(1, (-1, 0), Some((-1, end))), short(2), short(3)];
+    let without_start = |end| [(1, (-1, 0), Some((WITHOUT_START, end))), short(2), short(3)];
     assert_eq!(longest_of(&[1, 2, 3], &without_start(40)), None, "an operator decides");
     assert_eq!(longest_of(&[1, 2, 3], &without_start(20)), Some(NodeId(2)));
 }
 
 #[test]
 fn of_logs_that_all_lack_their_start_the_longest_leads() {
-    let without_start = |broker, end| (broker, (-1, 0), Some((-1, end)));
+    let without_start = |broker, end| (broker, (-1, 0), Some((WITHOUT_START, end)));
     let logs = [without_start(1, 78), without_start(2, 85), without_start(3, 80)];
     assert_eq!(longest_of(&[1, 2, 3], &logs), Some(NodeId(2)));
     let beside_an_empty_one = [(1, (-1, 0), None), without_start(2, 85)];

@@ -64,16 +64,23 @@ fn a_refusal_by_a_controller_that_is_not_active_is_read_as_it_was_written() {
 
 #[test]
 fn how_far_logs_go_survives_a_heartbeat() {
-    let end = |partition, had| LogEnd {
+    let end = |partition, had, end_without_start| LogEnd {
         topic: TopicId::CLUSTER_METADATA,
         partition: PartitionIndex(partition),
         leader_epoch: LeaderEpoch(3),
         last_epoch: LeaderEpoch(2),
         end: Offset(17),
         had,
+        end_without_start,
     };
     let had = Reach { last_epoch: LeaderEpoch(2), end: Offset(40) };
-    let log_ends = vec![end(0, None), end(1, Some(had)), end(2, None)];
+    let log_ends = vec![
+        end(0, None, None),
+        end(1, Some(had), None),
+        end(2, None, Some(Offset(30))),
+        end(3, Some(had), Some(Offset(40))),
+        end(4, None, None),
+    ];
     let request = Request::from(BrokerHeartbeatRequest { log_ends, ..BrokerHeartbeatRequest::default() });
     let decoded = decode_request(request_frame(1, &request));
     assert_eq!(decoded, Ok((header(ApiKey::BrokerHeartbeat, 1), request)));
