@@ -70,7 +70,7 @@ impl FinishedRun<'_> {
         if self.plan.protocol.last_resort != LastResort::LongestLog {
             return None;
         }
-        let rot = self.rot_in_the_start(log, broker, at);
+        let rot = self.rot_in_start_note(log, broker, at);
         let flushes = self.bad_flushes(log, broker, FileKind::Log).filter_map(|(time, fault)| {
             let since = self.stops()[self.stops().partition_point(|it| it.at < *time.start())..].iter();
             // A bad flush takes nothing while the power is on.

@@ -121,7 +121,7 @@ impl FinishedRun<'_> {
                         && (is_first_write
                             || dark.contains(broker)
                             || self.rotted(wanted, *broker, *at)
-                            || self.rot_in_the_start(wanted, *broker, *at).is_some())
+                            || self.rot_in_start_note(wanted, *broker, *at).is_some())
             })
         };
         let mut trusted = in_sync.iter().chain(eligible_since_then.iter().copied());

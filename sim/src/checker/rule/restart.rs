@@ -76,7 +76,9 @@ impl<'a> FinishedRun<'a> {
                 trusted: None,
             }));
         }
-        losses.extend(state.disowned.iter().filter_map(|cut| self.loss_to_a_wrong_note(partition, cut)));
+        losses.extend(
+            state.taken_for_deleted.iter().filter_map(|cut| self.loss_to_a_wrong_note(partition, cut)),
+        );
         losses.sort_by_key(|loss| loss.cut.at);
         let epochs = |cut: &Cut| cut.lost.iter().map(|batch| batch.epoch).collect::<BTreeSet<_>>();
         by_epoch(losses.into_iter().map(|loss| (loss, epochs(loss.cut))))
@@ -92,7 +94,7 @@ impl<'a> FinishedRun<'a> {
             LazyCell::new(|| if power_failed { self.written_since(partition, cut) } else { Instant::START });
         // Of a log that retention has emptied, only the note of its start tells where it ends.
         let rotted = self.last_rot(partition, cut.broker, cut.at).is_some_and(|at| *written <= at)
-            || self.rot_in_the_start(partition, cut.broker, cut.at).is_some()
+            || self.rot_in_start_note(partition, cut.broker, cut.at).is_some()
                 && self.is_below_an_earlier_start(partition, cut);
         let mut bad_flushes = self.bad_flushes(partition, cut.broker, FileKind::Log);
         let bad_flush = bad_flushes.find(|(time, _)| *time.start() <= cut.at && *written <= *time.end());
@@ -123,7 +125,7 @@ impl<'a> FinishedRun<'a> {
             let (_, fault) = bad_flushes.find(|(time, _)| *time.start() <= cut.at)?;
             (loss.has_cause && self.is_below_an_earlier_start(partition, cut)).then_some(fault)
         };
-        let fault = self.rot_in_the_start(partition, cut.broker, cut.at).map(|_| ROT).or_else(old_note)?;
+        let fault = self.rot_in_start_note(partition, cut.broker, cut.at).map(|_| ROT).or_else(old_note)?;
         let mut later = self
             .happenings_of_log(partition)
             .iter()
@@ -133,8 +135,16 @@ impl<'a> FinishedRun<'a> {
         Some(Loss { has_cause: true, disk_fault: Some(fault), trusted, ..loss })
     }
 
+    /// Whether the same log had once begun later: it had deleted that place, or had come back without it. What other replicas have
+    /// deleted was never in its note.
     fn is_below_an_earlier_start(&self, partition: &TopicPartition, cut: &Cut) -> bool {
-        self.partition(partition).is_some_and(|state| state.was_deleted(cut.to, cut.at))
+        let Some(state) = self.partition(partition) else { return false };
+        let mut deletions = state.deletions_past(cut.to).iter().take_while(|it| it.at <= cut.at);
+        let missing = state.missing_starts.iter().filter_map(|log| log.gone.as_ref());
+        let mut gone = missing.chain(&state.taken_for_deleted).filter(|it| it.at < cut.at);
+        deletions.any(|it| it.broker == cut.broker && cut.to < it.log_start)
+            || gone
+                .any(|it| it.broker == cut.broker && it.lost.last().is_some_and(|batch| cut.to <= batch.last))
     }
 
     /// When a broker had last read a log back before `at`, and how its processes have ended since. There may be several boots, none
@@ -322,14 +332,25 @@ mod tests {
         assert!(!is_excused(|it| it.rots(2, "orders-0/log-start-offset-checkpoint"), 1, 1), "another disk");
         assert!(!is_excused(|it| it.rots(1, "orders-0/0.log"), 1, 1), "another file");
         assert!(!is_excused(|it| it.disk_fault("fsync-lies", &[1], 1), 1, 1), "it never began there");
-        let goes_back = |it: &mut Sample| {
-            it.event(1, Event::LogStart { partition: it.partition.clone(), log_start: Offset(2) });
+        fn goes_back(it: &mut Sample, broker: i32) {
+            it.event(broker, Event::LogStart { partition: it.partition.clone(), log_start: Offset(2) });
             it.disk_fault("fsync-lies", &[1], 1);
             it.event(
-                1,
+                broker,
                 Event::EmptyLogWentBack { partition: it.partition.clone(), from: Offset(2), to: Offset(0) },
             );
+        }
+        assert!(is_excused(|it| goes_back(it, 1), 1, 1));
+        assert!(!is_excused(|it| goes_back(it, 2), 1, 1), "only another log began there");
+        let lacked_its_start = |it: &mut Sample| {
+            it.disk_fault("fsync-lies", &[1], 1);
+            it.append(1, 0, 0, 1, false);
+            it.comes_back_without_its_start(1, 1);
+            it.event(
+                1,
+                Event::EmptyLogWentBack { partition: it.partition.clone(), from: Offset(1), to: Offset(0) },
+            );
         };
-        assert!(is_excused(goes_back, 1, 1));
+        assert!(is_excused(lacked_its_start, 1, 1));
     }
 }

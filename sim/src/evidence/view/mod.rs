@@ -241,6 +241,8 @@ pub struct MissingStart {
 pub struct Deletion {
     /// When.
     pub at: Instant,
+    /// Whose log.
+    pub broker: NodeId,
     /// The first record that was left.
     pub log_start: Offset,
     /// The highest log start so far, on any replica.
@@ -288,7 +290,7 @@ pub struct PartitionView {
     /// The logs that came back without their start, by time.
     pub missing_starts: Vec<MissingStart>,
     /// The batches that brokers took for deleted at a boot, though they had not deleted them. [`Cut::to`] is where these began.
-    pub disowned: Vec<Cut>,
+    pub taken_for_deleted: Vec<Cut>,
     /// Some replica was compacted up to here: below it replicas may hold different parts of the same log.
     pub compacted_before: Offset,
     /// The first record that every replica may still have: what lay before was deleted.
@@ -399,7 +401,7 @@ impl PartitionView {
             readable: Vec::new(),
             cuts: Vec::new(),
             missing_starts: Vec::new(),
-            disowned: Vec::new(),
+            taken_for_deleted: Vec::new(),
             compacted_before: Offset::ZERO,
             most_unreplicated: None,
             log_start: Offset::ZERO,
@@ -658,7 +660,7 @@ impl ClusterView {
     pub(crate) fn take_start(&mut self, at: Instant, name: &TopicPartition, broker: NodeId, start: Offset) {
         let Some(partition) = self.partitions.get_mut(name) else { return };
         if let Some(replica) = partition.replicas.get_mut(&broker).filter(|it| it.log_start < start) {
-            partition.disowned.extend(replica.lose_before(start, at, broker));
+            partition.taken_for_deleted.extend(replica.lose_before(start, at, broker));
             replica.high_watermark = replica.high_watermark.max(start);
         }
     }
@@ -838,6 +840,7 @@ impl ClusterView {
                     replica.log_start..(*log_start).min(replica.end()).min(partition.compacted_before);
                 partition.deletions.push(Deletion {
                     at,
+                    broker: node,
                     log_start: *log_start,
                     reached: partition.log_start,
                     taken,

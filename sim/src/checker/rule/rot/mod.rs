@@ -36,7 +36,7 @@ impl FinishedRun<'_> {
     }
 
     /// When rot first struck the note of where a replica's log begins, no later than `at`. As in Kafka, it has no checksum.
-    pub(super) fn rot_in_the_start(
+    pub(super) fn rot_in_start_note(
         &self,
         log: &TopicPartition,
         broker: NodeId,
