@@ -9,7 +9,7 @@ use std::io::{Read, Write};
 use bytes::Bytes;
 use zstd::zstd_safe::{CCtx, DCtx, find_frame_compressed_size};
 
-use super::snappy;
+use super::{lz4, snappy};
 
 thread_local! {
     /// To make one takes longer than to compress a small batch, and what it writes does not depend on its past.
@@ -114,15 +114,7 @@ impl Compression {
                 Bytes::from(encoder.finish().expect(REASON))
             }
             Compression::Snappy => Bytes::from(snappy::compress(content)),
-            Compression::Lz4 => {
-                // The frame the Java client writes: independent blocks of 64 KiB, no content checksum.
-                let frame = lz4_flex::frame::FrameInfo::new()
-                    .block_mode(lz4_flex::frame::BlockMode::Independent)
-                    .block_size(lz4_flex::frame::BlockSize::Max64KB);
-                let mut encoder = lz4_flex::frame::FrameEncoder::with_frame_info(frame, Vec::new());
-                encoder.write_all(content).expect(REASON);
-                Bytes::from(encoder.finish().expect(REASON))
-            }
+            Compression::Lz4 => Bytes::from(lz4::compress(content)),
             Compression::Zstd => {
                 let mut context = ZSTD_ENCODER.take().unwrap_or_default();
                 let mut encoder = zstd::stream::write::Encoder::with_context(Vec::new(), &mut context);
@@ -146,9 +138,10 @@ impl Compression {
                 self.read_bounded(flate2::bufread::MultiGzDecoder::new(&content[..]), bytes_max)
             }
             Compression::Snappy => snappy::decompress(content, bytes_max).map(Bytes::from),
-            Compression::Lz4 => {
-                self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max)
-            }
+            Compression::Lz4 => match lz4::single_block(content) {
+                Some(plain) => Compression::None.decompress(&plain, bytes_max),
+                None => self.read_bounded(lz4_flex::frame::FrameDecoder::new(&content[..]), bytes_max),
+            },
             Compression::Zstd
                 if content.starts_with(&ZSTD_USUAL_HEADER)
                     && find_frame_compressed_size(content) == Ok(content.len()) =>

@@ -14,6 +14,7 @@ mod committed;
 mod compression;
 mod error;
 mod head;
+mod lz4;
 mod marker;
 mod records;
 mod scan;

@@ -1,0 +1,148 @@
+//! LZ4 frames.
+//!
+//! For each frame, the library's reader fills a buffer of the largest block that the header allows: 64 KiB from Kafka's own client,
+//! 4 MiB from the usual library for Go. That takes far longer than to unpack a small batch. So a sound frame of one block, which nearly
+//! every batch is, is unpacked into a buffer that the thread keeps. The library reads all others, and says what is wrong with them.
+
+use std::cell::RefCell;
+use std::io::Write;
+
+use bytes::{Buf, Bytes};
+use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
+use twox_hash::XxHash32;
+
+const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
+/// The flags of a frame.
+const VERSION: u8 = 0x40;
+const INDEPENDENT_BLOCKS: u8 = 0x20;
+const HAS_SIZE: u8 = 0x08;
+const HAS_CHECKSUM: u8 = 0x04;
+/// In the length of a block.
+const UNCOMPRESSED: u32 = 1 << 31;
+/// The most that a thread keeps. A block with more content is left to the library: beside so much work its buffer matters little.
+const ROOM_MAX: usize = 1 << 20;
+/// One byte of a block stands for no more bytes of content.
+const RATIO_MAX: usize = 255;
+
+thread_local! {
+    static ROOM: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
+
+/// The frame that the Java client writes: independent blocks of 64 KiB, no checksum of the content.
+pub(super) fn compress(content: &[u8]) -> Vec<u8> {
+    framed(FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB), content)
+}
+
+fn framed(frame: FrameInfo, content: &[u8]) -> Vec<u8> {
+    const REASON: &str = "compressing from memory into memory cannot fail";
+    let mut encoder = FrameEncoder::with_frame_info(frame, Vec::new());
+    encoder.write_all(content).expect(REASON);
+    encoder.finish().expect(REASON)
+}
+
+/// The content of a sound frame with one block and nothing behind it. `None` says nothing about other bytes.
+pub(super) fn single_block(frame: &[u8]) -> Option<Bytes> {
+    let header = frame.strip_prefix(&MAGIC)?;
+    let mut rest = header;
+    let flags = rest.try_get_u8().ok()?;
+    let block_max = match rest.try_get_u8().ok()? {
+        0x40 => 64 << 10,
+        0x50 => 256 << 10,
+        0x60 | 0x70 => ROOM_MAX,
+        _ => return None,
+    };
+    if flags & !(INDEPENDENT_BLOCKS | HAS_SIZE | HAS_CHECKSUM) != VERSION {
+        return None;
+    }
+    let size = (flags & HAS_SIZE != 0).then(|| rest.try_get_u64_le()).transpose().ok()?;
+    let [_, header_sum, ..] = XxHash32::oneshot(0, header.get(..header.len() - rest.len())?).to_le_bytes();
+    if rest.try_get_u8().ok()? != header_sum {
+        return None;
+    }
+    let length = rest.try_get_u32_le().ok()?;
+    let (block, rest) = rest.split_at_checked(usize::try_from(length & !UNCOMPRESSED).ok()?)?;
+    let mut rest = rest.strip_prefix(&[0; 4])?;
+    let checksum = (flags & HAS_CHECKSUM != 0).then(|| rest.try_get_u32_le()).transpose().ok()?;
+    if block.is_empty() || block.len() > block_max || !rest.is_empty() {
+        return None;
+    }
+    let content = match length & UNCOMPRESSED {
+        0 => unpack(block, block_max.min(block.len() * RATIO_MAX))?,
+        _ => Bytes::copy_from_slice(block),
+    };
+    let is_sound = size.is_none_or(|size| size == content.len() as u64)
+        && checksum.is_none_or(|sum| sum == XxHash32::oneshot(0, &content));
+    is_sound.then_some(content)
+}
+
+fn unpack(block: &[u8], bytes_max: usize) -> Option<Bytes> {
+    ROOM.with_borrow_mut(|room| {
+        if room.len() < bytes_max {
+            room.resize(bytes_max, 0);
+        }
+        let length = lz4_flex::block::decompress_into(block, room.get_mut(..bytes_max)?).ok()?;
+        room.get(..length).map(Bytes::copy_from_slice)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+
+    use lz4_flex::frame::FrameDecoder;
+    use proptest::prelude::*;
+    use proptest::sample::{Index, select};
+
+    use super::*;
+
+    /// Any header that [`single_block`] knows, and the content: few values pack well, and many do not at all.
+    fn frames() -> impl Strategy<Value = (FrameInfo, Vec<u8>)> {
+        let sizes = vec![BlockSize::Max64KB, BlockSize::Max256KB, BlockSize::Max1MB, BlockSize::Max4MB];
+        let modes = vec![BlockMode::Independent, BlockMode::Linked];
+        let content = select(vec![0_u8, 3, 255])
+            .prop_flat_map(|most| prop_oneof![1..20_usize, 1..3000_usize].prop_map(move |it| (most, it)))
+            .prop_flat_map(|(most, length)| prop::collection::vec(0..=most, length));
+        (select(sizes), select(modes), any::<[bool; 2]>(), content).prop_map(
+            |(size, mode, [has_size, has_checksum], content)| {
+                let frame = FrameInfo::new().block_size(size).block_mode(mode).content_checksum(has_checksum);
+                (frame.content_size(has_size.then_some(content.len() as u64)), content)
+            },
+        )
+    }
+
+    #[test]
+    fn a_block_with_more_content_than_its_header_allows_is_refused() {
+        let mut frame = framed(FrameInfo::new().block_size(BlockSize::Max256KB), &vec![7; (64 << 10) + 1]);
+        assert!(single_block(&frame).is_some());
+        frame[..7].copy_from_slice(&compress(b"")[..7]);
+        assert_eq!(single_block(&frame), None);
+    }
+
+    proptest! {
+        #[test]
+        fn a_frame_of_one_block_is_read_whatever_its_header((frame, content) in frames()) {
+            prop_assert_eq!(single_block(&framed(frame, &content)), Some(content.into()));
+        }
+
+        #[test]
+        fn what_is_read_of_a_damaged_frame_is_what_the_library_reads(
+            (frame, content) in frames(),
+            places in any::<[Index; 8]>(),
+        ) {
+            let sound = framed(frame, &content);
+            let ends = (0..sound.len()).filter(|at| *at < 20 || sound.len() - at <= 8);
+            for at in ends.chain(places.map(|place| place.index(sound.len()))) {
+                prop_assert_eq!(single_block(&sound[..at]), None);
+                for bit in 0..8 {
+                    let mut damaged = sound.clone();
+                    damaged[at] ^= 1 << bit;
+                    if let Some(read) = single_block(&damaged) {
+                        let mut expected = Vec::new();
+                        FrameDecoder::new(&damaged[..]).read_to_end(&mut expected)?;
+                        prop_assert_eq!(read, expected);
+                    }
+                }
+            }
+        }
+    }
+}
