@@ -60,13 +60,18 @@ impl Broker {
             return;
         }
         self.note_lost_logs(effects);
+        let own =
+            || self.replicas.iter().map(|(of, replica)| (of, (replica.topic_id(), replica.committed())));
+        if own().eq(self.high_watermarks.0.iter()) {
+            // Nothing has moved, as in any quiet cluster. No copy is needed to see that.
+            return;
+        }
         // What the metadata has not named yet keeps what was noted, and so does what was set aside: it may come back.
         let noted = self.high_watermarks.0.iter();
         let kept = noted.filter(|(of, _)| {
             (self.recovered.contains_key(of) || self.strays.contains(of)) && !self.replicas.contains_key(of)
         });
-        let own = self.replicas.iter().map(|(of, replica)| (of, (replica.topic_id(), replica.committed())));
-        let now = HighWatermarks(kept.chain(own).map(|(of, noted)| (of.clone(), noted)).collect());
+        let now = HighWatermarks(kept.chain(own()).map(|(of, noted)| (of.clone(), noted)).collect());
         if now != self.high_watermarks {
             self.write_checkpoint(now.0.write(HIGH_WATERMARKS), DiskWait::HighWatermarks, effects);
             self.high_watermarks = now;

@@ -5,7 +5,6 @@
 //! that was deleted says nothing about the next one of its name.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -30,11 +29,17 @@ impl NotedOffsets {
     pub(crate) fn write(&self, name: &str) -> DiskOp {
         let mut text = String::new();
         let mut id = (None, String::new());
+        // Nobody is answered while the lines of thousands of logs are made, and `write!` takes several times as long.
+        let (mut index, mut number) = (itoa::Buffer::new(), itoa::Buffer::new());
         for (partition, (topic, offset)) in &self.0 {
             if id.0 != Some(topic) {
                 id = (Some(topic), topic.0.to_string());
             }
-            let _ = writeln!(text, "{} {} {offset} {}", partition.topic, partition.partition, id.1);
+            let (index, offset) = (index.format(partition.partition.0), number.format(offset.0));
+            for (word, end) in [(partition.topic.as_str(), ' '), (index, ' '), (offset, ' '), (&id.1, '\n')] {
+                text.push_str(word);
+                text.push(end);
+            }
         }
         DiskOp::Replace { file: file(name), content: text.into() }
     }
