@@ -165,6 +165,7 @@ impl FinishedRun<'_> {
 
     /// Most voters have a damaged log, or a new disk with which they do not vote yet. The vote of a damaged one counts only if all
     /// agree: they cannot while one does not vote, nor for a whole log that lacks what the others know to be committed.
+    /// If no voter has that, those with a spoiled disk count as damaged, too: they may have lost it before they had noted it.
     fn too_few_whole_logs(&self, at: Instant) -> Option<Excuse> {
         let voters = &self.view.voters;
         let (new, old): (Vec<NodeId>, Vec<NodeId>) =
@@ -176,9 +177,14 @@ impl FinishedRun<'_> {
                 matches!(&it.what, What::Event(Event::MetadataAwaited { ahead, .. }) if !ahead.is_empty())
             })
         };
+        let all_lack = old.iter().all(|id| damaged.contains_key(id) || is_behind(id));
+        let may_have_lost = |id: &&NodeId| {
+            damaged.contains_key(id)
+                || all_lack && self.spoiled(**id, ".log", &(Instant::START..=at)).is_some()
+        };
         let is_stuck = self.lacks_a_leader(at)
-            && new.len() + damaged.len() > voters.len() / 2
-            && (!new.is_empty() || old.iter().all(|id| damaged.contains_key(id) || is_behind(id)));
+            && new.len() + old.iter().filter(may_have_lost).count() > voters.len() / 2
+            && (!new.is_empty() || all_lack);
         Some(blame_disk(
             *damaged.values().next().filter(|_| is_stuck)?,
             "Most controllers have lost metadata that was committed, to damage or with their disks. None can prove to have all of it, so none is elected.",
@@ -530,6 +536,27 @@ mod tests {
             sample.finished().quorum_lost().is_some()
         };
         assert_eq!((is_allowed(&[NodeId(1)]), is_allowed(&[])), (true, false));
+    }
+
+    #[test]
+    fn a_voter_with_a_spoiled_disk_may_have_lost_what_only_another_had_noted() {
+        let is_allowed = |spoiled: &[i32], behind: &[i32]| {
+            let lost = What::Event(Event::MetadataLost { from: Offset(5), to: Offset(0) });
+            let mut sample = struck("disk-corrupt", &[What::Crashed, What::Started, lost]);
+            for voter in spoiled {
+                sample.rots(*voter, "__cluster_metadata-0/0.log");
+                [What::Crashed, What::Started].into_iter().for_each(|what| sample.process(*voter, what));
+            }
+            for voter in behind {
+                let ahead = vec![NodeId(1)];
+                sample
+                    .event(*voter, Event::MetadataAwaited { damaged: Vec::new(), ahead, silent: Vec::new() });
+            }
+            sample.finished().quorum_lost().is_some()
+        };
+        assert!(is_allowed(&[2], &[2, 3]));
+        assert!(!is_allowed(&[], &[2, 3]), "one of two sound disks must have what was committed");
+        assert!(!is_allowed(&[2], &[2]), "the third has it");
     }
 
     #[test]
