@@ -168,27 +168,27 @@ macro_rules! lose_files {
 /// The keys that only some actions have: the type besides text, and what it means. None may have the name of a key that every
 /// fault has.
 pub(in crate::scenario) const KEYS: &[(&str, &str, &str)] = &[
-    ("target", "array", "Whom: \"broker 2\", \"leader(orders/0)\", \"all-brokers\""),
-    ("side-a", "array", "One side of a partition of the network"),
+    ("target", "array", "What the fault affects: \"broker 2\", \"leader(orders/0)\", \"all-brokers\""),
+    ("side-a", "array", "One side of the network partition"),
     ("side-b", "array", "The other side; \"rest\" is everything else"),
-    ("cut", "string", "full, or one-way: b cannot hear a"),
-    ("latency", "object", "How much slower"),
-    ("files", "string", "Which files of the disk: all, log, index, epoch-checkpoint or producer-snapshot"),
-    ("partition", "string", "orders/0"),
-    ("free", "string", "Room that is left on the disk"),
-    ("share", "string", "Share of the operations that fail"),
-    ("bits", "integer", "How many bits turn over"),
+    ("cut", "string", "full, or one-way: messages from side-a to side-b are blocked"),
+    ("latency", "object", "Added latency"),
+    ("files", "string", "Which files are affected: all, log, index, epoch-checkpoint or producer-snapshot"),
+    ("partition", "string", "A topic partition, such as orders/0"),
+    ("free", "string", "Free space left on the disk"),
+    ("share", "string", "Percentage of operations that fail"),
+    ("bits", "integer", "Number of bits to flip"),
     ("replicas", "array", "The new replicas, the preferred leader first"),
-    ("factor", "integer", "So many times slower"),
-    ("stagger", "string", "One target after the other, so far apart"),
+    ("factor", "integer", "Factor by which processing time grows"),
+    ("stagger", "string", "Delay between one target and the next"),
 ];
 
 /// Every action that is built.
 pub const TABLE: &[Row] = &[
     Row {
         name: "crash",
-        meaning: "The process dies, its machine lives: peers see the connections close, the page cache stays. It starts again \
-         when the fault ends.",
+        meaning: "The process is killed but the machine stays up: peers see their connections close, and the \
+                  page cache survives. The process restarts when the fault ends.",
         keys: &["target", "stagger"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -197,8 +197,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "power-loss",
-        meaning: "The machine goes dark: peers see silence, bytes that were not synced are lost as \
-         `cluster.disk.on-power-loss` says. It boots when the fault ends.",
+        meaning: "The machine loses power: peers get no response, and unflushed data is lost according to \
+                  `cluster.disk.on-power-loss`. The machine boots when the fault ends.",
         keys: &["target", "stagger"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -209,10 +209,10 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "restart",
-        meaning: "The process stops in good order, a broker with a controlled shutdown, and starts again: at once, or `for` so long \
-         after it has stopped. A broker is let back in only when its old session is over (broker.session.timeout.ms). \
-         A member of a consumer group leaves it, unless it has a group.instance.id. \
-         A producer ends its transaction and waits for the answers to what it has taken, for at most a minute beyond the load.",
+        meaning: "Graceful shutdown, then a start, immediately or after `for`. A broker rejoins once its old \
+                  session expires (broker.session.timeout.ms). A consumer without group.instance.id leaves \
+                  its group. A producer ends its transaction and awaits pending responses, until at most a \
+                  minute after the load ends.",
         keys: &["target", "stagger"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
@@ -223,7 +223,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "pause",
-        meaning: "The process stands still, its connections stay: a long garbage collection, a stopped process.",
+        meaning: "The process is paused and its connections stay open, as in a long garbage collection or \
+                  after SIGSTOP.",
         keys: &["target", "stagger"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -234,8 +235,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "partition",
-        meaning: "Messages between `side-a` and `side-b` do not arrive until the fault ends. With cut = \"one-way\" only b cannot \
-         hear a.",
+        meaning: "Network partition: messages between `side-a` and `side-b` do not arrive until the fault \
+                  ends. With cut = \"one-way\", only those from `side-a` to `side-b` are blocked.",
         keys: &["side-a", "side-b", "cut"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -244,7 +245,7 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "slow-link",
-        meaning: "Messages between the two ends of `link(A, B)` take `latency` longer, both ways.",
+        meaning: "Messages between the two ends of `link(A, B)` take `latency` longer, in both directions.",
         keys: &["target", "latency"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -253,8 +254,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "stall-connections",
-        meaning: "What is on its way on the connections that stand between the two ends of `link(A, B)` arrives when the fault ends, and \
-         new connections pass: a request that its sender has given up and sent again comes late.",
+        meaning: "Traffic on existing connections of `link(A, B)` is held until the fault ends; new \
+                  connections work. A request that timed out can therefore arrive after its retry.",
         keys: &["target"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -266,67 +267,68 @@ pub const TABLE: &[Row] = &[
         Legal,
         false,
         ["free"],
-        "ENOSPC once `free` bytes (0B) are used up; the last write is cut where the room ended. The broker's process ends, as \
-         Kafka's does, and starts again when the fault is over."
+        "Writes fail with ENOSPC once `free` bytes (default 0B) are used; the last write is partial. The \
+         broker exits, as in Kafka, and restarts when the fault ends."
     ),
     disk!(
         "disk-slow",
         Legal,
         false,
         ["latency"],
-        "Every write and flush takes `latency` longer, one after the other, as when the kernel holds writers back. \
-         Reads come from the page cache."
+        "Writes and flushes run one at a time and each takes `latency` longer, as when the kernel throttles \
+         writes. Reads are served from the page cache."
     ),
-    disk!("disk-stall", Legal, false, [], "Nothing on the disk ends before the fault does."),
-    disk!("disk-read-error", Rare, false, ["share"], "A `share` (100%) of the reads fails with EIO."),
+    disk!("disk-stall", Legal, false, [], "No disk operation completes until the fault ends."),
+    disk!("disk-read-error", Rare, false, ["share"], "A `share` of reads (default 100%) fails with EIO."),
     disk!(
         "disk-corrupt",
         Rare,
         true,
         ["bits"],
-        "So many `bits` (1) turn over, once and for good. A record batch with one has a wrong checksum from then on."
+        "Permanently flips `bits` bits (default 1) on disk. An affected record batch fails its checksum from \
+         then on."
     ),
     disk!(
         "fsync-error",
         Rare,
         false,
         ["share"],
-        "A `share` (100%) of the flushes fails with EIO. The broker's process ends, as Kafka's does, and starts again when the \
-         fault is over. The kernel forgets the pages (fsyncgate): a later flush succeeds without them, and the next power loss \
-         takes them."
+        "A `share` of flushes (default 100%) fails with EIO. The broker exits, as in Kafka, and restarts \
+         when the fault ends. Later flushes succeed but skip those pages (fsyncgate), so the next power loss \
+         loses them."
     ),
     disk!(
         "fsync-lies",
         Illegal,
         false,
         ["share"],
-        "A `share` (100%) of the flushes succeeds and makes nothing durable."
+        "A `share` of flushes (default 100%) reports success without making the data durable."
     ),
     lose_files!(
         Disk,
         "replace-disk",
         [],
-        "The process dies, and its machine gets a new, empty disk. It starts again when the fault ends. With a target that is \
-         down already, only the disk is replaced. A controller in the same process has no vote until it has caught up."
+        "The process is killed, if running, and restarts with an empty disk when the fault ends. A \
+         controller in the same process cannot vote until it has caught up."
     ),
     lose_files!(
         Partitions,
         "delete-files",
         ["partition"],
-        "The process dies, and somebody deletes the directories of its partitions, or of one `partition`. It starts again \
-         when the fault ends."
+        "The process is killed and the directories of all its partitions, or of one `partition`, are \
+         deleted. It restarts when the fault ends."
     ),
     lose_files!(
         HalfOfSegment,
         "cut-file",
         ["partition"],
-        "The process dies, and half of the last segment of its partitions, or of one `partition`, is gone, as after a repair of \
-         the file system. It starts again when the fault ends."
+        "The process is killed and loses half the last segment of each partition, or of one `partition`, as \
+         after a file system repair. It restarts when the fault ends."
     ),
     Row {
         name: "add",
-        meaning: "New brokers: the targets, as `broker 4`, are not there from the beginning but start when the fault fires; `brokers` of [cluster] counts them. With \
-         target = \"consumer billing\" one more member of that group.",
+        meaning: "Starts a new broker, such as `broker 4`, which `brokers` in [cluster] must include. With \
+                  target = \"consumer billing\", adds a member to that group.",
         keys: &["target"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
@@ -335,7 +337,7 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "remove",
-        meaning: "Members of consumer groups leave in good order and never come back.",
+        meaning: "Members of consumer groups shut down gracefully and do not return.",
         keys: &["target"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
@@ -344,8 +346,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "slow-work",
-        meaning: "Members of consumer groups work `factor` times longer on each record until the fault ends: a poll that comes too \
-         late for max.poll.interval.ms costs the member its partitions.",
+        meaning: "Members of consumer groups take `factor` times longer to process each record until the \
+                  fault ends. A member that exceeds max.poll.interval.ms loses its partitions.",
         keys: &["target", "factor"],
         hardware: Hardware::Legal,
         ends_by_itself: false,
@@ -354,8 +356,8 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "reassign",
-        meaning: "The operator moves `partition` to `replicas` = [4, 2, 3], the preferred leader first. It ends when every one of \
-         them has all of it.",
+        meaning: "Reassigns `partition` to `replicas`, such as [4, 2, 3], with the preferred leader first. \
+                  Ends when all of these replicas have caught up.",
         keys: &["partition", "replicas"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
@@ -364,7 +366,7 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         name: "move-leader",
-        meaning: "The operator asks that the preferred replica of `partition` leads.",
+        meaning: "Triggers a preferred leader election for `partition`.",
         keys: &["partition"],
         hardware: Hardware::Legal,
         ends_by_itself: true,

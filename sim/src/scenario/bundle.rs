@@ -112,7 +112,7 @@ impl Bundle {
                 return Err(format!("it has a line that starts with `{}`", MARK.trim()));
             }
             if self.text.len() + content.len() > FILE_MAX {
-                return Err("the files of a scenario together are at most 256 KiB".to_owned());
+                return Err("the files of a scenario cannot exceed 256 KiB in total".to_owned());
             }
             Ok(content)
         });
@@ -144,7 +144,7 @@ impl Bundle {
 
     /// Why there is no file of that name.
     pub(crate) fn why_missing(&self, name: &str) -> &str {
-        self.missing.get(name).map_or("it is not there", String::as_str)
+        self.missing.get(name).map_or("it does not exist", String::as_str)
     }
 
     /// The name of the file that `written` at `place` of the text means.
@@ -219,13 +219,13 @@ fn properties_files<'n>(node: &'n Node, found: &mut Vec<&'n str>) {
 /// `written` in the file `from`, relative to the scenario's folder.
 pub(super) fn resolved(from: &str, written: &str) -> Result<String, &'static str> {
     if written.is_empty() {
-        return Err("a file has a name");
+        return Err("the file name is missing");
     }
     if written.starts_with('/') || written.contains('\\') || written.contains(':') {
-        return Err("files are named relative to the file that names them, with `/`");
+        return Err("paths must be relative to the file that contains them, and use `/`");
     }
     if written.chars().any(char::is_control) {
-        return Err("no file of a scenario has such a name");
+        return Err("a file name cannot contain control characters");
     }
     let folder = from.rsplit_once('/').map_or("", |(folder, _)| folder);
     let mut parts: Vec<&str> = Vec::new();
@@ -236,7 +236,7 @@ pub(super) fn resolved(from: &str, written: &str) -> Result<String, &'static str
             parts.push(part);
         }
     }
-    if parts.is_empty() { Err("a file has a name") } else { Ok(parts.join("/")) }
+    if parts.is_empty() { Err("the file name is missing") } else { Ok(parts.join("/")) }
 }
 
 #[cfg(test)]

@@ -122,9 +122,9 @@ impl Claim {
             Some(Token::Word(word @ ("by" | "within"))) => Err(TextProblem::new(
                 codes::NOT_BUILT,
                 tokens.remainder(),
-                format!("`{word} ...` after a guarantee is part of the format but not built yet"),
+                format!("`{word} ...` after a guarantee is part of the format but not implemented yet"),
             )
-            .label("not built yet")),
+            .label("not implemented yet")),
             Some(_) => Err(tokens.unexpected(codes::BAD_EXPECTATION, "the end of the expectation")),
         }
     }
@@ -168,7 +168,7 @@ fn misspelt(tokens: &Tokens<'_>) -> Result<(), TextProblem> {
         tokens.here(),
         format!("an expectation cannot start with `{first}`"),
     )
-    .label("not a verb of expectations")
+    .label("unknown keyword")
     .help(match nearest(first, verbs) {
         Some(near) => format!("did you mean `{near}`?"),
         None => "start with `holds`, `breaks`, `may break`, `happens`, or an expression".to_owned(),

@@ -36,10 +36,13 @@ pub fn load(path: &Path) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     };
     let ending = path.extension().and_then(|ending| ending.to_str());
     if path.is_file() && ending.is_some_and(|ending| ["html", "htm", "json"].contains(&ending)) {
-        return Err(refused("it is a report", format!("`tribunal replay {name}` runs its case again")));
+        return Err(refused("it is a report", format!("`tribunal replay {name}` replays its run")));
     }
     if path.is_dir() {
-        return Err(refused("it is a folder", format!("`tribunal list {name}` shows the scenarios in it")));
+        return Err(refused(
+            "it is a directory",
+            format!("`tribunal list {name}` shows the scenarios in it"),
+        ));
     }
     let bytes = read_file(path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => refused(&error.to_string(), library::hint(&name)),
@@ -62,7 +65,7 @@ fn read_file(path: &Path) -> io::Result<Vec<u8>> {
         File::open(path)?.take(most).read_to_end(&mut bytes)?;
     } else {
         // Opening a FIFO would wait for whoever writes to it, and a device may never end.
-        return Err(io::Error::other("it is no plain file"));
+        return Err(io::Error::other("it is not a regular file"));
     }
     if bytes.len() > FILE_MAX {
         return Err(io::Error::other("it is larger than 256 KiB"));

@@ -59,8 +59,8 @@ guarantees! {
     NoAckedRecordLost {
         name: "no-acked-record-lost",
         title: "No acknowledged record is lost",
-        definition: "Every record the cluster acknowledged can still be read when all faults are over, or made way as the topic's settings ask: for a later one of its key, or for its age or size if everybody had read it or no commit of its transaction was acknowledged.",
-        how_checked: "Every acknowledged send is looked up in what fresh consumers read when all faults are over. A record that a new leader did not have is lost even if its key was written again; with acks=0 that shows only if consumers got all that was stored.",
+        definition: "Every acknowledged record is readable after all faults end, unless compaction replaced it, or retention deleted it after all consumers read it or with no acknowledged commit of its transaction.",
+        how_checked: "New consumers look for every acknowledged record after all faults end. A record missing from a new leader is lost even if its key was rewritten; with acks=0, detecting that requires that consumers received everything stored.",
         jepsen: "lost-write",
         needs: Needs::Nothing,
     }
@@ -68,8 +68,8 @@ guarantees! {
     OrderPerPartition {
         name: "order-per-partition",
         title: "Order within a partition",
-        definition: "Records that one producer sent to one partition one after the other are stored in that order.",
-        how_checked: "For each producer and partition, the final read is compared with the order of the sends. Of what retention or compaction removed, the records that a consumer was given count, too.",
+        definition: "Records from one producer to one partition are stored in the order they were sent.",
+        how_checked: "For each producer and partition, the final read is compared with the send order. Records removed by retention or compaction count if a consumer received them.",
         jepsen: "nonmonotonic-send",
         needs: Needs::Nothing,
     }
@@ -78,25 +78,27 @@ guarantees! {
         name: "no-duplicates",
         title: "No duplicates",
         definition: "A record that was sent once is stored at most once.",
-        how_checked: "Each value is unique; the final read is searched for values that appear twice. Of what retention or compaction removed, the records that a consumer was given count, too.",
+        how_checked: "Each value is unique; the final read is searched for values that appear twice. Records removed by retention or compaction count if a consumer received them.",
         jepsen: "duplicate",
         needs: Needs::Nothing,
     }
     /// An offset stands for one record, for every reader, for ever.
     OffsetMeansOneRecord {
         name: "offset-means-one-record",
-        title: "An offset means one record",
-        definition: "Whoever reads an offset of a partition, whenever and from whichever replica, finds the same record.",
-        how_checked: "Every read of every consumer, and the final read, is compared offset by offset.",
+        title: "One record per offset",
+        definition: "Every read of a given offset in a partition returns the same record, at any time and \
+            from any replica.",
+        how_checked: "All consumer reads and the final read are compared offset by offset.",
         jepsen: "inconsistent-offsets",
         needs: Needs::Nothing,
     }
     /// A reader that reads on misses nothing.
     NoSkippedRecords {
         name: "no-skipped-records",
-        title: "Readers skip no record",
-        definition: "A consumer that reads on from its position gets every record between the first and the last it saw.",
-        how_checked: "What each consumer was given is compared with the records between its first and its last offset.",
+        title: "Consumers skip no records",
+        definition: "A consumer that reads sequentially receives every record between the first and the last one it saw.",
+        how_checked: "The records each consumer received are compared with the records between its first and \
+            last offset.",
         jepsen: "poll-skip",
         needs: Needs::Nothing,
     }
@@ -104,35 +106,39 @@ guarantees! {
     SingleOwnerPerGeneration {
         name: "single-owner-per-generation",
         title: "One owner per partition",
-        definition: "No two members of a group own one partition at a time, as long as the coordinator counts both as members.",
-        how_checked: "Members say from when to when they own a partition; two that the coordinator counts as members may not overlap.",
+        definition: "No two members of a group own the same partition at the same time, as long as the \
+            coordinator considers both to be members.",
+        how_checked: "Members report when they gain and lose each partition. These periods must not overlap \
+            for members that the coordinator considers active.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// A group that has passed a record has processed it.
     AtLeastOnceProcessing {
         name: "at-least-once-processing",
-        title: "Groups skip no record",
-        definition: "Every record that the committed position of a group has passed was processed by one of its members.",
-        how_checked: "What members processed is compared with every record below the position their group has reached.",
+        title: "Consumer groups skip no records",
+        definition: "Every record before a group's committed offset was processed by one of its members.",
+        how_checked: "The records that members processed are compared with all records before the position \
+            their group reached.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// Committed offsets only grow.
     CommitsNeverRegress {
         name: "commits-never-regress",
-        title: "Commits never go back",
+        title: "Committed offsets never move back",
         definition: "The committed offset of a group in a partition never decreases.",
-        how_checked: "Every commit a coordinator took is compared with the one before, over failovers.",
+        how_checked: "Every commit that a coordinator accepts is compared with the previous one, across \
+            coordinator failovers.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// Who is no member any more cannot commit.
     ZombieCommitFenced {
         name: "zombie-commit-fenced",
-        title: "Zombies cannot commit",
-        definition: "A commit of a client that is no current member of the group is refused.",
-        how_checked: "Coordinators say with which epoch a commit came and whether that epoch still counted.",
+        title: "Zombie consumers cannot commit",
+        definition: "An offset commit from a client that is not a current member of the group is rejected.",
+        how_checked: "Coordinators report the epoch of each commit and whether that epoch was still valid.",
         jepsen: "",
         needs: Needs::Group,
     }
@@ -140,8 +146,8 @@ guarantees! {
     AcknowledgedCommitSurvives {
         name: "acknowledged-commit-survives",
         title: "An acknowledged commit survives",
-        definition: "Whoever takes a partition over starts where the last acknowledged commit says, or behind it.",
-        how_checked: "The first record a new owner is given, and the committed offsets at the end, are compared with what was acknowledged.",
+        definition: "A partition's new owner starts at or after the last acknowledged commit.",
+        how_checked: "The first record a new owner receives and the final committed offsets are compared with the acknowledged commits.",
         jepsen: "",
         needs: Needs::Group,
     }
@@ -149,71 +155,80 @@ guarantees! {
     AssignmentComplete {
         name: "assignment-complete",
         title: "Assignments are complete",
-        definition: "An assignment that stands gives every subscribed partition to exactly one member, and no two members share a group.instance.id.",
-        how_checked: "Every assignment a coordinator stored is held against the partitions subscribed to and the members of the group.",
+        definition: "A stable assignment gives every subscribed partition to exactly one member, and no two members share a group.instance.id.",
+        how_checked: "Every assignment a coordinator stored is checked against the subscribed partitions and the group's members.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// A rebalance comes to an end.
     RebalanceEnds {
         name: "rebalance-ends",
-        title: "Rebalances end",
-        definition: "A rebalance ends within the rebalance timeout (and, with KIP-848, the session timeout) after the last change that caused it.",
-        how_checked: "From its start, and from every change that prolongs it, a rebalance is timed until the group is stable.",
+        title: "Rebalances complete",
+        definition: "A rebalance completes within the rebalance timeout (and, with KIP-848, the session \
+            timeout) after the last change that caused it.",
+        how_checked: "Each rebalance is timed until the group is stable, from its start and from every \
+            change that extends it.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// A group that has something to read gets further.
     GroupsProgress {
         name: "groups-progress",
-        title: "Groups get further",
-        definition: "A consumer group that has records to read and a member that runs commits further and further, and its last member does not give up.",
-        how_checked: "Times without a further commit, while records wait and a member runs, are held against what the settings explain.",
+        title: "Consumer groups make progress",
+        definition: "A consumer group with unread records and a running member keeps advancing its committed \
+            offsets, and its last member does not exit with a fatal error.",
+        how_checked: "Periods in which committed offsets do not advance, despite unread records and a \
+            running member, are compared with the delays that the settings explain.",
         jepsen: "",
         needs: Needs::Group,
     }
     /// A transaction counts whole or not at all.
     TransactionsAtomic {
         name: "transactions-atomic",
-        title: "Transactions count whole or not at all",
-        definition: "Whoever reads committed records finds all records of a transaction or none, as its producer was told.",
-        how_checked: "When all is over, the records of each transaction are looked up in what a reader of committed records finds.",
+        title: "Transactions are atomic",
+        definition: "A read_committed consumer sees either all records of a transaction or none, matching \
+            the outcome reported to the producer.",
+        how_checked: "At the end of the run, the records of each transaction are looked up in a read_committed final read.",
         jepsen: "",
         needs: Needs::Transactions,
     }
     /// Readers of committed records get no others.
     NoAbortedRead {
         name: "no-aborted-read",
-        title: "No read of what is not committed",
-        definition: "A consumer with isolation.level=read_committed gets no record of a transaction that is open or aborted.",
-        how_checked: "Every record such a consumer was given is looked up in what counts at the end, and in what its producer had asked for by then.",
+        title: "No aborted or uncommitted reads",
+        definition: "A consumer with isolation.level=read_committed receives no records from open or aborted transactions.",
+        how_checked: "Every record such a consumer received must be committed at the end, and its producer \
+            must have requested the commit before the read.",
         jepsen: "aborted-read",
         needs: Needs::Transactions,
     }
     /// One result of each record counts.
     ExactlyOnceProcessing {
         name: "exactly-once-processing",
-        title: "Each record has one result",
-        definition: "Of each record that a group has passed, exactly one of the records that its members wrote for it counts.",
-        how_checked: "Below the offsets that a group has committed at the end, the results of each record are counted.",
+        title: "Each record is processed exactly once",
+        definition: "Every input record before a group's committed offset has exactly one committed output record.",
+        how_checked: "Output records are counted for each input record before the group's final committed offsets.",
         jepsen: "",
         needs: Needs::Output,
     }
     /// Who has lost its transactional.id commits nothing more.
     ZombieProducerFenced {
         name: "zombie-producer-fenced",
-        title: "Zombies commit no transaction",
-        definition: "A producer that has lost its transactional.id to another one commits nothing more.",
-        how_checked: "Commits that were asked for after another producer had begun with the same id must be refused.",
+        title: "Zombie producers cannot commit",
+        definition: "A producer cannot commit a transaction after another producer has taken over its \
+            transactional.id.",
+        how_checked: "Commits requested after another producer initialized with the same transactional.id \
+            must be rejected.",
         jepsen: "",
         needs: Needs::Transactions,
     }
     /// No transaction stays open for ever.
     TransactionsEnd {
         name: "transactions-end",
-        title: "Transactions end",
-        definition: "A transaction whose producer does not end it is aborted when its timeout has passed.",
-        how_checked: "When all is over, readers of committed records must get to the end of every partition within that time.",
+        title: "No hanging transactions",
+        definition: "A transaction that its producer does not complete is aborted after its timeout.",
+        how_checked: "At the end of the run, read_committed consumers must reach the end of every partition \
+            within that timeout.",
         jepsen: "",
         needs: Needs::Transactions,
     }
@@ -222,16 +237,18 @@ guarantees! {
         name: "single-leader-per-epoch",
         title: "One leader per epoch",
         definition: "In one leader epoch of a partition, at most one broker acts as its leader.",
-        how_checked: "Every broker says when it takes a leadership; no epoch may have two.",
+        how_checked: "Brokers report when they become leader; no epoch may have two leaders.",
         jepsen: "",
         needs: Needs::Nothing,
     }
     /// The controllers agree on what is committed, and keep it.
     MetadataQuorumSafe {
         name: "metadata-quorum-safe",
-        title: "The controllers keep what they committed",
-        definition: "Each epoch of the metadata quorum is led once, and metadata that was committed is never lost or replaced.",
-        how_checked: "Every controller says when it leads and what it knows to be committed; nobody may contradict another.",
+        title: "Committed metadata is never lost",
+        definition: "Each epoch of the metadata quorum has at most one leader, and committed metadata is \
+            never lost or replaced.",
+        how_checked: "Controllers report when they become leader and which metadata they know to be \
+            committed; the reports must not conflict.",
         jepsen: "",
         needs: Needs::Nothing,
     }
@@ -240,7 +257,7 @@ guarantees! {
         name: "replicas-identical-below-hw",
         title: "Replicas agree below the high watermark",
         definition: "All replicas of a partition hold the same records below its high watermark.",
-        how_checked: "When all is over, the logs on the disks of all replicas are compared byte by byte.",
+        how_checked: "At the end of the run, the on-disk logs of all replicas are compared byte by byte.",
         jepsen: "",
         needs: Needs::Nothing,
     }
@@ -249,7 +266,7 @@ guarantees! {
         name: "high-watermark-never-back",
         title: "The high watermark never moves back",
         definition: "The offset below which records of a partition count as committed never decreases.",
-        how_checked: "Every high watermark a legitimate leader commits is compared with the one before.",
+        how_checked: "Every high watermark set by a legitimate leader is compared with the previous one.",
         jepsen: "",
         needs: Needs::Nothing,
     }
@@ -257,8 +274,9 @@ guarantees! {
     Recovers {
         name: "recovers",
         title: "The cluster recovers",
-        definition: "After all faults are healed every partition has a leader, accepts writes, and every replica catches up.",
-        how_checked: "After the faults, each partition must have a leader, take a write, and bring every replica back.",
+        definition: "After all faults end, every partition has a leader and accepts writes, and every replica catches up.",
+        how_checked: "After the faults, each partition must have a leader, accept a write, and have all its \
+            replicas in sync.",
         jepsen: "",
         needs: Needs::Nothing,
     }
@@ -322,11 +340,11 @@ impl Guarantee {
     #[must_use]
     pub(crate) fn why_untested(self) -> &'static str {
         match self.row().needs {
-            Needs::Nothing => "nothing was there to judge",
+            Needs::Nothing => "there was nothing to check",
             Needs::Group => "there is no consumer group (a consumer with `members`)",
-            Needs::Transactions => "nobody writes in transactions",
+            Needs::Transactions => "no producer uses transactions",
             Needs::Output => {
-                "no group writes results to a topic (`to` of a consumer); at-least-once-processing judges every group"
+                "no group writes output records (`to` of a consumer); at-least-once-processing checks every group"
             }
         }
     }

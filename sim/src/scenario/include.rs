@@ -48,14 +48,14 @@ fn included<'n>(include: &'n Node, sink: &mut Sink<'_>) -> &'n [Node] {
 
 fn found<'b>(bundle: &'b Bundle, node: &Node, chain: &[&str], sink: &mut Sink<'_>) -> Option<&'b File> {
     let Some(written) = node.text() else {
-        sink.wrong_type(node, "include", "texts in quotes");
+        sink.wrong_type(node, "include", "quoted strings");
         return None;
     };
     let name = match bundle.resolve(node.span.start, written) {
         Ok(name) => name,
         Err(why) => {
             let problem = TextProblem::new(codes::BAD_FILE, 0..0, format!("`{written}` cannot be included"));
-            sink.push(node.span, problem.label("not a file of a scenario").help(why));
+            sink.push(node.span, problem.label("invalid path").help(why));
             return None;
         }
     };
@@ -64,14 +64,14 @@ fn found<'b>(bundle: &'b Bundle, node: &Node, chain: &[&str], sink: &mut Sink<'_
         let circle =
             chain[from..].iter().chain([&name.as_str()]).copied().collect::<Vec<_>>().join(" includes ");
         let problem = TextProblem::new(codes::BAD_FILE, 0..0, format!("`{name}` includes itself"));
-        sink.push(node.span, problem.label("a circle").help(circle));
+        sink.push(node.span, problem.label("circular include").help(circle));
         return None;
     }
     let file = bundle.file(&name);
     if file.is_none() {
         let message = format!("cannot read `{name}`: {}", bundle.why_missing(&name));
         let problem = TextProblem::new(codes::BAD_FILE, 0..0, message).label("cannot be read");
-        sink.push(node.span, problem.help("files are named relative to the file that includes them"));
+        sink.push(node.span, problem.help("paths are relative to the file that includes them"));
     }
     file
 }

@@ -119,7 +119,7 @@ impl<'t> Tokens<'t> {
     pub(crate) fn unexpected(&self, code: &'static super::codes::Code, expected: &str) -> TextProblem {
         let found = match self.peek() {
             Some(token) => format!("found `{}`", token.text()),
-            None => "the text ends".to_owned(),
+            None => "found nothing".to_owned(),
         };
         TextProblem::new(code, self.here(), format!("expected {expected}, {found}"))
             .label(format!("expected {expected}"))
@@ -165,9 +165,9 @@ impl<'t> Tokens<'t> {
             .label("the partition is missing")
             .help(format!("write `{topic}/0`")));
         }
-        let (index, at) = self.word(code, "the number of a partition")?;
+        let (index, at) = self.word(code, "a partition number")?;
         let partition = index.parse::<i32>().ok().filter(|index| *index >= 0).ok_or_else(|| {
-            TextProblem::new(code, at, format!("`{index}` is not the number of a partition"))
+            TextProblem::new(code, at, format!("`{index}` is not a partition number"))
                 .label("expected a whole number from 0")
         })?;
         Ok(tribunal_engine::id::TopicPartition::new(topic, partition))

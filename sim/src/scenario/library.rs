@@ -33,7 +33,7 @@ fn file(name: &str) -> Option<&'static str> {
 /// What else somebody may have meant who named a file that is not there.
 pub(super) fn hint(name: &str) -> String {
     let stem = Path::new(name).file_stem().and_then(|stem| stem.to_str()).unwrap_or(name);
-    let all = "`tribunal list` has the scenarios that come with tribunal";
+    let all = "`tribunal list` shows the built-in scenarios";
     nearest(stem, names()).map_or_else(|| all.to_owned(), |near| format!("did you mean `{near}`? {all}"))
 }
 
@@ -46,7 +46,7 @@ pub fn load(name: &str) -> Option<Result<(Scenario, Vec<Diagnostic>), Diagnostic
     Some(super::parse_with(name, text, &|named| {
         // `museum/a.toml` names `../lib/b.toml`.
         let path = super::bundle::resolved(&format!("{folder}/x"), named)?;
-        file(&path).map(str::to_owned).ok_or_else(|| "it is no file of the library".to_owned())
+        file(&path).map(str::to_owned).ok_or_else(|| "it is not a built-in file".to_owned())
     }))
 }
 

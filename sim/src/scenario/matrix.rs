@@ -84,7 +84,7 @@ impl<'t> Matrix<'t> {
             let is_used = sink.lines.source.contains(&reference)
                 || self.overlays.iter().any(|overlay| overlay.axis == index);
             if !is_used {
-                let message = format!("the axis `{}` changes nothing: its variants are the same", axis.name);
+                let message = format!("the axis `{}` is unused: its variants are identical", axis.name);
                 let problem =
                     TextProblem::new(codes::UNUSED_AXIS, 0..0, message).label("nothing refers to it");
                 let help =
@@ -251,12 +251,12 @@ fn axis(sink: &mut Sink<'_>, entry: &Entry) -> Option<AxisNode> {
     let mut values: Vec<(String, Node)> = Vec::new();
     for node in nodes {
         let Some(text) = node.scalar() else {
-            sink.wrong_type(node, &format!("matrix.{name}"), "texts, whole numbers or booleans");
+            sink.wrong_type(node, &format!("matrix.{name}"), "strings, whole numbers or booleans");
             continue;
         };
         if values.iter().any(|(known, _)| *known == text) {
             let message = format!("the axis `{name}` has the value `{}` twice", shorten(&text));
-            sink.push(node.span, TextProblem::new(codes::BAD_MATRIX, 0..0, message).label("a second time"));
+            sink.push(node.span, TextProblem::new(codes::BAD_MATRIX, 0..0, message).label("duplicate"));
             continue;
         }
         values.push((text, node.clone()));

@@ -8,7 +8,7 @@
 //! [`load`] and [`parse`] answer with a [`Scenario`] and its warnings, or with every problem of the file: code,
 //! line, column, the offending text and what would be right. What the format defines and this version cannot do is
 //! refused by name, never ignored. A plan is data: nothing here runs anything, draws random numbers or knows the
-//! simulation. `scenarios/README.md` describes the format for people who write files.
+//! simulation. `docs/scenario-format.md` describes the format for people who write files.
 
 pub mod action;
 mod bundle;

@@ -46,7 +46,7 @@ impl Matrix<'_> {
                 else {
                     let problem =
                         TextProblem::new(codes::BAD_REFERENCE, 0..0, "`${axis}` must be the whole string")
-                            .label("a reference inside a text")
+                            .label("a reference inside a string")
                             .help("give the axis complete values, for example [\"1ms\", \"5ms\"]");
                     sink.push(node.span, problem);
                     node.kind = Kind::Unresolved;

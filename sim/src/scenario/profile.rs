@@ -82,21 +82,21 @@ impl Profile {
 pub static PROFILES: &[Profile] = &[
     Profile {
         name: "lan",
-        description: "one rack, 10 Gbit/s, flash with power-loss protection",
+        description: "one rack, 10 Gbit/s, SSDs with power-loss protection",
         network: NetworkModel { latency: Distribution::micros(100, 500), bandwidth: 1_250_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(200, 2_000, 10_000), bandwidth: 1_000_000_000 },
         cpu: CpuModel { nanos_per_request: 20_000, nanos_per_kib: 500 },
     },
     Profile {
         name: "cloud-3az",
-        description: "three zones of one region, 5 Gbit/s, network volumes",
+        description: "three availability zones in one region, 5 Gbit/s, network volumes",
         network: NetworkModel { latency: Distribution::micros(300, 1_500), bandwidth: 625_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(2_000, 15_000, 80_000), bandwidth: 250_000_000 },
         cpu: CpuModel { nanos_per_request: 40_000, nanos_per_kib: 1_000 },
     },
     Profile {
         name: "laptop",
-        description: "every process on one consumer machine",
+        description: "all processes on one laptop or desktop machine",
         network: NetworkModel { latency: Distribution::micros(20, 100), bandwidth: 2_500_000_000 },
         disk: DiskModel { fsync: Distribution::shape_micros(4_000, 30_000, 150_000), bandwidth: 500_000_000 },
         cpu: CpuModel { nanos_per_request: 250_000, nanos_per_kib: 1_000 },

@@ -73,9 +73,9 @@ impl<'t> Section<'t> {
                 TextProblem::new(
                     codes::NOT_BUILT,
                     0..0,
-                    format!("`{path}` is part of the format but not built yet"),
+                    format!("`{path}` is part of the format but not implemented yet"),
                 )
-                .label("not built yet")
+                .label("not implemented yet")
             } else {
                 let problem = TextProblem::new(codes::UNKNOWN_KEY, 0..0, format!("unknown key `{path}`"));
                 let near = nearest(key, keys.built.iter().chain(keys.later).copied());
@@ -86,7 +86,7 @@ impl<'t> Section<'t> {
                     (None, None) if entry.node.table().is_some() && self.path.contains('.') => {
                         let (kind, name) = path.split_once('.').unwrap_or_default();
                         let help = format!("a name with a dot needs quotes: [{kind}.\"{name}\"]");
-                        problem.label("a table of its own").help(help)
+                        problem.label("read as a nested table").help(help)
                     }
                     (None, None) => problem
                         .label("unknown key")
@@ -144,7 +144,7 @@ impl<'t> Section<'t> {
         let node = self.node(key)?;
         let text = node.text();
         if text.is_none() {
-            sink.wrong_type(node, &self.path_of(key), "a text in quotes");
+            sink.wrong_type(node, &self.path_of(key), "a quoted string");
         }
         text.map(|text| (text, node))
     }
@@ -153,14 +153,14 @@ impl<'t> Section<'t> {
     pub(crate) fn texts(&self, sink: &mut Sink<'_>, key: &str) -> Option<Vec<(&'t str, &'t Node)>> {
         let node = self.node(key)?;
         let Some(items) = node.array() else {
-            sink.wrong_type(node, &self.path_of(key), "a list of texts");
+            sink.wrong_type(node, &self.path_of(key), "a list of strings");
             return None;
         };
         let mut texts = Vec::new();
         for item in items {
             match item.text() {
                 Some(text) => texts.push((text, item)),
-                None => sink.wrong_type(item, &self.path_of(key), "texts in quotes"),
+                None => sink.wrong_type(item, &self.path_of(key), "quoted strings"),
             }
         }
         Some(texts)
@@ -212,7 +212,7 @@ impl<'t> Section<'t> {
             sink.push(
                 node.span,
                 TextProblem::new(codes::UNKNOWN_WORD, 0..0, message)
-                    .label("unknown word")
+                    .label("unknown value")
                     .help(suggest(text, words.iter().copied())),
             );
         }
@@ -299,7 +299,7 @@ impl<'t> Section<'t> {
         let max = if shape.entry("max").is_some() { max? } else { p99 * 4 };
         if p50 > p99 || p99 > max {
             let problem =
-                TextProblem::new(codes::BAD_RANGE, 0..0, "the percentiles must not fall: p50, p99, max");
+                TextProblem::new(codes::BAD_RANGE, 0..0, "the percentiles must not decrease: p50, p99, max");
             sink.push(entry.node.span, problem.label("a higher percentile has a lower value"));
             return None;
         }
@@ -309,8 +309,10 @@ impl<'t> Section<'t> {
 
 fn shape_not_built(sink: &mut Sink<'_>, node: &Node, table: &Table, path: &str) {
     let form = table.entries.first().map_or("shape", |entry| entry.key.as_str());
-    let message =
-        format!("the distribution `{{ {form} = ... }}` of `{path}` is part of the format but not built yet");
-    let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not built yet");
+    let message = format!(
+        "the distribution `{{ {form} = ... }}` of `{path}` is part of the format but not implemented \
+            yet"
+    );
+    let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not implemented yet");
     sink.push(node.span, problem.help("a range works: \"1ms..4ms\""));
 }

@@ -174,7 +174,7 @@ impl Diagnostics {
             more => format!(" ({more} not shown)"),
         };
         let counts = counts.join(" and ");
-        format!("{}: {counts}{cut}. `tribunal explain {}` tells more.\n", self.file_name, problem.code)
+        format!("{}: {counts}{cut}. `tribunal explain {}` gives details.\n", self.file_name, problem.code)
     }
 }
 

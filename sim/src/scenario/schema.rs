@@ -160,7 +160,7 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
     let setting = tribunal_engine::config::KEYS
         .iter()
         .any(|setting| setting.name == key || first_part(setting.name) == key);
-    setting.then(|| "Kafka's settings stand in `config = { ... }`, their names in quotes".to_owned())
+    setting.then(|| "Kafka settings go in `config = { ... }`, with their names in quotes".to_owned())
 }
 
 /// What TOML makes of an unquoted dotted name: its first part.

@@ -156,8 +156,8 @@ impl Given {
     fn tell_refusals(&self, sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) {
         for refusal in refusals(scope, &self.properties) {
             let span = self.span(refusal.name).unwrap_or(section.head);
-            let message = format!("no Kafka works with this `{}`", refusal.name);
-            let problem = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("refused by Kafka");
+            let message = format!("Kafka does not work with this value of `{}`", refusal.name);
+            let problem = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("rejected by Kafka");
             sink.push(span, problem.help(refusal.why));
         }
     }
@@ -179,7 +179,7 @@ impl Given {
             return bad_value(sink, &entry.node, key, &written, "expected a number of at most 64 bits");
         }
         let Some(value) = entry.node.scalar() else {
-            return sink.wrong_type(&entry.node, &entry.key, "a text, a number, true or false");
+            return sink.wrong_type(&entry.node, &entry.key, "a string, a number, true or false");
         };
         match key.parse(&value) {
             Ok(_) => {
@@ -206,7 +206,7 @@ impl Given {
                 let span = self.span(&name).or(other).unwrap_or(section.head);
                 let default = KEYS.iter().find(|key| key.name == name).map_or("", |key| key.default);
                 let message = match value.is_empty() {
-                    true => format!("`{name}` cannot stay at its default {default}"),
+                    true => format!("`{name}` cannot keep its default {default}"),
                     false => format!("`{name}` cannot be {}", shorten(&value)),
                 };
                 sink.push(span, TextProblem::new(codes::BAD_SETTING, 0..0, message).label(problem));
@@ -261,10 +261,9 @@ fn tell_misplaced(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
     let name = in_millis(&entry.key, "").map_or(entry.key.as_str(), |(millis, _)| millis);
     let others: Vec<&Key> = KEYS.iter().filter(|key| key.name == name).collect();
     let Some(other) = others.first().filter(|_| key(scope, name).is_none()) else { return false };
-    let message =
-        format!("`{}` is a {} setting: a {scope} ignores it, also in Kafka", entry.key, other.scope);
+    let message = format!("`{}` is a {} setting: a {scope} ignores it, as in Kafka", entry.key, other.scope);
     let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
-    sink.push(entry.key_span, problem.help(format!("if it is meant to count, put it in {}", place(&others))));
+    sink.push(entry.key_span, problem.help(format!("to make it take effect, put it in {}", place(&others))));
     true
 }
 
@@ -278,7 +277,7 @@ fn tell_plugin(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
     let is_plugin = key(scope, &entry.key).is_some_and(chooses) && value.split(',').any(is_own);
     if is_plugin {
         let message =
-            format!("`{}` names a class that cannot run here: Kafka's default takes its place", entry.key);
+            format!("`{}` names a class that cannot run here: Kafka's default is used instead", entry.key);
         sink.push(
             entry.key_span,
             TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect"),
@@ -295,9 +294,9 @@ fn tell_invented(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
     let Some(meant) = stem.filter(|_| !is_known).and_then(|stem| key(scope, &format!("{stem}.ms"))) else {
         return false;
     };
-    let message = format!("Kafka has no `{}` and ignores it, too", entry.key);
+    let message = format!("`{}` is not a Kafka setting; Kafka ignores it too", entry.key);
     let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
-    sink.push(entry.key_span, problem.help(format!("if it is meant to count, write `{}`", meant.name)));
+    sink.push(entry.key_span, problem.help(format!("to make it take effect, write `{}`", meant.name)));
     true
 }
 
@@ -307,8 +306,8 @@ fn tell_wrong(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) {
     // What a placeholder stands for is not known.
     let known = setting(scope, &entry.key).filter(|known| !known.is_secret && !value.contains("${"));
     if let Some(Err(problem)) = known.map(|known| known.check(&value)) {
-        let message = format!("no Kafka works with this `{}`", shorten(&entry.key));
-        let told = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("refused by Kafka");
+        let message = format!("Kafka does not work with this value of `{}`", shorten(&entry.key));
+        let told = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("rejected by Kafka");
         sink.push(entry.node.span, told.help(problem));
     }
 }
@@ -317,7 +316,7 @@ fn tell_wrong(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) {
 fn tell_renamed(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
     let Some((_, span)) = settings.first() else { return };
     let names: Vec<&str> = settings.iter().map(|(name, _)| name.as_str()).collect();
-    let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "other names of settings are read as Kafka's")
+    let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "some settings were translated to Kafka's names")
         .label("the first of them")
         .help(names.join(", "));
     sink.push(*span, problem);
@@ -326,8 +325,8 @@ fn tell_renamed(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
 /// Notes that settings which are not given have the defaults of librdkafka.
 fn tell_defaults(sink: &mut Sink<'_>, defaults: Option<(String, Span)>) {
     let Some((defaults, span)) = defaults else { return };
-    let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "what is not set has librdkafka's defaults")
-        .label("a name of librdkafka")
+    let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "unset settings use librdkafka's defaults")
+        .label("a librdkafka setting")
         .help(defaults);
     sink.push(span, problem);
 }
@@ -384,7 +383,7 @@ fn of_file(sink: &mut Sink<'_>, section: &Section<'_>) -> Vec<Entry> {
         Err((why, name)) => {
             let message = format!("`{path}`: cannot read `{}`: {why}", shorten(&name));
             let problem = TextProblem::new(codes::BAD_FILE, 0..0, message).label("cannot be read");
-            sink.push(node.span, problem.help("files are named relative to the file that names them"));
+            sink.push(node.span, problem.help("paths are relative to the file that contains them"));
             Vec::new()
         }
     }
@@ -416,8 +415,9 @@ fn settings_of(
                 });
             }
             Err(problem) => {
-                let message = format!("not a line of a properties file: {problem}");
-                let problem = TextProblem::new(codes::BAD_PROPERTIES, 0..0, message).label("not understood");
+                let message = format!("invalid line in a properties file: {problem}");
+                let problem =
+                    TextProblem::new(codes::BAD_PROPERTIES, 0..0, message).label("cannot be parsed");
                 sink.push(span, problem);
             }
         }
@@ -437,9 +437,9 @@ pub(crate) fn origin(sink: &Sink<'_>, node: &Node) -> Origin {
 fn bad_value(sink: &mut Sink<'_>, node: &Node, key: &Key, value: &str, problem: &str) {
     let name = key.name;
     if let Some(only) = key.only.filter(|_| problem.starts_with("not built")) {
-        let message = format!("`{name}` = {} is part of Kafka but not built yet", shorten(value));
+        let message = format!("`{name}` = {} is part of Kafka but not implemented yet", shorten(value));
         let problem =
-            TextProblem::new(codes::NOT_BUILT, 0..0, message).label(format!("only {only} works so far"));
+            TextProblem::new(codes::NOT_BUILT, 0..0, message).label(format!("only {only} is supported"));
         sink.push(node.span, problem.help(format!("write \"{name}\" = {only}, or leave it out")));
         return;
     }
@@ -447,7 +447,8 @@ fn bad_value(sink: &mut Sink<'_>, node: &Node, key: &Key, value: &str, problem: 
     let problem = TextProblem::new(codes::BAD_SETTING, 0..0, message).label(problem.to_owned());
     let help = match value.contains("${") {
         true => format!(
-            "a run does not depend on variables or providers; write the value itself, or give it in a scenario: config = {{ \"{name}\" = ... }}"
+            "variables and config providers are not resolved; write the value itself, or override it in the \
+             scenario: config = {{ \"{name}\" = ... }}"
         ),
         false => key.doc.to_owned(),
     };
@@ -460,14 +461,14 @@ fn unknown(sink: &mut Sink<'_>, section: &Section<'_>, entry: &Entry, scope: Sco
     let others: Vec<&Key> = KEYS.iter().filter(|key| key.name == name && key.scope != scope).collect();
     let problem = if let Some(other) = others.first() {
         let message =
-            format!("`{shown}` is a {} setting, this is the config of [{}]", other.scope, section.path);
+            format!("`{shown}` is a {} setting, but this is the config of [{}]", other.scope, section.path);
         TextProblem::new(codes::WRONG_SCOPE, 0..0, message)
             .label(format!("not a {scope} setting"))
             .help(format!("put it in {}", place(&others)))
     } else if is_unbuilt(name) || key(scope, name).is_some() {
-        TextProblem::new(codes::NOT_BUILT, 0..0, format!("Kafka's setting `{shown}` is not built yet"))
-            .label("not built yet")
-            .help("it is refused rather than ignored; remove it to run without it")
+        TextProblem::new(codes::NOT_BUILT, 0..0, format!("Kafka's setting `{shown}` is not implemented yet"))
+            .label("not implemented yet")
+            .help("it is rejected rather than ignored; remove it to run the scenario")
     } else {
         let problem =
             TextProblem::new(codes::UNKNOWN_SETTING, 0..0, format!("unknown {scope} setting `{shown}`"))
@@ -477,11 +478,11 @@ fn unknown(sink: &mut Sink<'_>, section: &Section<'_>, entry: &Entry, scope: Sco
             _ if feature.is_some() => {
                 let variant = feature.map_or("", |(_, variant)| variant);
                 problem.help(format!(
-                    "`{name}` is a feature of the cluster, not a setting. It is on; [cluster] protocol = \"{variant}\" runs without it"
+                    "`{name}` is a feature flag, not a setting. It is enabled; [cluster] protocol = \"{variant}\" runs without it"
                 ))
             }
             Some(near) => problem.help(format!("did you mean `{near}`?")),
-            None => problem.help("names are Kafka's own, in quotes: config = { \"linger.ms\" = 5 }"),
+            None => problem.help("use Kafka's setting names, in quotes: config = { \"linger.ms\" = 5 }"),
         }
     };
     sink.push(entry.key_span, problem);
@@ -501,7 +502,7 @@ fn place(keys: &[&Key]) -> String {
             Scope::Topic => "[topic.NAME]",
             Scope::Producer => "[producer.NAME]",
             Scope::Consumer => "[consumer.NAME]",
-            Scope::Group | Scope::ClientMetrics => "a request of an admin client",
+            Scope::Group | Scope::ClientMetrics => "an admin client request",
         })
         .collect();
     tables.join(" or ")

@@ -64,13 +64,9 @@ fn copied(text: &str) -> Option<(&'static str, &'static str)> {
 pub(super) fn syntax_problem(source: &str, span: Span, message: &str) -> TextProblem {
     let found = source.get(span.start..span.end).unwrap_or_default();
     if message.contains("duplicate key") {
-        return TextProblem::new(
-            codes::DUPLICATE,
-            0..0,
-            format!("`{}` stands here a second time", shorten(found)),
-        )
-        .label("named twice")
-        .help("give one of the two another name, or keep only one");
+        return TextProblem::new(codes::DUPLICATE, 0..0, format!("`{}` is defined twice", shorten(found)))
+            .label("duplicate")
+            .help("rename or remove one of the two");
     }
     let (what, expected) = message.split_once(", expected ").unwrap_or((message, ""));
     if what.contains("must be quoted") && found.trim().is_empty() {
@@ -79,7 +75,7 @@ pub(super) fn syntax_problem(source: &str, span: Span, message: &str) -> TextPro
     }
     if let Some((shown, meant)) = copied(found) {
         return TextProblem::new(codes::SYNTAX, 0..0, format!("not valid TOML: {shown}"))
-            .label("as copied from a page or a text program")
+            .label("probably pasted from a web page or word processor")
             .help(format!("write {meant} instead"));
     }
     let problem = TextProblem::new(codes::SYNTAX, 0..0, format!("not valid TOML: {what}"));
@@ -89,10 +85,11 @@ pub(super) fn syntax_problem(source: &str, span: Span, message: &str) -> TextPro
         expected => problem.label(format!("expected {expected}")),
     };
     if message.contains("extend") {
-        return problem.help("Kafka has settings whose name starts with another's: put both names in quotes");
+        return problem
+            .help("the name of one Kafka setting is a prefix of another: put both names in quotes");
     }
     if what.contains("must be quoted") {
-        return problem.help("texts, durations, sizes and rates stand in double quotes: for = \"12s\"");
+        return problem.help("strings, durations, sizes and rates go in double quotes: for = \"12s\"");
     }
     if what.contains("array") || what.contains("inline table") {
         return problem.help("perhaps a `[` or `{` further up is not closed");

@@ -165,10 +165,10 @@ fn not_built(form: &str, at: std::ops::Range<usize>) -> TextProblem {
     TextProblem::new(
         codes::NOT_BUILT,
         at,
-        format!("the target `{form}` is part of the format but not built yet"),
+        format!("the target `{form}` is part of the format but not implemented yet"),
     )
-    .label("not built yet")
-    .help(format!("built are {}", list(BUILT.iter().copied())))
+    .label("not implemented yet")
+    .help(format!("implemented: {}", list(BUILT.iter().copied())))
 }
 
 fn target(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
@@ -217,7 +217,7 @@ fn target(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
                     || matches!(host, Target::Link(..) | Target::Disk(_) | Target::Rest) =>
                 {
                     let at = start..start + host.to_string().len();
-                    Err(TextProblem::new(code, at, format!("`{host}` has no disk that matters"))
+                    Err(TextProblem::new(code, at, format!("`{host}` has no simulated disk"))
                         .label("not a broker")
                         .help("name brokers: `disk(broker 1)`, `disk(leader(orders/0))`"))
                 }
@@ -265,24 +265,24 @@ fn any(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
     let end = tokens.taken_to();
     tokens.expect(code, ")")?;
     match set {
-        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Any(_) => {
-            Err(TextProblem::new(code, start..end, format!("`{set}` is no set of machines to draw one from"))
-                .label("not a set of machines")
-                .help("write it like `any(consumer billing)` or `any(all-brokers)`"))
-        }
+        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Any(_) => Err(TextProblem::new(
+            code,
+            start..end,
+            format!("`{set}` is not a set of machines to choose from"),
+        )
+        .label("not a set of machines")
+        .help("write it like `any(consumer billing)` or `any(all-brokers)`")),
         set => Ok(Target::Any(Box::new(set))),
     }
 }
 
 fn broker(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
-    let (number, at) = tokens.word(codes::BAD_TARGET, "the number of a broker")?;
+    let (number, at) = tokens.word(codes::BAD_TARGET, "a broker id")?;
     match number.parse::<i32>() {
         Ok(id) if id >= 0 => Ok(Target::Broker(NodeId(id))),
-        _ => {
-            Err(TextProblem::new(codes::BAD_TARGET, at, format!("`{number}` is not the number of a broker"))
-                .label("expected a whole number")
-                .help("brokers are numbered from 1: `broker 2`"))
-        }
+        _ => Err(TextProblem::new(codes::BAD_TARGET, at, format!("`{number}` is not a broker id"))
+            .label("expected a whole number")
+            .help("brokers are numbered from 1: `broker 2`")),
     }
 }
 

@@ -73,7 +73,7 @@ impl Node {
     /// What kind of value it is, with its article.
     pub(crate) fn kind_name(&self) -> &'static str {
         match &self.kind {
-            Kind::Text { .. } => "a text",
+            Kind::Text { .. } => "a string",
             Kind::Integer(_) => "a number",
             Kind::Float(_) => "a decimal number",
             Kind::Boolean(_) => "true or false",
@@ -165,7 +165,7 @@ pub(crate) fn parse(source: &str, sink: &mut Sink<'_>) -> Table {
         );
         sink.push(
             span,
-            problem.label("still inside of it").help("close it with `]` or `}`, then the rest can be read"),
+            problem.label("still inside it").help("close it with `]` or `}`, then the rest can be read"),
         );
         sink.unreadable.push(Span { start: span.start, end: source.len() });
     }
@@ -237,7 +237,7 @@ fn flatten(nested: Table, sink: &mut Sink<'_>) -> Table {
             _ if flat.get(&entry.key).is_some() => sink.push(
                 entry.key_span,
                 TextProblem::new(codes::DUPLICATE, 0..0, format!("`{}` is set twice", entry.key))
-                    .label("named twice"),
+                    .label("duplicate"),
             ),
             _ => flat.entries.push(entry),
         }

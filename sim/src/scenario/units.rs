@@ -224,7 +224,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, TextProblem> {
         })?;
         sum += one;
         if last.is_some_and(|last| one >= last) || sum > DURATION_MAX {
-            let message = format!("`{text}` is not a duration tribunal can keep");
+            let message = format!("`{text}` is not a supported duration");
             let problem = TextProblem::new(codes::BAD_RANGE, 0..text.len(), message);
             return Err(problem
                 .label("too long, or not in order")
@@ -249,13 +249,9 @@ fn duration_of_one(text: &str) -> Result<Duration, TextProblem> {
     let scale = unit_of(&quantity, text, DURATIONS, "time")?;
     let nanos = quantity.scaled(scale).map(Duration::from_nanos);
     nanos.filter(|duration| *duration <= DURATION_MAX).ok_or_else(|| {
-        TextProblem::new(
-            codes::BAD_RANGE,
-            0..text.len(),
-            format!("`{text}` is not a duration tribunal can keep"),
-        )
-        .label("too long, or finer than a nanosecond")
-        .help("durations are whole nanoseconds up to 1000h")
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is not a supported duration"))
+            .label("too long, or finer than a nanosecond")
+            .help("durations are whole nanoseconds up to 1000h")
     })
 }
 
@@ -267,7 +263,7 @@ pub(crate) fn size(text: &str) -> Result<u64, TextProblem> {
     }
     let scale = unit_of(&quantity, text, SIZES, "size")?;
     quantity.scaled(scale).filter(|bytes| *bytes <= SIZE_MAX).ok_or_else(|| {
-        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is not a size tribunal can keep"))
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is not a supported size"))
             .label("too large, or not a whole number of bytes")
             .help("sizes are whole bytes up to 1024GiB")
     })
@@ -295,7 +291,7 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
     }
     let not_a_rate = || {
         TextProblem::new(codes::BAD_QUANTITY, 0..text.len(), format!("`{text}` is not a rate"))
-            .label("records per time")
+            .label("expected records per unit of time")
             .help("write it like `50/s` or `30/m`")
     };
     let (counted, unit) = quantity.unit.split_once('/').ok_or_else(not_a_rate)?;
@@ -303,7 +299,7 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
         return Err(TextProblem::new(
             codes::NOT_BUILT,
             0..text.len(),
-            "rates in bytes are part of the format but not built yet",
+            "rates in bytes are part of the format but not implemented yet",
         )
         .label("counts bytes")
         .help("give the records per second, like `50/s`"));
@@ -326,7 +322,7 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
 /// Reads `5%`, `0.1%`, `100%` as a share from 0 to 1; nothing below a billionth of a percent.
 pub(crate) fn share(text: &str) -> Result<f64, TextProblem> {
     percentage(text)?.filter(|share| *share > 0.0).ok_or_else(|| {
-        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is out of range"))
             .label("expected more than 0% and at most 100%")
     })
 }
@@ -334,7 +330,7 @@ pub(crate) fn share(text: &str) -> Result<f64, TextProblem> {
 /// The same, and `0%`, too.
 pub(crate) fn share_or_none(text: &str) -> Result<f64, TextProblem> {
     percentage(text)?.ok_or_else(|| {
-        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is no share of anything"))
+        TextProblem::new(codes::BAD_RANGE, 0..text.len(), format!("`{text}` is out of range"))
             .label("expected 0% to 100%")
     })
 }
@@ -347,7 +343,7 @@ pub(crate) fn millionths(share: f64) -> u32 {
 
 /// `None` if it is more than all.
 fn percentage(text: &str) -> Result<Option<f64>, TextProblem> {
-    let quantity = Quantity::read(text, "share", "`5%`")?;
+    let quantity = Quantity::read(text, "percentage", "`5%`")?;
     if quantity.unit.is_empty() {
         return Err(bare_number(text, &format!("`{text}%`")));
     }
@@ -355,7 +351,7 @@ fn percentage(text: &str) -> Result<Option<f64>, TextProblem> {
         let start = text.len() - quantity.unit.len();
         let message = format!("`{}` is not a percent sign", quantity.unit);
         let problem = TextProblem::new(codes::BAD_QUANTITY, start..text.len(), message);
-        return Err(problem.label("shares are percentages").help("write it like `5%`"));
+        return Err(problem.label("expected a percentage").help("write it like `5%`"));
     }
     let share = text.trim_end_matches('%').trim_end().parse::<f64>().unwrap_or(f64::NAN) / 100.0;
     Ok(Some(share).filter(|share| *share <= 1.0))
@@ -368,7 +364,7 @@ pub(crate) fn whole(text: &str, min: u32, max: u32) -> Result<u32, TextProblem> 
         TextProblem::new(
             codes::BAD_RANGE,
             0..text.len(),
-            format!("`{text}` is no whole number from {min} to {max}"),
+            format!("`{text}` is not a whole number from {min} to {max}"),
         )
         .label(format!("expected {min} to {max}"))
     })

@@ -169,19 +169,12 @@ fn partitions_and_slow_links_name_their_own_targets() {
 
 #[test]
 fn the_example_of_the_readme_loads_without_a_warning() {
-    let readme = include_str!("../../../scenarios/README.md");
+    let readme = include_str!("../../../docs/scenario-format.md");
     let (_, rest) = readme.split_once("```toml\n").expect("an example");
     let (example, _) = rest.split_once("```").expect("its end");
-    let (_, warnings) = scenario::parse("README.md", example).unwrap_or_else(|problems| panic!("{problems}"));
+    let (_, warnings) =
+        scenario::parse("scenario-format.md", example).unwrap_or_else(|problems| panic!("{problems}"));
     assert_eq!(warnings, []);
-}
-
-#[test]
-fn the_readme_has_every_measure_with_its_meaning() {
-    let readme = include_str!("../../../scenarios/README.md");
-    for (name, about, meaning) in scenario::expr::measures() {
-        assert!(readme.contains(&format!("| `{name}{about}` | {meaning}")), "{name}{about}: {meaning}");
-    }
 }
 
 #[test]

@@ -132,17 +132,17 @@ macro_rules! row {
 
 /// Name, variant, what it is about, type of its value, whether triggers may use it, and what it means.
 pub(super) const TABLE: &[Row] = &[
-    row!("time", Time, Nothing, Duration, true, "virtual time since the load began"),
+    row!("time", Time, Nothing, Duration, true, "simulated time since the load began"),
     row!("sent", Sent, Nothing, Count, true, "number of records sent"),
     row!("acked", Acked, Nothing, Count, true, "number of records acknowledged"),
-    row!("failed", Failed, Nothing, Count, false, "number of sends that failed, or whose end nobody knows"),
+    row!("failed", Failed, Nothing, Count, false, "number of sends that failed, or whose outcome is unknown"),
     row!(
         "consumed",
         Consumed,
         Nothing,
         Count,
         false,
-        "number of records that consumers received, with the probe records at the end"
+        "number of records that consumers received, including the probe records at the end"
     ),
     row!("isr", Isr, Partition, Count, true, "number of in-sync replicas"),
     row!(
@@ -159,7 +159,7 @@ pub(super) const TABLE: &[Row] = &[
         Partition,
         Count,
         true,
-        "records that replicas removed from their logs to follow a new leader"
+        "records that replicas truncated from their logs to match a new leader"
     ),
     row!("epoch", Epoch, Partition, Count, true, "leader epoch"),
     row!(
@@ -176,9 +176,9 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Count,
         true,
-        "records from the committed offset to the high watermark, without probe records"
+        "consumer lag: records between the committed offset and the high watermark, excluding probe records"
     ),
-    row!("members", Members, Group, Count, true, "number of members"),
+    row!("members", Members, Group, Count, true, "number of members in the group"),
     row!("rebalances", Rebalances, Group, Count, true, "number of rebalances that have begun"),
     row!(
         "stopped-time",
@@ -186,7 +186,8 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Share,
         false,
-        "share of their time in which members could not work because of rebalances, or waited a second or more for their coordinator to take a commit"
+        "percentage of time in which members could not process records because of rebalances, or waited a \
+         second or more for the coordinator to accept a commit"
     ),
     row!(
         "rebalance-duration",
@@ -194,7 +195,7 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Duration,
         false,
-        "longest time from the start of a rebalance to its end. If another rebalance replaces it, to the end of that one. The first counts, too: it waits for `group.initial.rebalance.delay.ms`"
+        "longest time from the start of a rebalance to its end, or to the end of the one that replaced it. Includes the first, which waits for `group.initial.rebalance.delay.ms`"
     ),
     row!(
         "repeated",
@@ -202,7 +203,7 @@ pub(super) const TABLE: &[Row] = &[
         Group,
         Count,
         false,
-        "how often members processed a record that the group had processed already"
+        "how often members processed a record that the group had already processed"
     ),
     row!(
         "rto",
@@ -210,7 +211,7 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Duration,
         false,
-        "recovery time: from the start of the fault until every affected partition acknowledges a record that was sent after that start and is not lost later. If writes stop only later, as with a disk that fills up, or stop again for longer, before the fault is over and all replicas are in sync, from then on; where nobody had to wait, the fault only slows, or the first such record came when the partition was well again, the latency of that record, and of several partitions the longest. If the fault fires several times, the longest"
+        "recovery time: from the fault's start until every affected partition acknowledges a new record that is not lost later; the longest, if the fault repeats. See docs/measures.md for special cases"
     ),
     row!(
         "unavailable",
@@ -218,7 +219,7 @@ pub(super) const TABLE: &[Row] = &[
         Partition,
         Duration,
         false,
-        "longest time without an acknowledgement from this partition while a producer waited for one, also beyond the end of the load"
+        "longest time that a producer waited without any acknowledgement from this partition, including time after the load ends"
     ),
     row!(
         "lost",
@@ -236,7 +237,7 @@ pub(super) const TABLE: &[Row] = &[
         false,
         "time from the first to the last acknowledgement of a lost record"
     ),
-    row!("count", Violations, Guarantee, Count, false, "how often a guarantee was broken"),
+    row!("count", Violations, Guarantee, Count, false, "number of violations of the guarantee"),
 ];
 
 /// Every measure with a name of its own: its name as it is written, with what stands in the parentheses, and what it means.

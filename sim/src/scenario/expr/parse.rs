@@ -37,9 +37,9 @@ pub(crate) fn parse_at(tokens: &mut Tokens<'_>) -> Result<Expr, TextProblem> {
         Some(Token::Word(word @ ("within" | "for"))) => Err(TextProblem::new(
             codes::NOT_BUILT,
             tokens.remainder(),
-            format!("`{word} ...` in an expression is part of the format but not built yet"),
+            format!("`{word} ...` in an expression is part of the format but not implemented yet"),
         )
-        .label("not built yet")),
+        .label("not implemented yet")),
         Some(token) => {
             let problem =
                 tokens.unexpected(codes::BAD_EXPRESSION, "`and`, `or` or the end of the expression");
@@ -130,7 +130,7 @@ fn windowed(expr: Expr, window: Window, start: usize, at: Range<usize>) -> Resul
     match problem {
         None => Ok(Expr::Within(Box::new(expr), window)),
         Some(message) => Err(TextProblem::new(codes::BAD_EXPRESSION, start..at.end, message)
-            .label("this window has no meaning here")
+            .label("this window does not apply here")
             .help("`outside faults`, `during FAULT` and `of PRODUCER` go with `produce`, `of CONSUMER` with `end-to-end`, `by end` with everything else")),
     }
 }
@@ -179,12 +179,15 @@ fn mismatch(
 ) -> TextProblem {
     let name = |value_type| match value_type {
         ValueType::Count => "a plain number",
-        ValueType::Duration => "a time",
-        ValueType::Share => "a share",
+        ValueType::Duration => "a duration",
+        ValueType::Share => "a percentage",
     };
-    let message =
-        format!("`{left}` is {}, `{right}` is {}: they do not compare", name(left_type), name(right_type));
-    let problem = TextProblem::new(codes::EXPRESSION_TYPE, at, message).label("two types");
+    let message = format!(
+        "`{left}` is {}, `{right}` is {}: they cannot be compared",
+        name(left_type),
+        name(right_type)
+    );
+    let problem = TextProblem::new(codes::EXPRESSION_TYPE, at, message).label("different types");
     match (left, right) {
         (Term::Quantity(_), Term::Constant(number))
             if (left_type, right_type) == (ValueType::Share, ValueType::Count) =>

@@ -45,7 +45,7 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
     let whole = 0..word.len();
     if word.starts_with('-') {
         return Err(TextProblem::new(codes::BAD_EXPRESSION, whole, format!("`{word}` is negative"))
-            .label("nothing that is measured is below zero"));
+            .label("measures are never negative"));
     }
     if word.ends_with('%') {
         return units::share_or_none(word).map(|share| Value::Share(units::millionths(share)));
@@ -59,9 +59,9 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
         return Err(TextProblem::new(
             codes::BAD_EXPRESSION,
             whole,
-            format!("`{word}` is neither a count nor a time"),
+            format!("`{word}` is neither a count nor a duration"),
         )
-        .label("counts are whole numbers, times have a unit")
+        .label("counts are whole numbers, durations have a unit")
         .help(format!("did you mean `{word}s` or `{word}ms`?")));
     }
     units::duration(word).map(Value::Duration)
@@ -96,11 +96,11 @@ fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
 }
 
 fn unknown(word: &str, at: Range<usize>) -> TextProblem {
-    TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a value"))
-        .label("unknown value")
+    TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a measure"))
+        .label("unknown measure")
         .help(match nearest(word, names()) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => format!("values are {}", list(names())),
+            None => format!("measures are {}", list(names())),
         })
 }
 
@@ -127,9 +127,9 @@ fn of_partition(tokens: &mut Tokens<'_>) -> Result<tribunal_engine::id::TopicPar
             return Err(TextProblem::new(
                 codes::NOT_BUILT,
                 tokens.here().start..tokens.remainder().end,
-                "measuring for one client only is part of the format but not built yet",
+                "measuring for one client only is part of the format but not implemented yet",
             )
-            .label("not built yet")
+            .label("not implemented yet")
             .help(format!("without the client it is measured over all of them: `({partition})`")));
         }
         Ok(partition)
@@ -144,12 +144,12 @@ fn metric(tokens: &mut Tokens<'_>) -> Result<Metric, TextProblem> {
         _ if METRICS_NOT_BUILT.contains(&word) => Err(TextProblem::new(
             codes::NOT_BUILT,
             at,
-            format!("the latency `{word}` is part of the format but not built yet"),
+            format!("the latency `{word}` is part of the format but not implemented yet"),
         )
-        .label("not built yet")),
+        .label("not implemented yet")),
         _ => Err(TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a latency"))
             .label("unknown latency")
-            .help("measured are `produce` and `end-to-end`")),
+            .help("latencies are `produce` and `end-to-end`")),
     }
 }
 
@@ -163,9 +163,9 @@ fn max(tokens: &mut Tokens<'_>) -> Result<MaxOf, TextProblem> {
         Quantity::Max(_) | Quantity::Percentile(..) | Quantity::Time => Err(TextProblem::new(
             codes::BAD_EXPRESSION,
             at.start..tokens.taken_to(),
-            "the largest value of this says nothing",
+            "`max` cannot be applied to this measure",
         )
-        .label("not something that varies")
+        .label("has no meaningful maximum")
         .help("write `max(produce)` for the slowest operation, or `max(lost-window)`")),
         quantity => Ok(MaxOf::Quantity(Box::new(quantity))),
     }
@@ -194,9 +194,9 @@ pub(crate) fn guarantee(name: &str, at: Range<usize>) -> Result<Guarantee, TextP
         return Err(TextProblem::new(
             codes::NOT_BUILT,
             at,
-            format!("the guarantee `{name}` is part of the format but not built yet"),
+            format!("the guarantee `{name}` is part of the format but not implemented yet"),
         )
-        .label("not built yet"));
+        .label("not implemented yet"));
     }
     let names = Guarantee::ALL.iter().map(|guarantee| guarantee.name());
     Err(TextProblem::new(codes::BAD_EXPECTATION, at, format!("`{name}` is not a guarantee"))

@@ -116,13 +116,13 @@ impl<'a> Limits<'a> {
     }
 
     fn size(self, name: &'static str, value: usize, what: &str, needs: u64) -> Option<TightLimit<'a>> {
-        let why = || format!("{what} may have {needs} bytes");
+        let why = || format!("{what} may need {needs} bytes");
         ((value as u64) < needs).then(|| self.limit(name, value as u128, why()))
     }
 
     fn segment(self, name: &'static str, value: i32, topic: &str) -> Option<TightLimit<'a>> {
         let value = u64::try_from(value).unwrap_or(0);
-        let why = || format!("{topic} is not created with segments below {SEGMENT_BYTES_MIN} bytes");
+        let why = || format!("{topic} cannot be created with segments below {SEGMENT_BYTES_MIN} bytes");
         (value < SEGMENT_BYTES_MIN).then(|| self.limit(name, value.into(), why()))
     }
 
@@ -195,7 +195,7 @@ impl Plan {
             limits.time(
                 "controller.quorum.request.timeout.ms",
                 broker.controller_quorum_request_timeout,
-                "a request to a controller, with controller.quorum.append.linger.ms,",
+                "a request to a controller, including controller.quorum.append.linger.ms,",
                 self.decision(),
             ),
             in_an_election(
@@ -207,7 +207,7 @@ impl Plan {
             in_an_election(
                 "controller.quorum.fetch.timeout.ms",
                 quorum.fetch_timeout,
-                "the first decision of a new leader",
+                "the first commit of a new quorum leader",
                 first_decision,
             ),
             // One that is shorter than the interval has a warning of its own.
@@ -215,7 +215,7 @@ impl Plan {
                 .time(
                     "broker.session.timeout.ms",
                     broker.broker_session_timeout,
-                    "the next heartbeat, with broker.heartbeat.interval.ms,",
+                    "the next heartbeat, including broker.heartbeat.interval.ms,",
                     self.between_heartbeats(),
                 )
                 .filter(|_| !self.sessions_are_too_short())
@@ -236,7 +236,7 @@ impl Plan {
                 .time(
                     "replica.socket.timeout.ms",
                     broker.replica_socket_timeout,
-                    "a request to another broker, with replica.fetch.wait.max.ms,",
+                    "a request to another broker, including replica.fetch.wait.max.ms,",
                     fetched,
                 )
                 .filter(|_| self.cluster.brokers > 1),
@@ -244,7 +244,7 @@ impl Plan {
                 .time(
                     "replica.lag.time.max.ms",
                     broker.replica_lag_time_max,
-                    "a follower",
+                    "replication to a follower",
                     self.stores(REPLICATED),
                 )
                 .filter(|_| self.cluster.brokers > 1)
@@ -257,7 +257,7 @@ impl Plan {
         let (config, limits) = (&table.config, Limits::of_table(Owner::Consumer, &table.name));
         let (what, needs) = match (config.fetch_min_bytes > 1, &table.group) {
             (true, _) if config.fetch_max_wait + self.takes(1) > self.stores(REPLICATED) => {
-                ("a fetch, with fetch.max.wait.ms,", config.fetch_max_wait + self.takes(1))
+                ("a fetch, including fetch.max.wait.ms,", config.fetch_max_wait + self.takes(1))
             }
             (_, Some(_)) => ("a request to the coordinator", self.stores(REPLICATED)),
             (_, None) => ("a fetch", self.takes(1)),
@@ -283,7 +283,7 @@ impl Plan {
         let quota = table.quota?;
         let most = quota.saturating_mul(seconds);
         let why = format!(
-            "a batch may have {batch} bytes, and none is fetched that is above the quota of {seconds} s"
+            "a batch may reach {batch} bytes, and a batch larger than {seconds} s of quota is never fetched"
         );
         let limit =
             Limits::of_table(Owner::Consumer, &table.name).limit("consumer_byte_rate", quota.into(), why);
@@ -327,7 +327,7 @@ impl Plan {
         let held = if is_held { broker.replica_fetch_wait_max } else { Duration::ZERO };
         let session = |limits: Limits<'a>, name, session, interval: Duration| {
             let heard = stored.max(interval + self.round_trip());
-            limits.time(name, session, "a member's next sign of life", heard)
+            limits.time(name, session, "a member's next heartbeat", heard)
         };
         let read = self.topics.iter().filter(|topic| table.topics.contains(&topic.name));
         let partitions: i64 = read.map(|topic| i64::from(topic.partitions)).sum();
@@ -346,7 +346,7 @@ impl Plan {
             of_brokers.size(
                 "message.max.bytes",
                 broker.topic_defaults.max_message_bytes,
-                "what the coordinator stores of a group",
+                "the group's metadata record",
                 record_bytes,
             ),
             of_brokers.time(
@@ -399,23 +399,23 @@ impl Plan {
             own.time(
                 "delivery.timeout.ms",
                 config.delivery_timeout,
-                "a write, with linger.ms,",
+                "a write, including linger.ms,",
                 config.linger + written,
             ),
             own.time(
                 "transaction.timeout.ms",
                 config.transaction_timeout,
-                "a transaction, with its offsets and its end,",
+                "a transaction, including its offsets and its commit,",
                 written + self.stores(2 * REPLICATED),
             )
             .filter(|_| in_transactions && !config.transaction_timeout.is_zero()),
-            own.time("max.block.ms", config.max_block, "a step of a transaction", written)
+            own.time("max.block.ms", config.max_block, "a transactional call", written)
                 .filter(|_| in_transactions),
             of_brokers
                 .size(
                     "socket.request.max.bytes",
                     most,
-                    "a producer's request, within its max.request.size,",
+                    "a produce request, limited by max.request.size,",
                     request_bytes,
                 )
                 .map(|limit| TightLimit { reached: Reached::ByBacklog(most as u64), ..limit }),

@@ -25,9 +25,9 @@ pub(super) fn action(
     }
     let (word, node) = section.text(sink, "action")?;
     if schema::ACTIONS_LATER.contains(&word) {
-        let message = format!("the action `{word}` is part of the format but not built yet");
-        let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not built yet");
-        sink.push(node.span, problem.help(format!("built are {}", list(built()))));
+        let message = format!("the action `{word}` is part of the format but not implemented yet");
+        let problem = TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not implemented yet");
+        sink.push(node.span, problem.help(format!("implemented: {}", list(built()))));
         return None;
     }
     if !built().any(|name| name == word) {
@@ -45,7 +45,7 @@ pub(super) fn action(
 fn foreign_keys(sink: &mut Sink<'_>, section: &Section<'_>, row: &Row) {
     for key in schema::ACTION_KEYS {
         let Some(entry) = section.entry(key).filter(|_| !row.keys.contains(key)) else { continue };
-        let message = format!("`{key}` means nothing for the action `{}`", row.name);
+        let message = format!("`{key}` does not apply to the action `{}`", row.name);
         let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("not a key of this action");
         let actions: Vec<&str> =
             TABLE.iter().filter(|row| row.keys.contains(key)).map(|row| row.name).collect();
@@ -133,12 +133,13 @@ pub(in crate::scenario) fn process(
                 codes::NOT_BUILT,
                 0..0,
                 format!(
-                    "the action `{}` on a consumer without a group is part of the format but not built yet",
+                    "the action `{}` on a consumer without a group is part of the format but not implemented \
+                     yet",
                     action.name()
                 ),
             )
             .label("a client")
-            .help("brokers, controllers, producers and members of consumer groups work"),
+            .help("brokers, controllers, producers and members of consumer groups are supported"),
             _ => continue,
         };
         sink.push(node.span, problem);
@@ -174,22 +175,22 @@ pub(in crate::scenario) fn partition(
         let in_a = side_a.iter().any(|(other, _)| other == target);
         let problem = match target {
             Target::Link(..) => {
-                TextProblem::new(codes::BAD_TARGET, 0..0, "a link cannot stand on one side of a partition")
+                TextProblem::new(codes::BAD_TARGET, 0..0, "a link cannot be one side of a network partition")
                     .label("a link")
-                    .help("name the ends of it on the two sides")
+                    .help("put one end in side-a and the other in side-b")
             }
             Target::Disk(_) => {
-                TextProblem::new(codes::BAD_TARGET, 0..0, "a disk cannot stand on one side of a partition")
+                TextProblem::new(codes::BAD_TARGET, 0..0, "a disk cannot be one side of a network partition")
                     .label("a disk")
                     .help("name the broker itself")
             }
             Target::Rest if in_a || side_b.len() > 1 => {
-                TextProblem::new(codes::BAD_TARGET, 0..0, "`rest` must be the whole of side-b")
+                TextProblem::new(codes::BAD_TARGET, 0..0, "`rest` must be the only target of side-b")
                     .label("rest")
                     .help("`rest` is everything that is not in side-a: side-b = \"rest\"")
             }
             target if in_a && side_b.iter().any(|(other, at)| other == target && at.span == node.span) => {
-                TextProblem::new(codes::BAD_FAULT, 0..0, format!("`{target}` stands on both sides"))
+                TextProblem::new(codes::BAD_FAULT, 0..0, format!("`{target}` is on both sides"))
                     .label("also in side-a")
             }
             _ => continue,

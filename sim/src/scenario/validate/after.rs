@@ -28,7 +28,7 @@ pub(super) fn check(
             let names: Vec<&str> = chain.iter().map(|fault| fault.name.as_str()).collect();
             let message = format!("`fault.{}` waits for itself", fault.name);
             let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("never fires");
-            sink.push(*span, problem.help(format!("{} is a circle", names.join(" after "))));
+            sink.push(*span, problem.help(format!("{} is a cycle", names.join(" after "))));
             continue;
         }
         let awaited = by_name.get(other.as_str());
@@ -36,7 +36,7 @@ pub(super) fn check(
         if *moment == Moment::End && awaited.is_some_and(endless) {
             let message = format!("`fault.{}` cannot fire: `{other}` ends with the load", fault.name);
             let problem = TextProblem::new(codes::NEVER_FIRES, 0..0, message).label("never fires");
-            sink.push(*span, problem.help(format!("give `for` to [fault.{other}]")));
+            sink.push(*span, problem.help(format!("add `for` to [fault.{other}]")));
             continue;
         }
         let at = chain.iter().map(|fault| trigger::earliest(&fault.trigger)).sum::<Duration>();

@@ -99,11 +99,11 @@ fn controllers(sink: &mut Sink<'_>, section: &Section<'_>, mode: Mode, brokers: 
     };
     if let (Some(number), Some(node)) = (given, section.node("controllers")) {
         let problem = if number % 2 == 0 {
-            let message = format!("{number} controllers survive no more failures than {}", number - 1);
+            let message = format!("{number} controllers tolerate no more failures than {}", number - 1);
             Some((message, "expected 1, 3 or 5"))
         } else if number > places {
-            let message = format!("{number} controllers need {number} brokers to run in");
-            Some((message, "more than the brokers of a combined cluster"))
+            let message = format!("{number} controllers need {number} brokers in combined mode");
+            Some((message, "more controllers than brokers"))
         } else {
             None
         };

@@ -32,9 +32,9 @@ pub(in crate::scenario) fn action(
     if action == "disk-corrupt"
         && let Some(entry) = section.entry("for")
     {
-        let message = "`for` means nothing for the action `disk-corrupt`";
-        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("it strikes once");
-        sink.push(entry.key_span, problem.help("bits rot at one moment and stay rotten"));
+        let message = "`for` does not apply to the action `disk-corrupt`";
+        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("it has no duration");
+        sink.push(entry.key_span, problem.help("the corruption happens once and is permanent"));
     }
     let hosts = disks(sink, section, names, action)?;
     let files = FileKind::NAMED.iter().find(|(_, name, _)| Some(*name) == files).map(|(files, ..)| *files)?;
@@ -56,7 +56,7 @@ pub(in crate::scenario) fn loss(
 
 fn kind(sink: &mut Sink<'_>, section: &Section<'_>, action: &str) -> Option<DiskFaultKind> {
     let share = |sink: &mut Sink<'_>| match section.entry("share") {
-        Some(_) => section.quantity(sink, "share", "a share", ["%", "%"], units::share),
+        Some(_) => section.quantity(sink, "share", "a percentage", ["%", "%"], units::share),
         None => Some(1.0),
     };
     match action {
@@ -108,20 +108,22 @@ fn disks(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>, action: 
             Target::Disk(host) if *host == Target::Controller => TextProblem::new(
                 codes::NOT_BUILT,
                 0..0,
-                format!("the action `{action}` on the controller is part of the format but not built yet"),
+                format!(
+                    "the action `{action}` on the controller is part of the format but not implemented yet"
+                ),
             )
             .label("the controller")
-            .help("disks of brokers work: `disk(broker 1)`"),
+            .help("only broker disks are supported: `disk(broker 1)`"),
             Target::Disk(host) => {
                 hosts = hosts.map(|hosts: Vec<Target>| [hosts, vec![*host]].concat());
                 continue;
             }
             target => {
-                let message = format!("`{target}` is not a disk, which `{action}` strikes");
+                let message = format!("`{target}` is not a disk, but `{action}` needs one");
                 let help = format!("write: target = \"disk({target})\"");
                 let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("not a disk");
                 if target.is_client() || matches!(target, Target::Link(..) | Target::Rest) {
-                    problem.help("name disks of brokers: `disk(broker 1)`, `disk(leader(orders/0))`")
+                    problem.help("name broker disks: `disk(broker 1)`, `disk(leader(orders/0))`")
                 } else {
                     problem.help(help)
                 }

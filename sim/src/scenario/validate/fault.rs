@@ -56,7 +56,7 @@ fn fault(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, context: &Conte
     section.check_keys(sink, schema::FAULT);
     let trigger = trigger::trigger(sink, section, context);
     let chance = match section.entry("chance") {
-        Some(_) => section.quantity(sink, "chance", "a share", ["%", "%"], units::share),
+        Some(_) => section.quantity(sink, "chance", "a percentage", ["%", "%"], units::share),
         None => Some(1.0),
     };
     let optional = section.boolean(sink, "optional").unwrap_or(false);
@@ -92,10 +92,17 @@ fn too_long(
     let node = section.node("for").or_else(|| section.node("pick"));
     let (Some(end), Some(node)) = (end, node) else { return };
     if from < run.duration && end > run.duration {
-        let message =
-            format!("`{}` lasts until {}, load ends after {}", section.path, show(end), show(run.duration));
+        let message = format!(
+            "`{}` lasts until {}, but the load ends after {}",
+            section.path,
+            show(end),
+            show(run.duration)
+        );
         let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
-        sink.push(node.span, problem.help("everything heals when load ends; leave `for` out to mean that"));
+        sink.push(
+            node.span,
+            problem.help("all faults end with the load; omit `for` if that is what you want"),
+        );
     }
 }
 
@@ -128,12 +135,13 @@ fn late_turns(
     if from < run.duration && run.duration <= last {
         let (path, last, end) = (section.path, show(last), show(run.duration));
         let message = format!(
-            "`{path}` comes to the last of its {machines} targets after {last}, load ends after {end}"
+            "`{path}` reaches the last of its {machines} targets after {last}, but the load ends after {end}"
         );
         let problem = TextProblem::new(codes::TOO_LONG_FAULT, 0..0, message).label("outlasts the run");
         sink.push(
             node.span,
-            problem.help("nobody is struck after the load; shorten `stagger`, or raise `duration` in [run]"),
+            problem
+                .help("no fault fires after the load ends; shorten `stagger`, or raise `duration` in [run]"),
         );
     }
 }
@@ -166,10 +174,11 @@ fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike],
     };
     let node = section.node("stagger").or_else(|| section.node("pick"));
     if let Some(node) = node.filter(|_| strikes.iter().any(is_hasty)) {
-        let message = format!("`{}` stops the next broker before the last one is back", section.path);
-        let label = format!("each is away for {}, however short `for` is", show(away));
+        let message = format!("`{}` stops the next broker before the previous one is back", section.path);
+        let label = format!("each is offline for {}, however short `for` is", show(away));
         let enough = show(away + Duration::from_secs(1));
-        let help = format!("a broker is let back in when its session is over: write stagger = \"{enough}\"");
+        let help =
+            format!("a broker rejoins only after its old session expires: write stagger = \"{enough}\"");
         sink.push(node.span, TextProblem::new(codes::HASTY_RESTART, 0..0, message).label(label).help(help));
     }
 }
@@ -177,7 +186,7 @@ fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike],
 /// Notes that the fault at `span` can never fire.
 pub(super) fn never_fires(sink: &mut Sink<'_>, path: &str, span: Span, at: Duration, load: Duration) {
     let (at, duration) = (show(at), show(load));
-    let message = format!("`{path}` cannot fire: load ends after {duration}");
+    let message = format!("`{path}` cannot fire: the load ends after {duration}");
     let problem = TextProblem::new(codes::NEVER_FIRES, 0..0, message).label(format!("not before {at}"));
     sink.push(span, problem.help("fire earlier, or raise `duration` in [run]"));
 }

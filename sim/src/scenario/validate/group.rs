@@ -45,9 +45,9 @@ pub(super) fn group(sink: &mut Sink<'_>, section: &Section<'_>, name: &str) -> O
 pub(super) fn settings(sink: &mut Sink<'_>, section: &Section<'_>, group: &mut GroupPlan, given: &mut Given) {
     for (name, key) in [("group.id", "group"), ("enable.auto.commit", "commit")] {
         if let Some(span) = given.span(name).filter(|_| section.entry(key).is_some()) {
-            let message = format!("`{name}` is what `{key}` says");
-            let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("said twice");
-            sink.push(span, problem.help(format!("leave out the one or the other: `{name}` or `{key}`")));
+            let message = format!("`{name}` is already set by `{key}`");
+            let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("set twice");
+            sink.push(span, problem.help(format!("remove either `{name}` or `{key}`")));
         }
     }
     if let Some(id) =
@@ -77,7 +77,7 @@ pub(super) fn one_table_each(sink: &mut Sink<'_>, top: &Section<'_>, consumers: 
         let Some(owner) = taken.insert(&group.id, &consumer.name) else { continue };
         let table = top.node("consumer").and_then(|node| node.table());
         let Some(entry) = table.and_then(|table| table.get(&consumer.name)) else { continue };
-        let message = format!("the group `{}` is that of [consumer.{owner}] already", shorten(&group.id));
+        let message = format!("the group `{}` is already used by [consumer.{owner}]", shorten(&group.id));
         let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("the second table");
         sink.push(entry.key_span, problem.help("raise `members` of the first, or name another `group`"));
     }
@@ -85,8 +85,8 @@ pub(super) fn one_table_each(sink: &mut Sink<'_>, top: &Section<'_>, consumers: 
 
 fn without_members(sink: &mut Sink<'_>, section: &Section<'_>) {
     for entry in schema::GROUP.iter().filter_map(|key| section.entry(key)) {
-        let message = format!("`{}` means nothing without `members`", section.path_of(&entry.key));
-        let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("a key of consumer groups");
+        let message = format!("`{}` requires `members`", section.path_of(&entry.key));
+        let problem = TextProblem::new(codes::BAD_GROUP, 0..0, message).label("only for consumer groups");
         sink.push(entry.key_span, problem.help("add a line like: members = 6"));
     }
 }
@@ -96,7 +96,7 @@ fn id(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<String> {
     if is_id(id) {
         return Some(id.to_owned());
     }
-    let message = format!("`{}` cannot be the id of a group", section.path_of("group"));
+    let message = format!("`{}` is not a valid group id", section.path_of("group"));
     let problem = TextProblem::new(codes::BAD_NAME, 0..0, message);
     sink.push(node.span, problem.label(format!("expected 1 to {ID_MAX} characters")));
     None

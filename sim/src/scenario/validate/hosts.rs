@@ -12,7 +12,7 @@ use super::load::Load;
 /// Notes tables whose hosts would have a name that is taken.
 pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
     let mut taken: BTreeMap<String, String> = BTreeMap::new();
-    taken.insert(OPERATOR.to_owned(), "the scenario's own clients".to_owned());
+    taken.insert(OPERATOR.to_owned(), "Tribunal's own clients".to_owned());
     let producers =
         load.producers.iter().map(|producer| ("producer", producer.name.as_str(), producer.hosts()));
     let consumers =
@@ -28,7 +28,7 @@ pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
                 let table = top.node(kind).and_then(|node| node.table());
                 let Some(entry) = table.and_then(|table| table.get(name)) else { continue };
                 let message = format!("two machines would be called `{}`", shorten(&host));
-                let problem = TextProblem::new(codes::BAD_NAME, 0..0, message).label("the second");
+                let problem = TextProblem::new(codes::BAD_NAME, 0..0, message).label("duplicate host name");
                 sink.push(entry.key_span, problem.help(format!("that name belongs to {owner}")));
             }
             None => taken.extend(hosts.into_iter().map(|host| (host, format!("[{kind}.{name}]")))),

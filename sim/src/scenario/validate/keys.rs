@@ -42,8 +42,11 @@ fn skew(sink: &mut Sink<'_>, keys: &Section<'_>) -> Option<Skew> {
     if let Some(exponent) = exponent.filter(|exponent| *exponent > 0.0 && *exponent <= EXPONENT_MAX) {
         return Some(Skew::Zipf { exponent });
     }
-    let problem =
-        TextProblem::new(codes::UNKNOWN_WORD, 0..0, format!("`{}` cannot be this", keys.path_of("skew")));
+    let problem = TextProblem::new(
+        codes::UNKNOWN_WORD,
+        0..0,
+        format!("`{}` has an invalid value", keys.path_of("skew")),
+    );
     let help = "write \"even\", or \"zipf 1.1\" with an exponent above 0 and at most 10";
     sink.push(node.span, problem.label("unknown skew").help(help));
     None

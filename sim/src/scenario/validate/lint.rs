@@ -46,7 +46,7 @@ fn unlike_real_data(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], plan: &Plan
             let problem =
                 TextProblem::new(codes::UNLIKE_REAL_DATA, 0..0, message).label("compression is compared");
             let span = marks.get(&mark_of(plan, name)).copied().unwrap_or_default();
-            sink.push(span, problem.help("say how much is left of yours: compresses-to = \"30%\""));
+            sink.push(span, problem.help("set the compression ratio of your data: compresses-to = \"30%\""));
         }
     }
 }
@@ -99,9 +99,9 @@ fn never_flushed(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], plan: &Plan, m
             continue;
         }
         let Some(span) = marks.get(&mark) else { continue };
-        let problem = TextProblem::new(codes::NEVER_FLUSHED, 0..0, format!("{name} syncs no log"))
-            .label("no broker looks at it")
-            .help("say how often they look, in [cluster]: config = { \"log.flush.scheduler.interval.ms\" = 1000 }");
+        let problem = TextProblem::new(codes::NEVER_FLUSHED, 0..0, format!("{name} never triggers a flush"))
+            .label("never checked")
+            .help("schedule the log flusher in [cluster]: config = { \"log.flush.scheduler.interval.ms\" = 1000 }");
         sink.push(*span, problem);
     }
 }
@@ -114,14 +114,15 @@ fn fenced_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         return;
     }
     let message =
-        format!("brokers are fenced again and again with broker.session.timeout.ms={}", session.as_millis());
+        format!("brokers are fenced repeatedly with broker.session.timeout.ms={}", session.as_millis());
     let help = format!(
-        "they send a heartbeat every {} ms (broker.heartbeat.interval.ms): make a session several times as long",
+        "they send a heartbeat every {} ms (broker.heartbeat.interval.ms): make the session timeout several \
+         times as long",
         interval.as_millis()
     );
     let span = marks.get("cluster.config.broker.session.timeout.ms").copied().unwrap_or_default();
     let problem =
-        TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("ends before the next heartbeat");
+        TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("expires before the next heartbeat");
     sink.push(span, problem.help(help));
 }
 
@@ -133,8 +134,8 @@ fn deposed_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     let timeout = plan.cluster.config.quorum.fetch_timeout.as_millis();
     let message = format!("no controller stays active with controller.quorum.fetch.timeout.ms={timeout}");
     let span = marks.get("cluster.config.controller.quorum.fetch.timeout.ms").copied().unwrap_or_default();
-    let problem = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("ends before the answer");
-    sink.push(span, problem.help("an idle leader answers a fetch after 500 ms: wait at least twice as long"));
+    let problem = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("expires before the response");
+    sink.push(span, problem.help("an idle leader responds to a fetch after 500 ms: set at least twice that"));
 }
 
 /// Producers of which not a single record fits.
@@ -156,15 +157,13 @@ fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
             continue;
         };
         let message =
-            format!("no record of `{}` is written: {size} bytes are more than {name}={limit}", producer.name);
+            format!("no record of `{}` can be written: {size} bytes exceed {name}={limit}", producer.name);
         let span = marks.get(&format!("producer.{}", producer.name)).copied().unwrap_or_default();
         let help =
             "write smaller records, or raise max.request.size (producer) and max.message.bytes (topic)";
         sink.push(
             span,
-            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message)
-                .label("sends what is too large")
-                .help(help),
+            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("records are too large").help(help),
         );
     }
 }
@@ -173,12 +172,11 @@ fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
 fn name_taken(sink: &mut Sink<'_>, TopicPlan { name, .. }: &TopicPlan, marks: &Marks) {
     if name.is_internal() || name.as_str() == TopicName::CLUSTER_METADATA {
         let span = marks.get(&format!("topic.{name}")).copied().unwrap_or_default();
-        let message = format!("`{name}` is one of Kafka's own topics");
-        let help =
-            "choose another name; Kafka's own topics get their settings from the brokers', in [cluster]";
+        let message = format!("`{name}` is one of Kafka's internal topics");
+        let help = "choose another name; internal topics are configured through broker settings in [cluster]";
         sink.push(
             span,
-            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("this name is taken").help(help),
+            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("reserved name").help(help),
         );
     }
 }
@@ -187,18 +185,17 @@ fn name_taken(sink: &mut Sink<'_>, TopicPlan { name, .. }: &TopicPlan, marks: &M
 fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     let mut push = |table: String, message: String, help: &str| {
         let span = marks.get(&table).copied().unwrap_or_default();
-        let problem =
-            TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("is refused by the brokers");
+        let problem = TextProblem::new(codes::BROKERS_REFUSE, 0..0, message).label("rejected by the brokers");
         sink.push(span, problem.help(help.to_owned()));
     };
     for producer in plan.producers.iter().filter(|producer| producer.keys.distinct == 0) {
         let topic = plan.topics.iter().find(|topic| topic.name == producer.topic);
         if topic.is_some_and(|topic| topic.config.log.cleanup.compact) {
-            let message = format!("`{}` is compacted and takes no record without a key", producer.topic);
+            let message = format!("`{}` is compacted and rejects records without a key", producer.topic);
             push(
                 format!("producer.{}", producer.name),
                 message,
-                "say how many different keys there are: keys = 100",
+                "set the number of distinct keys: keys = 100",
             );
         }
     }
@@ -208,7 +205,8 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         let mut read = plan.producers.iter().filter(|producer| table.topics.contains(&producer.topic));
         if compact && read.any(|producer| producer.keys.distinct == 0) {
             let message = format!(
-                "`{}` is compacted and takes no record without a key, and members write with the key that they have read",
+                "`{}` is compacted and rejects records without a key, and output records keep the key of \
+                 their input record",
                 output.topic
             );
             push(format!("consumer.{}", table.name), message, "give the producer keys: keys = 100");
@@ -219,19 +217,19 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     for writer in plan.writers().filter(|writer| writer.config.transactional_id.is_some()) {
         let (timeout, max) = (writer.config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
         if timeout == 0 || timeout > u128::try_from(max).unwrap_or(0) {
-            let message = format!("transaction.timeout.ms={timeout} is not from 1 to {max}");
+            let message = format!("transaction.timeout.ms={timeout} is outside the range 1 to {max}");
             push(table(writer.name), message, "change it, or transaction.max.timeout.ms of the brokers");
         }
         let copies = transaction.state_log_replication_factor;
         if i32::from(copies) > i32::from(plan.cluster.brokers) {
             let message = format!(
-                "{} brokers cannot keep {copies} copies of the states of transactions",
+                "{} brokers cannot hold {copies} replicas of __transaction_state",
                 plan.cluster.brokers
             );
             push(
                 table(writer.name),
                 message,
-                "lower transaction.state.log.replication.factor, or have more brokers",
+                "lower transaction.state.log.replication.factor, or add brokers",
             );
         }
     }
@@ -243,7 +241,7 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         if let Some(membership) = classic.filter(|one| !sessions.contains(&one.session_timeout)) {
             let millis = |timeout: &Duration| timeout.as_millis();
             let message = format!(
-                "session.timeout.ms={} is not from {} to {}",
+                "session.timeout.ms={} is outside the range {} to {}",
                 millis(&membership.session_timeout),
                 millis(sessions.start()),
                 millis(sessions.end())
@@ -254,9 +252,11 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         }
         let copies = group.offsets_topic_replication_factor;
         if i32::from(copies) > i32::from(plan.cluster.brokers) {
-            let message =
-                format!("{} brokers cannot keep {copies} copies of committed offsets", plan.cluster.brokers);
-            let help = "lower offsets.topic.replication.factor, or have more brokers";
+            let message = format!(
+                "{} brokers cannot hold {copies} replicas of __consumer_offsets",
+                plan.cluster.brokers
+            );
+            let help = "lower offsets.topic.replication.factor, or add brokers";
             push(format!("consumer.{}", consumer.name), message, help);
         }
     }
@@ -286,11 +286,13 @@ fn needs_all(plan: &Plan, topic: &TopicPlan) -> bool {
 fn usual(replicas: usize) -> String {
     match replicas {
         0..2 => "use 3 replicas with min.insync.replicas = 2".to_owned(),
-        2 => "use 3 replicas with min.insync.replicas = 2: writes go on while one broker is down. With \
-                 min.insync.replicas = 1 they do, too, but an acknowledged record may be on one broker only, and is lost \
-                 with it"
-            .to_owned(),
-        _ => format!("usual is {}", replicas - 1),
+        2 => {
+            "use 3 replicas with min.insync.replicas = 2, so that writes continue while one broker is down. \
+            They also continue with min.insync.replicas = 1, but one broker failure can then lose \
+            acknowledged records"
+                .to_owned()
+        }
+        _ => format!("the usual value is {}", replicas - 1),
     }
 }
 
@@ -312,16 +314,27 @@ fn min_insync(
     let min = topic.config.min_insync_replicas;
     let replicas = usize::try_from(topic.replication).unwrap_or(0);
     let problem = if !all_anywhere && others_anywhere && min > 1 {
-        TextProblem::new(codes::MIN_INSYNC_UNUSED, 0..0, "min.insync.replicas protects no write unless acks=all")
-            .label("refuses no write")
-            .help(format!("no producer of `{name}` has acks=all: with too few replicas in sync it goes on, and readers get nothing new"))
+        TextProblem::new(
+            codes::MIN_INSYNC_UNUSED,
+            0..0,
+            "min.insync.replicas protects no write unless acks=all",
+        )
+        .label("rejects no write")
+        .help(format!(
+            "no producer of `{name}` has acks=all: with too few in-sync replicas, writes \
+                continue but consumers see nothing new"
+        ))
     } else if !writes_with(plan, true) {
         return;
     } else if min > replicas {
         let has = if replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") };
-        TextProblem::new(codes::MIN_INSYNC_TOO_HIGH, 0..0, "min.insync.replicas asks for more than there are")
-            .label(format!("`{name}` has {has}: {replicas} is what counts"))
-            .help(format!("all replicas have to be in sync then; {}", usual(replicas)))
+        TextProblem::new(
+            codes::MIN_INSYNC_TOO_HIGH,
+            0..0,
+            "min.insync.replicas exceeds the replication factor",
+        )
+        .label(format!("`{name}` has {has}: the effective value is {replicas}"))
+        .help(format!("all replicas must then be in sync; {}", usual(replicas)))
     } else if min == replicas && replicas > 1 && variants.iter().all(|(plan, _)| needs_all(plan, topic)) {
         TextProblem::new(
             codes::MIN_INSYNC_ALL,

@@ -129,7 +129,7 @@ fn producer(
     let value_size = value_size(sink, section);
     let compresses_to = match section.entry("compresses-to") {
         Some(_) => section
-            .quantity(sink, "compresses-to", "a share", ["%", "%"], units::share)
+            .quantity(sink, "compresses-to", "a percentage", ["%", "%"], units::share)
             .map(units::millionths)
             .map(Some),
         None => Some(None),
@@ -175,9 +175,10 @@ fn quota(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Option<u64>> {
     let bytes =
         section.quantity(sink, "quota", "a rate in bytes", ["kB/s", "MB/s"], units::bytes_per_second)?;
     if bytes == 0 {
-        let message = format!("`{}` is out of bounds", section.path_of("quota"));
-        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("a client that may do nothing");
-        sink.push(section.node("quota")?.span, problem.help("leave the client out, or the quota"));
+        let message = format!("`{}` is out of range", section.path_of("quota"));
+        let problem =
+            TextProblem::new(codes::BAD_RANGE, 0..0, message).label("a zero quota blocks the client");
+        sink.push(section.node("quota")?.span, problem.help("remove the quota or the client"));
         return None;
     }
     Some(Some(bytes))
@@ -186,11 +187,11 @@ fn quota(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Option<u64>> {
 fn rate(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Rate> {
     let rate = section.quantity(sink, "rate", "a rate", ["/s", "/m"], units::rate)?;
     let (label, help) = match rate.per_second() {
-        zero if zero <= 0.0 => ("a producer that sends nothing", "leave the producer out to send nothing"),
+        zero if zero <= 0.0 => ("a producer that sends nothing", "remove the producer to send nothing"),
         fast if fast > RATE_MAX => ("expected at most 1000000/s for each client", "raise `count` for more"),
         _ => return Some(rate),
     };
-    let message = format!("`{}` is out of bounds", section.path_of("rate"));
+    let message = format!("`{}` is out of range", section.path_of("rate"));
     let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label(label);
     sink.push(section.node("rate")?.span, problem.help(help));
     None
@@ -201,7 +202,7 @@ fn value_size(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<SizeRange> {
     let (min, max) = section
         .quantity(sink, "value-size", "a size", ["B", "KiB"], |text| units::range(text, units::size))?;
     if max > VALUE_SIZE_MAX {
-        let message = format!("`{}` is out of bounds", section.path_of("value-size"));
+        let message = format!("`{}` is out of range", section.path_of("value-size"));
         sink.push(
             node.span,
             TextProblem::new(codes::BAD_RANGE, 0..0, message).label("expected at most 64MiB"),

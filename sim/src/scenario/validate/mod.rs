@@ -85,8 +85,8 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
 
 fn empty(sink: &mut Sink<'_>) {
     let problem = TextProblem::new(codes::MISSING, 0..0, "the scenario is empty").label("nothing here");
-    let help = "a scenario has at least format = 1, name = \"...\", [run] with a duration, a [topic.NAME] and a \
-                [producer.NAME]; scenarios/README.md shows how to write one";
+    let help = "a scenario has at least format = 1, name = \"...\", [run] with a duration, a [topic.NAME] \
+        and a [producer.NAME]; docs/scenario-format.md shows how to write one";
     sink.push(Span::default(), problem.help(help));
 }
 
@@ -98,7 +98,7 @@ fn format(sink: &mut Sink<'_>, top: &Section<'_>) {
         Kind::Integer(Some(number)) if number == i64::from(FORMAT) => {}
         Kind::Integer(number) => {
             let shown = number.map_or("this".to_owned(), |number| number.to_string());
-            let message = format!("format {shown} is not one this version reads");
+            let message = format!("format {shown} is not supported by this version");
             let problem =
                 TextProblem::new(codes::FORMAT, 0..0, message).label(format!("this version reads {FORMAT}"));
             sink.push(
@@ -200,15 +200,15 @@ fn axes(sink: &Sink<'_>, matrix: &Matrix<'_>) -> Vec<Axis> {
 fn no_references(sink: &mut Sink<'_>, key: &str, node: Option<&Node>) {
     match node.map(|node| (&node.kind, node.span)) {
         Some((Kind::Text { value, .. }, span)) if value.contains("${") => {
-            let message = format!("`{key}` is the same for every variant, it cannot use `${{...}}`");
+            let message = format!("`{key}` is the same for every variant, so it cannot use `${{...}}`");
             let problem = TextProblem::new(codes::BAD_REFERENCE, 0..0, message).label("a reference");
             sink.push(
                 span,
                 match key {
                     "expect" => {
-                        problem.help("an expectation for some variants only has `on = { axis = value }`")
+                        problem.help("to limit an expectation to some variants, use `on = { axis = value }`")
                     }
-                    _ => problem.help("variants compare because they run as long and with the same seeds"),
+                    _ => problem.help("variants share their duration and seeds so that they can be compared"),
                 },
             );
         }

@@ -20,7 +20,7 @@ pub(in crate::scenario) fn add(
     section: &Section<'_>,
     names: &Names<'_>,
 ) -> Option<(Action, TargetExpr)> {
-    no_duration(sink, section, "add", "a broker that was added stays");
+    no_duration(sink, section, "add", "an added broker stays in the cluster");
     let found = targets(sink, section, names, "target")?;
     let mut good = true;
     for (target, node) in &found {
@@ -30,10 +30,10 @@ pub(in crate::scenario) fn add(
             _ => false,
         };
         if !can {
-            let message =
-                format!("`{target}` is not what `add` takes: a broker by its id, or a consumer group");
+            let message = format!("`{target}` cannot be added: `add` takes a broker id or a consumer group");
             let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("cannot be added");
-            let help = "who is not there yet has no role: target = \"broker 4\", or \"consumer billing\" with `members`";
+            let help = "a new broker has no role yet, so use its id: target = \"broker 4\", or \"consumer \
+                billing\" with `members`";
             sink.push(node.span, problem.help(help));
             good = false;
         }
@@ -47,7 +47,7 @@ pub(in crate::scenario) fn remove(
     section: &Section<'_>,
     names: &Names<'_>,
 ) -> Option<(Action, TargetExpr)> {
-    no_duration(sink, section, "remove", "who is removed does not come back; `restart` does");
+    no_duration(sink, section, "remove", "a removed member does not return; use `restart` for that");
     Some((Action::Remove, members(sink, section, names, "remove")?))
 }
 
@@ -76,7 +76,7 @@ fn members(
     let mut good = true;
     for (target, node) in &found {
         if !names.is_members(target) {
-            let message = format!("`{target}` is no member of a consumer group, which `{action}` takes");
+            let message = format!("`{target}` is not a member of a consumer group, but `{action}` needs one");
             let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("not a member of a group");
             sink.push(
                 node.span,
@@ -94,7 +94,7 @@ pub(in crate::scenario) fn reassign(
     section: &Section<'_>,
     names: &Names<'_>,
 ) -> Option<(Action, TargetExpr)> {
-    no_duration(sink, section, "reassign", "it ends when every new replica has the whole partition");
+    no_duration(sink, section, "reassign", "it ends when every new replica has caught up");
     let partition = needed_partition(sink, section, names);
     let replicas = replicas(sink, section, names);
     Some((Action::Reassign { partition: partition?, replicas: replicas? }, TargetExpr::default()))
@@ -113,7 +113,7 @@ pub(in crate::scenario) fn move_leader(
 
 fn no_duration(sink: &mut Sink<'_>, section: &Section<'_>, action: &str, help: &str) {
     let Some(entry) = section.entry("for") else { return };
-    let message = format!("`for` means nothing for the action `{action}`");
+    let message = format!("`for` does not apply to the action `{action}`");
     let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("it has no duration");
     sink.push(entry.key_span, problem.help(help));
 }
@@ -171,10 +171,10 @@ fn replica(node: &Node, names: &Names<'_>, before: &[NodeId]) -> Result<NodeId, 
     };
     if let Some(brokers) = names.brokers().filter(|brokers| id.0 < 1 || id.0 > i32::from(*brokers)) {
         let problem = bad(format!("there is no broker {id}"), "no such broker");
-        return Err(problem.help(format!("the cluster has the brokers 1 to {brokers}")));
+        return Err(problem.help(format!("the cluster has brokers 1 to {brokers}")));
     }
     if before.contains(&id) {
-        return Err(bad(format!("broker {id} is named twice"), "again"));
+        return Err(bad(format!("broker {id} is named twice"), "duplicate"));
     }
     Ok(id)
 }
@@ -202,8 +202,10 @@ pub(super) fn enough_brokers_at_first(
     let (Some(topic), Some((_, span))) = (topic, head) else { return };
     let (name, replication) = (&topic.name, topic.replication);
     let there = first.max(0);
-    let message =
-        format!("topic `{name}` needs {replication} brokers, but {there} of {brokers} are there at first");
+    let message = format!(
+        "topic `{name}` needs {replication} brokers, but the cluster starts with {there} of \
+            {brokers}"
+    );
     let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("adds brokers later");
     sink.push(*span, problem.help("raise `brokers` in [cluster], or lower `replication`"));
 }

@@ -68,7 +68,7 @@ impl<'p> Names<'p> {
                         "no such broker",
                     );
                     sink.text(node, problem.help(format!(
-                        "the cluster has the brokers 1 to {brokers}; `brokers = {}` in [cluster] makes it larger",
+                        "the cluster has brokers 1 to {brokers}; `brokers = {}` in [cluster] makes it larger",
                         i32::from(brokers) + 1
                     )));
                     false
@@ -169,7 +169,7 @@ impl<'p> Names<'p> {
             node,
             problem.help(match topic.partitions {
                 1 => format!("`{name}` has one partition, {name}/0"),
-                many => format!("`{name}` has the partitions 0 to {}", many - 1),
+                many => format!("`{name}` has partitions 0 to {}", many - 1),
             }),
         );
         false
@@ -245,11 +245,11 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
         !strike.targets.0.is_empty() && targets.all(only_reads)
     };
     if plan.faults.iter().any(|one| one.name == fault && one.strikes.iter().all(only_hits_readers)) {
-        let message = format!("`{fault}` only hits consumers, and `rto` measures writes");
+        let message = format!("`{fault}` only affects consumers, and `rto` measures writes");
         let problem = TextProblem::new(codes::RTO_OF_READERS, place(node, &format!("rto({fault})")), message);
         sink.text(
             node,
-            problem.label("met however long nobody reads").help("bound `max(end-to-end)` instead"),
+            problem.label("met even if nothing is consumed").help("limit `max(end-to-end)` instead"),
         );
     }
 }

@@ -38,11 +38,11 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
         let label = if value > RUN_MAX {
             "expected at most 744h (31 days)"
         } else if value.is_zero() && key == "duration" {
-            "nothing can happen in no time"
+            "must be greater than zero"
         } else {
             continue;
         };
-        let message = format!("`run.{key}` is out of bounds");
+        let message = format!("`run.{key}` is out of range");
         sink.push(node.span, TextProblem::new(codes::BAD_RANGE, 0..0, message).label(label));
     }
     let seeds = section.node("seeds").map_or(Some(SEEDS_DEFAULT), |node| seeds(sink, node));
@@ -56,7 +56,7 @@ fn seeds(sink: &mut Sink<'_>, node: &Node) -> Option<SeedSet> {
         return None;
     }
     let bad = |label: &str| {
-        TextProblem::new(codes::BAD_RANGE, 0..0, "`run.seeds` names no usable seeds")
+        TextProblem::new(codes::BAD_RANGE, 0..0, "`run.seeds` is invalid")
             .label(label.to_owned())
             .help("write seeds = \"1..200\", seeds = 50 (the seeds 1 to 50), or seeds = [7, 13]")
     };
@@ -96,9 +96,9 @@ fn seed_list(nodes: &[Node]) -> Result<SeedSet, &'static str> {
     let mut seeds = Vec::new();
     for node in nodes {
         let Kind::Integer(Some(seed)) = node.kind else { return Err("expected whole numbers") };
-        let Ok(seed) = u64::try_from(seed) else { return Err("seeds are not negative") };
+        let Ok(seed) = u64::try_from(seed) else { return Err("seeds cannot be negative") };
         if seeds.contains(&seed) {
-            return Err("a seed stands in the list twice");
+            return Err("a seed is listed twice");
         }
         seeds.push(seed);
     }
@@ -164,7 +164,7 @@ fn on(
     });
     if !any {
         let problem = TextProblem::new(codes::BAD_ON, 0..0, "no variant that is run has these values");
-        sink.push(entry.node.span, problem.label("meets no variant"));
+        sink.push(entry.node.span, problem.label("matches no variant"));
     }
     let named = |(axis, values): &(usize, Vec<usize>)| {
         let axis = &matrix.axes[*axis];

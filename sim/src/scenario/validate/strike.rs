@@ -19,9 +19,9 @@ pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<
     };
     let of_strikes = schema::STRIKE_ITSELF.iter().chain(schema::ACTION_KEYS);
     for entry in of_strikes.filter_map(|key| section.entry(key)) {
-        let message = format!("`{}` means nothing beside `pick`", section.path_of(&entry.key));
-        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("beside `pick`");
-        sink.push(entry.key_span, problem.help("each entry of `pick` has its own action and the keys of it"));
+        let message = format!("`{}` cannot be combined with `pick`", section.path_of(&entry.key));
+        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("conflicts with `pick`");
+        sink.push(entry.key_span, problem.help("each entry of `pick` has its own action and keys"));
     }
     let Some(nodes) = node.array() else {
         sink.wrong_type(
@@ -61,8 +61,8 @@ fn strike(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Opti
         && duration.max.is_zero()
     {
         let message = format!("`{}` is zero", section.path_of("for"));
-        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("a fault that lasts no time");
-        sink.push(node.span, problem.help("leave `for` out to let it last until the end of load"));
+        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("must be greater than zero");
+        sink.push(node.span, problem.help("omit `for` to make the fault last until the load ends"));
     }
     let weight = match section.entry("weight") {
         Some(_) => section.integer(sink, "weight", 1, WEIGHT_MAX),
@@ -75,8 +75,9 @@ fn strike(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Opti
         return None;
     }
     if let Some(entry) = section.entry("stagger").filter(|_| targets.is_one()) {
-        let message = format!("`{}` means nothing for one machine", section.path_of("stagger"));
-        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("there is no next machine");
+        let message = format!("`{}` needs more than one target", section.path_of("stagger"));
+        let problem =
+            TextProblem::new(codes::BAD_FAULT, 0..0, message).label("the target is a single machine");
         let help = "name several: `all-brokers`, `consumer GROUP`, [\"broker 1\", \"broker 2\"]; or leave `stagger` out";
         sink.push(entry.key_span, problem.help(help));
     }

@@ -51,7 +51,7 @@ pub(super) fn transaction(
         None => Some(RECORDS),
     };
     let abort = match table.entry("abort") {
-        Some(_) => table.quantity(sink, "abort", "a share", ["%", "%"], units::share_or_none),
+        Some(_) => table.quantity(sink, "abort", "a percentage", ["%", "%"], units::share_or_none),
         None => Some(0.0),
     };
     let wait = match table.entry("wait") {
@@ -83,10 +83,10 @@ pub(super) fn output(
     let in_transactions = group.is_some_and(|group| group.commit == Commit::InTransaction);
     let Some(entry) = section.entry("to") else {
         if in_transactions {
-            let problem = TextProblem::new(codes::BAD_TRANSACTION, 0..0, "the group writes nothing");
-            let problem = problem.label("commits with what it writes");
+            let problem = TextProblem::new(codes::BAD_TRANSACTION, 0..0, "the group has no output topic");
+            let problem = problem.label("requires `to`");
             let span = section.node("commit").map_or(section.head, |node| node.span);
-            sink.push(span, problem.help("say where it writes: to = \"invoices\""));
+            sink.push(span, problem.help("name the output topic: to = \"invoices\""));
             return None;
         }
         return Some(None);
@@ -97,9 +97,9 @@ pub(super) fn output(
         let names = Commit::NAMED.iter().filter(|(_, commit)| Commit::WITH_OUTPUT.contains(commit));
         let commit =
             Commit::NAMED.iter().find(|(_, commit)| *commit == group.commit).map_or("", |(name, _)| name);
-        let message = format!("`to` does not go with commit = \"{commit}\"");
+        let message = format!("`to` cannot be combined with commit = \"{commit}\"");
         let problem = TextProblem::new(codes::BAD_TRANSACTION, 0..0, message);
-        let help = format!("a group that writes commits {}", list(names.map(|(name, _)| *name)));
+        let help = format!("with `to`, `commit` is one of {}", list(names.map(|(name, _)| *name)));
         sink.push(entry.key_span, problem.label("needs another `commit`").help(help));
         return None;
     }
@@ -134,7 +134,7 @@ pub(super) fn output(
     let topic = topic?;
     if section.texts(sink, "topics").is_some_and(|read| read.iter().any(|(name, _)| *name == topic.as_str()))
     {
-        let message = format!("the group reads `{topic}` and writes to it: it would never end");
+        let message = format!("the group reads `{topic}` and writes to it: it would loop forever");
         let problem = TextProblem::new(codes::BAD_TRANSACTION, 0..0, message).label("its own input");
         sink.push(node.span, problem.help("write to another topic"));
         return None;
@@ -197,8 +197,8 @@ mod tests {
     #[test]
     fn what_does_not_go_together_is_refused() {
         assert!(refused("", "to = \"invoices\"").contains("add a line like: members = 6"));
-        assert!(refused("", "members = 1\nto = \"orders\"").contains("it would never end"));
-        assert!(refused("", "members = 1\ncommit = \"transaction\"").contains("say where it writes"));
+        assert!(refused("", "members = 1\nto = \"orders\"").contains("it would loop forever"));
+        assert!(refused("", "members = 1\ncommit = \"transaction\"").contains("name the output topic"));
         assert!(
             refused("", "members = 1\ncommit = \"auto\"\nto = \"invoices\"")
                 .contains("needs another `commit`")

@@ -28,13 +28,15 @@ pub(super) fn trigger(sink: &mut Sink<'_>, section: &Section<'_>, context: &Cont
             TextProblem::new(codes::BAD_FAULT, 0..0, format!("`{}` has two triggers", section.path));
         sink.push(
             entry.key_span,
-            problem.label("a second trigger").help("say both in one: when = \"time >= 10s and ...\""),
+            problem
+                .label("a second trigger")
+                .help("combine them in one condition: when = \"time >= 10s and ...\""),
         );
     }
     if !given.contains(&"every") {
         for entry in OF_EVERY.iter().filter_map(|key| section.entry(key)) {
-            let message = format!("`{}` means nothing without `every`", section.path_of(&entry.key));
-            let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("goes with `every`");
+            let message = format!("`{}` requires `every`", section.path_of(&entry.key));
+            let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("requires `every`");
             sink.push(entry.key_span, problem.help("add a line like: every = \"3s..8s\""));
         }
     }
@@ -113,8 +115,8 @@ fn condition(sink: &mut Sink<'_>, section: &Section<'_>, node: &Node, expr: &Exp
             let written = quantity.to_string();
             let at = refer::place(node, &written);
             let message =
-                format!("`{}` cannot use `{written}`: it is not known while the run goes on", section.path);
-            let problem = TextProblem::new(codes::NOT_IN_TRIGGER, at, message).label("known at the end only").help(
+                format!("`{}` cannot use `{written}`: it is not available during the run", section.path);
+            let problem = TextProblem::new(codes::NOT_IN_TRIGGER, at, message).label("only known after the run").help(
                 "triggers can use time, sent, acked, isr(t/p), unreplicated(t/p), epoch(t/p), truncated(t/p), lag(G), members(G), rebalances(G) and snapshots-loaded",
             );
             sink.text(node, problem);
@@ -150,11 +152,9 @@ fn moment(text: &str) -> Result<(String, Moment, DurationRange), TextProblem> {
     let dot = word.find('.').unwrap_or(word.len());
     let (fault, written) = word.split_at(dot);
     let Some((_, moment)) = Moment::NAMED.iter().find(|(name, _)| *name == written) else {
-        let message = format!("`{}` is not a moment of a fault", shorten(written));
+        let message = format!("`{}` is not a valid suffix for a fault", shorten(written));
         let problem = TextProblem::new(codes::BAD_FAULT, at.start + dot..at.end, message);
-        return Err(problem
-            .label("unknown moment")
-            .help("moments are `other`, `other.end` and `other.first`"));
+        return Err(problem.label("unknown suffix").help("write `other`, `other.end` or `other.first`"));
     };
     let mut delay = DurationRange::exactly(Duration::ZERO);
     if tokens.accept("+") {
@@ -194,8 +194,8 @@ fn every(sink: &mut Sink<'_>, section: &Section<'_>, context: &Context<'_>) -> O
         && until <= first
     {
         let message = format!("`{}` ends before it begins", section.path);
-        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("not after the first time");
-        sink.push(node.span, problem.help(format!("the first time is {}", units::show(first))));
+        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label("not after the first firing");
+        sink.push(node.span, problem.help(format!("it first fires at {}", units::show(first))));
     }
     if let Some(run) = context.run
         && first >= run.duration
