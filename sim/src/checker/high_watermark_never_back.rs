@@ -75,7 +75,7 @@ impl Checker for HighWatermarkNeverBack {
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         self.judge_reads(run);
-        self.found.finding(self.guarantee(), self.checked, "high watermarks of leaders and reads")
+        self.found.finding(self.guarantee(), self.checked, "leader high watermarks and consumer reads")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -142,7 +142,7 @@ impl HighWatermarkNeverBack {
         let high_watermark = replica.high_watermark;
         if high_watermark >= watch.start && high_watermark < watch.mark {
             let text = format!(
-                "{partition}: broker {leader}, leader of epoch {epoch}, shows the high watermark {high_watermark} although {} was committed",
+                "{partition}: broker {leader}, the leader in epoch {epoch}, reports high watermark {high_watermark}, although it had already reached {}",
                 watch.mark
             );
             self.found.add(|| violation(happening.at, partition, leader, high_watermark, text));
@@ -171,7 +171,7 @@ impl HighWatermarkNeverBack {
                         offset: Some(read.offset),
                         record: read.record,
                         ..Violation::saying(format!(
-                            "reader {} was given offset {} of {partition}, and only what lies below {mark} was ever committed",
+                            "consumer {} received offset {} of {partition}, but only offsets below {mark} were ever committed",
                             reader.name, read.offset
                         ))
                     });
@@ -197,7 +197,7 @@ fn gone(
     let mark = watch.mark;
     if end < mark {
         let text = format!(
-            "{partition}: broker {leader} leads epoch {epoch} with a log that ends at {end}; the {} committed records from there to {mark} are gone",
+            "{partition}: broker {leader} is the leader in epoch {epoch} with log end offset {end}; the {} committed records from there to {mark} are lost",
             mark.since(end)
         );
         return Some((end, text));
@@ -205,7 +205,7 @@ fn gone(
     let (ours, committed) = (batch_at(mark.plus(-1))?, watch.last?);
     (!are_one(&ours, &committed)).then(|| {
         let text = format!(
-            "{partition}: broker {leader} leads epoch {epoch} and holds other records (epoch {}) at {} than were committed there (epoch {})",
+            "{partition}: broker {leader} is the leader in epoch {epoch}, and its records (epoch {}) at offset {} differ from those committed there (epoch {})",
             ours.epoch, ours.base, committed.epoch
         );
         (committed.base, text)

@@ -55,7 +55,7 @@ impl MetadataQuorumSafe {
             Some((known, _)) if known == batch => {}
             Some((known, first)) if known.last >= batch.base => {
                 let text = format!(
-                    "controller {voter} has metadata @{}..{} of epoch {} committed where controller {first} had @{}..{} of epoch {}",
+                    "controller {voter} committed metadata offsets {}..{} of epoch {} where controller {first} had committed offsets {}..{} of epoch {}",
                     batch.base, batch.last, batch.epoch, known.base, known.last, known.epoch
                 );
                 self.found.add(|| violation(happening, voter, Some(batch.base), text));
@@ -100,7 +100,7 @@ impl Checker for MetadataQuorumSafe {
                     (happening.node, &happening.what)
                 {
                     let text = format!(
-                        "controller {controller} leads without metadata that node {node} knows to be committed"
+                        "controller {controller} is the quorum leader but lacks metadata that node {node} knows to be committed"
                     );
                     self.found.add(|| violation(happening, node, Some(*to), text));
                 }

@@ -228,8 +228,8 @@ fn violation(history: &History, lost: &Lost<'_>) -> Violation {
         None => format!("for {partition}, without an offset"),
     };
     let altered = history.altered.iter().find(|altered| altered.record == send.record);
-    let changed = altered
-        .map_or_else(String::new, |altered| format!(" as it was sent: its {} is another", altered.what));
+    let changed =
+        altered.map_or_else(String::new, |altered| format!(" as it was sent: its {} differs", altered.what));
     let text = format!(
         "{} of {} (acks={}) was acknowledged {place} and is not in the log at the end{changed}",
         send.record, producer.name, producer.acks

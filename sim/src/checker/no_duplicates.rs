@@ -76,7 +76,7 @@ impl Checker for NoDuplicates {
             found.add(|| {
                 let Copy { record, first, again } = &copy;
                 let text = format!(
-                    "{record} was sent once and stands at offset {} of {} and again at offset {} of {}",
+                    "{record} was sent once but is stored at offset {} of {} and again at offset {} of {}",
                     first.1, first.0, again.1, again.0
                 );
                 Violation {

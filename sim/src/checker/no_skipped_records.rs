@@ -79,7 +79,7 @@ impl Checker for NoSkippedRecords {
                         deleted(run, partition, before.offset.next()..step.offset, is_committed)
                 {
                     let text = format!(
-                        "reader {} went from offset {} to {} of {partition}: records in between had been deleted",
+                        "consumer {} jumped from offset {} to {} of {partition}: records in between had been deleted",
                         walk.name, before.offset, step.offset
                     );
                     found.add(|| Violation {
@@ -89,7 +89,7 @@ impl Checker for NoSkippedRecords {
                 }
             }
         }
-        found.finding_of_load(run, self.guarantee(), checked, "steps of readers")
+        found.finding_of_load(run, self.guarantee(), checked, "pairs of consecutive reads")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -271,7 +271,7 @@ fn violation(
     skipped: &[Offset],
 ) -> Violation {
     let text = format!(
-        "reader {reader} went from offset {} to {} of {partition} and skipped {} records that are in the log",
+        "consumer {reader} jumped from offset {} to {} of {partition} and skipped {} records that are in the log",
         before.offset,
         step.offset,
         skipped.len()

@@ -36,8 +36,8 @@ enum Witness<'a> {
 impl Witness<'_> {
     fn name(self) -> String {
         match self {
-            Witness::Acknowledgement => "the acknowledgement".to_owned(),
-            Witness::Reader(name, _) => format!("reader {name}"),
+            Witness::Acknowledgement => "the acknowledgment".to_owned(),
+            Witness::Reader(name, _) => format!("consumer {name}"),
             Witness::FinalReader => "the final read".to_owned(),
         }
     }
@@ -240,7 +240,7 @@ fn compare(
 }
 
 fn name_of(record: Option<RecordId>) -> String {
-    record.map_or_else(|| "a record that is none of ours".to_owned(), |record| record.to_string())
+    record.map_or_else(|| "an unrecognized record".to_owned(), |record| record.to_string())
 }
 
 /// The checker.
@@ -274,7 +274,7 @@ impl Checker for OffsetMeansOneRecord {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no offset was seen by more than one witness".to_owned()
+        "no offset was seen more than once in acknowledgments and reads".to_owned()
     }
 }
 
@@ -309,7 +309,7 @@ mod tests {
         sample.log_is(&[(0, 0, 1)]);
         let finding = finding(&sample);
         assert_eq!((finding.violated(), finding.violations[0].record), (1, None));
-        assert!(finding.violations[0].text.contains("reader audit says p0#0, the final read says p0#1"));
+        assert!(finding.violations[0].text.contains("consumer audit says p0#0, the final read says p0#1"));
     }
 
     #[test]

@@ -68,7 +68,7 @@ impl Checker for OrderPerPartition {
             found.add(|| {
                 let Inversion { partition, first, second } = &inversion;
                 let text = format!(
-                    "{} was sent before {} and stands after it in {partition}: at offset {}, the other at {}",
+                    "{} was sent before {} but is stored after it in {partition} (offsets {} and {})",
                     first.0, second.0, first.1, second.1
                 );
                 Violation {
@@ -82,7 +82,7 @@ impl Checker for OrderPerPartition {
             });
         }
         found
-            .finding(self.guarantee(), checked, "pairs of records of one producer")
+            .finding(self.guarantee(), checked, "pairs of records from the same producer")
             .undecided_if(run.history.why_unread(|_| true))
     }
 

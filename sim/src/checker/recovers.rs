@@ -64,12 +64,14 @@ impl Checker for Recovers {
                 || !pending.iter().any(Pending::is_copy) && writes(&pending) == Some(Writes::HeapedUp);
             let why = match given < needed {
                 true if has_backlog() => format!(
-                    "with these settings recovery may take {} s, and writes that have heaped up may take longer",
+                    "with these settings recovery may take {} s, and the backlog of writes may take longer",
                     needed.as_secs() + 1
                 ),
                 true => format!("with these settings recovery may take {} s", needed.as_secs() + 1),
-                false if matches!(first, Pending::Operation(_)) => "a new replica still copies".to_owned(),
-                false => "writes have heaped up and are still being worked off".to_owned(),
+                false if matches!(first, Pending::Operation(_)) => {
+                    "a new replica is still catching up".to_owned()
+                }
+                false => "a backlog of writes is still being processed".to_owned(),
             };
             let reason = format!("after {} s {first}; {why}: raise `settle` in [run]", given.as_secs());
             return Finding {

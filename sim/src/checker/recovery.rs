@@ -123,15 +123,18 @@ impl fmt::Display for Pending {
                 write!(f, "{partition}: broker {broker} is not in the ISR")
             }
             Pending::Behind { partition, follower: (broker, own), leader: (leader, end) } => {
-                write!(f, "{partition}: broker {broker} ends at {own}, leader {leader} at {end}")
+                write!(
+                    f,
+                    "{partition}: the log of broker {broker} ends at {own}, that of leader {leader} at {end}"
+                )
             }
             Pending::Uncommitted { partition, high_watermark, end } => {
-                write!(f, "{partition}: high watermark {high_watermark} below the log end {end}")
+                write!(f, "{partition}: high watermark {high_watermark} is below the log end offset {end}")
             }
             Pending::Rebalance(table) => write!(f, "the consumer group {table} is rebalancing"),
             Pending::Operation(words) => f.write_str(words),
             Pending::Probe => f.write_str("not every partition has acknowledged a write"),
-            Pending::Sends(count) => write!(f, "{count} sends have no outcome"),
+            Pending::Sends(count) => write!(f, "{count} sends have not completed"),
         }
     }
 }

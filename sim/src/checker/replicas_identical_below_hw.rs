@@ -123,7 +123,7 @@ impl ReplicasIdentical {
             if let Some((ours, theirs)) = difference {
                 self.found.add(|| {
                     let text = format!(
-                        "{partition}: below offset {end}, which both count as committed, broker {broker} holds {} and broker {other} holds {}",
+                        "{partition}: below offset {end}, which both replicas consider committed, broker {broker} has {} and broker {other} has {}",
                         describe(&ours),
                         describe(&theirs)
                     );
@@ -170,7 +170,7 @@ impl ReplicasIdentical {
             if let Some((offset, difference)) = difference {
                 self.found.add(|| {
                     let text = format!(
-                        "{partition}: at the end the disks of brokers {first} and {other} differ at offset {offset}, below {end}, which both count as committed: {difference}"
+                        "{partition}: at the end, the on-disk logs of brokers {first} and {other} differ at offset {offset}, below {end}, which both consider committed: {difference}"
                     );
                     Violation {
                         partition: Some(partition.clone()),
@@ -251,13 +251,13 @@ fn first_difference_on_disk(
             (Some(a), Some(b)) if a == b => position = a.next_offset(),
             (Some(a), Some(b)) => {
                 let at = position.max(a.base_offset().min(b.base_offset()));
-                let same = "the same header and other bytes".to_owned();
+                let same = "the batches have the same header but different bytes".to_owned();
                 let text = if a.id() == b.id() { same } else { both(&a, &b) };
                 return (at < end).then_some((at, text));
             }
             (Some(a), None) => return Some((position, format!("the second lacks {}", describe(&a.id())))),
             (None, Some(b)) => return Some((position, format!("the first lacks {}", describe(&b.id())))),
-            (None, None) => return Some((position, "neither holds a whole batch there".to_owned())),
+            (None, None) => return Some((position, "neither has a complete batch there".to_owned())),
         }
     }
     None
@@ -274,7 +274,7 @@ fn first_different_record(
     let theirs = records(other).skip_while(|record| record.offset < start);
     let mut theirs = theirs.take_while(|record| record.offset < end);
     let different = theirs.find(|record| ours.get(&record.offset).is_some_and(|held| held != record))?;
-    Some((different.offset, "they hold different records there".to_owned()))
+    Some((different.offset, "they have different records there".to_owned()))
 }
 
 fn records(log: &Bytes) -> impl Iterator<Item = Record> {

@@ -36,7 +36,7 @@ impl Checker for SingleLeaderPerEpoch {
         let (What::Event(event), Some(broker)) = (&happening.what, happening.node) else { return };
         let (partition, epoch, offset, did) = match event {
             Event::BecameLeader { partition, epoch, start, .. } => {
-                (partition, *epoch, *start, "took the leadership")
+                (partition, *epoch, *start, "became leader")
             }
             Event::Appended { partition, batch, as_leader: true } => {
                 (partition, batch.epoch, batch.base, "appended as leader")
@@ -52,7 +52,7 @@ impl Checker for SingleLeaderPerEpoch {
         if first != broker {
             self.found.add(|| {
                 let text = format!(
-                    "{partition}: broker {broker} {did} in epoch {epoch} at offset {offset}, in which broker {first} was the leader"
+                    "{partition}: broker {broker} {did} in epoch {epoch} at offset {offset}, but broker {first} was the leader of that epoch"
                 );
                 Violation {
                     at: Some(happening.at),
@@ -66,7 +66,7 @@ impl Checker for SingleLeaderPerEpoch {
     }
 
     fn finish(&mut self, _run: &FinishedRun<'_>) -> Finding {
-        self.found.finding(self.guarantee(), self.checked, "acts of leaders")
+        self.found.finding(self.guarantee(), self.checked, "leadership changes and leader appends")
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -220,11 +220,12 @@ fn sends_that_fail_for_long_are_the_headline_with_their_reason() {
 fn more_in_sync_replicas_than_there_are_is_no_reason_for_writes_to_fail() {
     let artifact = judged("warning-that-is-wrong.toml", &[], &[1]);
     assert!(artifact.variants[0].figures.acked > 500);
-    assert!(
-        artifact.warnings.iter().all(|warning| !warning.text.contains("never succeed")),
-        "{:?}",
-        artifact.warnings
-    );
+    // The only warning about the setting says that every replica is needed, not that writes fail.
+    let warnings: Vec<_> =
+        artifact.warnings.iter().filter(|warning| warning.text.contains("min.insync.replicas")).collect();
+    let [warning] = warnings.as_slice() else { panic!("{:?}", artifact.warnings) };
+    assert_eq!(warning.code, "T103");
+    assert_says(&warning.text, "exceeds the replication factor: all replicas must then be in sync");
 }
 
 #[test]
@@ -256,7 +257,7 @@ fn a_combined_node_whose_metadata_log_has_no_room_halts_and_comes_back() {
         assert_eq!(broken.map(|verdict| verdict.guarantee.as_str()).collect::<Vec<_>>(), [""; 0]);
         assert_eq!(verdict(variant, "recovers").outcome, Outcome::Held);
         let exhibit = variant.exhibit.as_ref().expect("a run is shown");
-        let ends = exhibit.story.iter().filter(|step| step.text.contains("ends because its disk failed"));
+        let ends = exhibit.story.iter().filter(|step| step.text.contains("exits because its disk failed"));
         assert!(ends.count() > 0, "{:?}", exhibit.story);
     }
 }
@@ -343,10 +344,10 @@ fn the_story_tells_how_a_record_came_to_have_two_results() {
     let told = &artifact.variants[0].exhibit.as_ref().expect("a run is shown").story;
     let told: Vec<&str> = told.iter().map(|step| step.text.as_str()).collect();
     let first =
-        told.iter().position(|text| text.contains("is given p") && text.contains("writes its result"));
+        told.iter().position(|text| text.contains("receives p") && text.contains("writes the output record"));
     let next = told.iter().position(|text| {
-        text.contains("is given the same record")
-            && text.contains("before that was committed, and writes its result")
+        text.contains("receives the same record")
+            && text.contains("before the offset was committed, and writes the output record")
     });
     assert!(first.is_some() && first < next, "{told:#?}");
 }
@@ -379,7 +380,7 @@ fn an_outage_names_what_decided_how_long_it_was() {
     };
     let cut =
         ("side-a = \"leader(orders/0)\"\nside-b = \"producer shop\"\n", "target = \"leader(orders/0)\"\n");
-    let waits = "clients waited for an answer from broker 2, for at most request.timeout.ms=30000";
+    let waits = "clients waited for a response from broker 2, for at most request.timeout.ms=30000";
     assert_eq!(told(&[]), waits);
     let shorter = ("rate = \"50/s\"", "rate = \"50/s\"\nconfig = { \"request.timeout.ms\" = 20000 }");
     assert_eq!(told(&[shorter]), "request.timeout.ms=20000");
@@ -390,7 +391,7 @@ fn an_outage_names_what_decided_how_long_it_was() {
     let alone = "[fault.down]\nat = \"6s\"\naction = \"crash\"\ntarget = \"followers(orders/0)\"\nfor = \"20s\"\n[fault.cut]";
     let alone =
         [cut, ("[fault.cut]", alone), ("\"partition\"", "\"crash\""), ("at = \"10s\"", "at = \"23s\"")];
-    assert_eq!(told(&alone), "every replica in sync was down");
+    assert_eq!(told(&alone), "every in-sync replica was down");
 }
 
 #[test]
@@ -430,7 +431,7 @@ fn nobody_is_told_to_use_what_may_lose_records_because_it_does_not_wait() {
 fn disks_that_are_replaced_too_fast_are_no_matter_of_the_replication_factor() {
     let file = "disks-replaced-in-haste.toml";
     let setting = |changes| allowed_by(&judged(file, changes, &[1]).variants[0], "no-acked-record-lost");
-    assert_eq!(setting(&[]), "replace-disk before the ISR was complete again");
+    assert_eq!(setting(&[]), "replace-disk before the ISR had fully recovered");
     assert_eq!(setting(&[("stagger = \"3s\"\n", "")]), "replication.factor=3");
     assert_says(&advice(file, &[]), "wait until every partition has all its replicas in sync");
     assert_eq!(judged(file, &[("\"3s\"", "\"14s\"")], &[1]).variants[0].figures.lost, 0);
@@ -471,7 +472,7 @@ fn a_group_that_is_too_slow_is_told_what_it_lacks_whatever_else_breaks() {
     assert_says(&cause(&idle), "only 2 of its 6 got a partition");
     assert_says(&advice(file, &idle), "too slow: 6 members and 6 partitions for billing. Checked");
     let one_key = [("keys = 1000", "keys = 1")];
-    assert_says(&cause(&one_key), "only one member reads a partition");
+    assert_says(&cause(&one_key), "only one member can consume a partition");
     assert_says(&advice(file, &one_key), "spread the records over more keys");
     let enough = cause(&[("members = 2", "members = 4")]);
     assert!(!enough.contains("too slow"), "{enough}");
@@ -557,7 +558,7 @@ fn commits_that_go_with_every_disk_break_no_promise() {
     let fault = r#"disks = { at = "10s", action = "replace-disk", target = "all-brokers", for = "2s", stagger = "2s" }"#;
     let allowed =
         |fault: &str| allowed_by(&small_group(fault, &[]).variants[0], "acknowledged-commit-survives");
-    assert_eq!(allowed(fault), "replace-disk before the ISR was complete again");
+    assert_eq!(allowed(fault), "replace-disk before the ISR had fully recovered");
     assert_eq!(allowed(&fault.replace(r#", stagger = "2s""#, "")), "offsets.topic.replication.factor=3");
 }
 
@@ -995,7 +996,7 @@ fn a_result_that_is_sent_again_after_a_timeout_is_not_blamed_on_a_dead_member() 
     let artifact = writes_results(fault, r#""delivery.timeout.ms" = 3000, "request.timeout.ms" = 1000"#);
     assert_says(
         &verdict(&artifact.variants[0], "exactly-once-processing").explanation,
-        "if its producer gives up",
+        "if its producer reports a failure",
     );
 }
 
@@ -1303,11 +1304,11 @@ fn a_group_is_too_slow_with_the_members_that_it_has_in_the_end() {
     let removed = r#"action = "remove", target = "any(consumer billing)""#;
     let (word, cause) = resized_group(4, 4, removed);
     assert_eq!(word, "TOO SLOW");
-    assert_says(&cause, "takes at least 3 members; it has 1 in the end.");
+    assert_says(&cause, "takes at least 3 members; it has 1 at the end.");
     assert_eq!(resized_group(7, 8, removed).0, "HELD");
     let (word, cause) = resized_group(2, 2, r#"action = "add", target = "consumer billing""#);
     assert_eq!(word, "TOO SLOW");
-    assert_says(&cause, "only 2 of its 5 got a partition in the end.");
+    assert_says(&cause, "only 2 of its 5 got a partition at the end.");
 }
 
 #[test]
@@ -1362,7 +1363,7 @@ fn records_that_were_too_old_before_they_were_written_are_told_so() {
     let fault =
         r#"fault.k = { at = "20s", for = "15s", action = "power-loss", target = "leader(orders/0)" }"#;
     assert_says(&told(fault, "1ms"), "older than retention.ms when they were written");
-    assert_says(&told("", "200ms"), "whether anybody has read them or not");
+    assert_says(&told("", "200ms"), "whether or not they have been consumed");
 }
 
 /// `quiet.toml` with transactions of which some are aborted, and with these settings of the topic.
@@ -1394,7 +1395,7 @@ fn controllers_that_keep_taking_over_keep_a_dead_leader_in_office() {
     let keys = r#"fault.k = { at = "5s", for = "50s", action = "crash", target = "leader(orders/0)" }
 fault.c = { from = "6s", every = "6s", times = 5, for = "1s", action = "crash", target = "controller" }"#;
     let artifact = quiet_but_for(keys, &[("5m", "70s"), ("20/m", "10/s")]);
-    assert_says(&setting_of_outage(&artifact), "and each began broker.session.timeout.ms=9000 anew");
+    assert_says(&setting_of_outage(&artifact), "and broker.session.timeout.ms=9000 started over each time");
     let shown = artifact.variants[0].exhibit.as_ref().expect("a run is shown");
     let crash = shown.recoveries.iter().find(|one| one.fault == "k").expect("it fired");
     assert!(crash.lag_zero_ns >= crash.new_leader_ns.max(Some(0)), "the group has caught up: {crash:?}");
@@ -1419,7 +1420,7 @@ fn the_story_of_a_long_run_tells_that_faults_went_on_and_the_worst_of_them() {
     let artifact = quiet_but_for(keys, &[("5m", "3m"), ("20/m", "10/s")]);
     let story = &artifact.variants[0].exhibit.as_ref().expect("a run is shown").story;
     let story: Vec<&str> = story.iter().map(|step| step.text.as_str()).collect();
-    assert_says(&story.join("\n"), "From here on faults fire 7 more times");
+    assert_says(&story.join("\n"), "Faults fire 7 more times from here on");
     assert_says(&story.join("\n"), "The longest outage follows fault k #2");
 }
 

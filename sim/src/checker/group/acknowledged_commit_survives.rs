@@ -54,7 +54,7 @@ impl Checker for AcknowledgedCommitSurvives {
         for one in &lost {
             found.add(|| violation(one));
         }
-        found.finding(self.guarantee(), checked, "times a committed offset was asked for")
+        found.finding(self.guarantee(), checked, "lookups of committed offsets")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -63,7 +63,7 @@ impl Checker for AcknowledgedCommitSurvives {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "nobody asked for a committed offset after a commit was acknowledged".to_owned()
+        "no committed offset was fetched after a commit was acknowledged".to_owned()
     }
 }
 
@@ -142,7 +142,7 @@ fn looks<'a>(group: &Group<'a>, history: &'a History) -> Vec<Look<'a>> {
         partitions.dedup();
         let look = |partition: &'a TopicPartition| {
             let found = committed.get(partition).copied();
-            Look { partition, at: None, shown: None, found, by: "the operator at the end" }
+            Look { partition, at: None, shown: None, found, by: "an admin client at the end of the run" }
         };
         looks.extend(partitions.into_iter().map(look));
     }
@@ -228,7 +228,7 @@ fn may_have_stepped_back(
 fn violation(lost: &LostCommit) -> Violation {
     let found = match lost.found {
         Some(found) => format!("found offset {found}"),
-        None => "found none".to_owned(),
+        None => "found no committed offset".to_owned(),
     };
     let text = format!(
         "offset {} of {} was committed by group {} and acknowledged; later {} {found}",
@@ -292,7 +292,7 @@ mod tests {
         let finding = sample.finish(AcknowledgedCommitSurvives);
         assert_eq!((finding.checked, finding.violated()), (1, 1));
         assert!(
-            finding.violations[0].text.contains("later billing-1 found none"),
+            finding.violations[0].text.contains("later billing-1 found no committed offset"),
             "{:?}",
             finding.violations
         );

@@ -59,7 +59,7 @@ impl Checker for AssignmentComplete {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no group got an assignment".to_owned()
+        "no group received an assignment".to_owned()
     }
 }
 
@@ -81,13 +81,13 @@ fn illegal(group: &Group<'_>, assigned: &Assigned, found: &mut Found) {
                     group,
                     assigned,
                     partitions.first(),
-                    &format!("gives partitions to {member}, which is no member"),
+                    &format!("assigns partitions to {member}, which is not a member"),
                 )
             });
         }
         for partition in partitions {
             if let Some(other) = owners.insert(partition, member) {
-                let what = format!("gives {partition} to {other} and to {member}");
+                let what = format!("assigns {partition} to both {other} and {member}");
                 found.add(|| wrong(group, assigned, Some(partition), &what));
             }
         }
@@ -174,11 +174,11 @@ fn incomplete(
         }
         let how_long = match until {
             Some(until) => format!("for {} ms", until.since(assigned.at).as_millis()),
-            None => "to the end".to_owned(),
+            None => "until the end of the run".to_owned(),
         };
         found.add(|| Violation {
             case: Case::Stored(Stored { group: group.id.to_owned(), since: assigned.at }),
-            ..wrong(group, assigned, Some(partition), &format!("left {partition} to nobody, {how_long}"))
+            ..wrong(group, assigned, Some(partition), &format!("left {partition} unassigned {how_long}"))
         });
     }
 }
@@ -197,7 +197,7 @@ fn shared_instances(group: &Group<'_>, view: &GroupView, found: &mut Found) {
             .find(|other| other.instance.as_ref() == Some(instance) && still_there(&other.member, other.at));
         if let Some(other) = other {
             let text = format!(
-                "group {}: {} joined as {instance} while {} was a member under that group.instance.id",
+                "group {}: {} joined as {instance} while {} was still a member with that group.instance.id",
                 group.id, arrival.member, other.member
             );
             found.add(|| Violation { at: Some(arrival.at), ..Violation::saying(text) });
@@ -296,7 +296,7 @@ mod tests {
         sample.assigned(10, 1, &[("a", &[0]), ("b", &[])]);
         let finding = sample.finish(AssignmentComplete);
         assert!(
-            finding.violations[0].text.contains("left orders/1 to nobody, to the end"),
+            finding.violations[0].text.contains("left orders/1 unassigned until the end of the run"),
             "{:?}",
             finding.violations
         );

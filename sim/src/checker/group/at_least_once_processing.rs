@@ -65,7 +65,7 @@ impl Checker for AtLeastOnceProcessing {
         let is_read =
             |name: &TopicPartition| run.groups().iter().any(|group| group.table.topics.contains(&name.topic));
         found
-            .finding_of_load(run, self.guarantee(), checked, "records that groups have passed")
+            .finding_of_load(run, self.guarantee(), checked, "records that consumer groups moved past")
             .undecided_if(run.history.why_unread(is_read))
     }
 
@@ -101,7 +101,9 @@ impl Checker for AtLeastOnceProcessing {
         }
         let mut deliveries = run.history.members.iter().flat_map(|life| &life.deliveries);
         match deliveries.any(|one| one.processed.is_some()) {
-            true => "no record that a group had passed was left at the end".to_owned(),
+            true => {
+                "none of the records that a group had moved past were left in the log at the end".to_owned()
+            }
             false => "no group processed or committed anything".to_owned(),
         }
     }
@@ -339,10 +341,13 @@ fn never_placed(group: &Group<'_>, partition: &TopicPartition) -> Option<(Instan
 }
 
 fn violation(one: &Unprocessed) -> Violation {
-    let how =
-        if one.was_given { "was given to a member that did not finish it" } else { "was given to nobody" };
+    let how = if one.was_given {
+        "was delivered to a member that did not finish processing it"
+    } else {
+        "was never delivered to a member"
+    };
     let text = format!(
-        "group {} has passed offset {} of {}, which no member processed: it {how}",
+        "group {} moved past offset {} of {}, which no member processed: it {how}",
         one.group, one.offset, one.partition
     );
     Violation {

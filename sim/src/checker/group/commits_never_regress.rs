@@ -45,7 +45,7 @@ impl Checker for CommitsNeverRegress {
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "commits after another")
+        found.finding(self.guarantee(), checked, "pairs of consecutive commits")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -69,7 +69,7 @@ impl Checker for CommitsNeverRegress {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no group committed twice in one partition".to_owned()
+        "no group committed twice for the same partition".to_owned()
     }
 }
 

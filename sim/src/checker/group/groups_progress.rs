@@ -75,7 +75,9 @@ impl Checker for GroupsProgress {
                 found.add(|| violation(standstill));
             }
         }
-        found.finding_of_load(run, self.guarantee(), checked, "steps of groups").undecided_if(too_short)
+        found
+            .finding_of_load(run, self.guarantee(), checked, "progress checks of consumer groups")
+            .undecided_if(too_short)
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -151,7 +153,7 @@ fn times_out_at_the_end(group: &Group<'_>, run: &FinishedRun<'_>, last: &Gap) ->
     let healed = last.from.after(length.saturating_sub(calm(group, run, last.from, run.end)));
     let timeout = outlived(group.table, run, (healed, run.end))?;
     Some(format!(
-        "group {} had got no further for {} s when the run ended, and a transaction of it took longer than transaction.timeout.ms={}: raise `settle` in [run]",
+        "group {} had made no progress for {} s when the run ended, and one of its transactions took longer than transaction.timeout.ms={}: raise `settle` in [run]",
         group.table.name,
         length.as_secs(),
         timeout.as_millis()
@@ -217,7 +219,7 @@ fn violation(standstill: Standstill) -> Violation {
     // A rule may still find the setting behind one without a reason of its own.
     let why = standstill.reason.text().map_or_else(String::new, |why| format!(": {why}"));
     let text = format!(
-        "group {} got no further for {} s while {} records were waiting{why}",
+        "group {} made no progress for {} s while {} records were waiting{why}",
         standstill.group,
         standstill.until.since(standstill.from).as_secs(),
         standstill.waiting
@@ -535,7 +537,7 @@ mod tests {
             faults.iter().for_each(|time| sample.has_a_fault(*time));
             sample.committed(59_500, 0, 30_000, ("a", 1, 1));
             let found = sample.finish(GroupsProgress).violations.into_iter();
-            found.map(|it| it.text.replace("group billing got no further for ", "")).collect::<Vec<_>>()
+            found.map(|it| it.text.replace("group billing made no progress for ", "")).collect::<Vec<_>>()
         };
         let unexplained = ["56 s while 30000 records were waiting"];
         assert_eq!(standstills(&[(57_500, 58_000)]), unexplained);

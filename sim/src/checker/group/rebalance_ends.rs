@@ -59,7 +59,7 @@ impl Checker for RebalanceEnds {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no rebalance came to its end".to_owned()
+        "no rebalance completed".to_owned()
     }
 }
 
@@ -106,7 +106,7 @@ fn violation(
     patience: Duration,
 ) -> Violation {
     let text = format!(
-        "the rebalance of group {group} in epoch {epoch} ({why}) stood still for {} ms; {} ms are the limit",
+        "the rebalance of group {group} in epoch {epoch} ({why}) stalled for {} ms; the limit is {} ms",
         waited.as_millis(),
         patience.as_millis()
     );

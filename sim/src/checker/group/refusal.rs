@@ -30,11 +30,14 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
     };
     let earlier_member = || {
         forgotten(
-            "The coordinator has an earlier member under the name of a static one, which gives up then.",
+            "The coordinator still has an earlier member with the same group.instance.id, so the static member stops with a fatal error.",
         )
     };
     let always = |setting: String| {
-        Excuse::new(setting, "The coordinator refuses every member because of it: the group never works.")
+        Excuse::new(
+            setting,
+            "The coordinator rejects every member because of this setting, so the group never starts consuming.",
+        )
     };
     match error {
         ErrorCode::InvalidSessionTimeout => Some(always(format!("session.timeout.ms={}", member.session_timeout.as_millis()))),
@@ -42,7 +45,7 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
             Some(always("group.coordinator.rebalance.protocols=classic".to_owned()))
         }
         ErrorCode::GroupIdNotFound => forgotten(
-            "The coordinator no longer knows the group, and a member of KIP-848 gives up then (GROUP_ID_NOT_FOUND).",
+            "The coordinator no longer knows the group, so a member with group.protocol=consumer (KIP-848) stops with a fatal error (GROUP_ID_NOT_FOUND).",
         ).or_else(|| refusal.group_was_deleted()),
         ErrorCode::FencedInstanceId => refusal.was_displaced(earlier_member),
         ErrorCode::UnreleasedInstanceId => refusal.name_was_taken().or_else(earlier_member),
@@ -74,7 +77,7 @@ impl Refusal<'_, '_> {
         (was_empty && had_no_offsets && self.at.since(Instant::START) >= looks).then(|| {
             Excuse::new(
                 format!("offsets.retention.check.interval.ms={}", looks.as_millis()),
-                "A group without members and offsets is deleted. A member of KIP-848 that was counted out and comes back gives up then (GROUP_ID_NOT_FOUND).",
+                "A group without members or offsets is deleted. A member with group.protocol=consumer (KIP-848) that was removed from the group and comes back then stops with a fatal error (GROUP_ID_NOT_FOUND).",
             )
         })
     }
@@ -124,7 +127,7 @@ impl Refusal<'_, '_> {
             return lost();
         }
         self.blame_its_name(
-            "A static member gives up if the coordinator has another id under its name (FENCED_INSTANCE_ID): a request to join came late, or the id that it got in a rebalance was never stored.",
+            "A static member stops with a fatal error if the coordinator has another member id for its group.instance.id (FENCED_INSTANCE_ID): either a join request arrived late, or the id it received in a rebalance was never persisted.",
         )
     }
 
@@ -134,7 +137,7 @@ impl Refusal<'_, '_> {
             .iter()
             .find(|(it, member)| is_join(it) && is_another(member) && self.was_still_there(member, it.at))?;
         self.blame_its_name(
-            "A static member of KIP-848 gives up if it starts again before the session of its predecessor has ended (UNRELEASED_INSTANCE_ID).",
+            "A static member with group.protocol=consumer (KIP-848) stops with a fatal error if it restarts before the session of its previous instance has expired (UNRELEASED_INSTANCE_ID).",
         )
     }
 
@@ -162,7 +165,7 @@ impl Refusal<'_, '_> {
         (self.view.most_members(self.life.began, self.at) >= most).then(|| {
             Excuse::new(
                 format!("{setting}={most}"),
-                "A member gives up when its group is full. One that has died keeps its place until its session has ended.",
+                "A member stops with a fatal error when its group is full. A member that has crashed still counts toward the limit until its session expires.",
             )
         })
     }

@@ -46,7 +46,7 @@ impl Checker for SingleOwnerPerGeneration {
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "stretches of ownership")
+        found.finding(self.guarantee(), checked, "periods of partition ownership")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {

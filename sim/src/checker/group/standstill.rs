@@ -57,24 +57,24 @@ impl Reason {
     pub(super) fn text(self) -> Option<&'static str> {
         Some(match self {
             Reason::NoCoordinator => "it had no coordinator",
-            Reason::SlowPoll => "its members took longer for one poll than max.poll.interval.ms",
-            Reason::OpenTransaction { .. } => "a transaction was open that its producer did not end",
+            Reason::SlowPoll => "its members took longer than max.poll.interval.ms to process one poll",
+            Reason::OpenTransaction { .. } => "a producer left a transaction open",
             Reason::LongTransaction { .. } => "its own transactions took longer than transaction.timeout.ms",
-            Reason::NoPosition => "it has no committed offset to begin at",
-            Reason::NoKey => "the brokers refuse its records, which have no key",
-            Reason::TooLarge => "the brokers refuse its records, which are too large",
+            Reason::NoPosition => "it has no committed offset to start from",
+            Reason::NoKey => "the brokers reject its output records because they have no key",
+            Reason::TooLarge => "the brokers reject its output records because they are too large",
             Reason::OverRequestSize | Reason::OverBuffer => {
-                "its producer refuses its records, which are too large"
+                "its producer rejects its output records because they are too large"
             }
-            Reason::NoOffsetsTopic => "the topic of committed offsets cannot be created",
-            Reason::NoTransactionLog => "the log of transactions cannot be created",
-            Reason::TimeoutRefused => "the brokers refuse the transaction.timeout.ms of its members",
+            Reason::NoOffsetsTopic => "the __consumer_offsets topic cannot be created",
+            Reason::NoTransactionLog => "the __transaction_state topic cannot be created",
+            Reason::TimeoutRefused => "the brokers reject the transaction.timeout.ms of its members",
             Reason::IdExpires => "the transactional.id of a member expires before it is used",
-            Reason::FetchTimesOut => "its fetches are given up before they are answered",
+            Reason::FetchTimesOut => "its fetch requests time out before the broker responds",
             Reason::SilentCoordinator => {
-                "its members wait for the answer of a coordinator whose machine lost its power"
+                "its members are waiting for a response from a coordinator whose machine lost power"
             }
-            Reason::Refused(_) => "the coordinator refuses its members",
+            Reason::Refused(_) => "the coordinator rejects its members",
             Reason::Unknown => return None,
         })
     }
@@ -85,7 +85,7 @@ impl Reason {
         match self {
             Reason::NoCoordinator => Some(Excuse::new(
                 format!("offsets.topic.replication.factor={}", broker.group.offsets_topic_replication_factor),
-                "The committed offsets of a group are on so few brokers that all of them were down: until one is back the group has no coordinator and cannot commit.",
+                "__consumer_offsets has so few replicas that all those with the group's offsets were down. Until one is back, the group has no coordinator and cannot commit.",
             )),
             Reason::SlowPoll => Some(Excuse::new(
                 format!(
@@ -93,7 +93,7 @@ impl Reason {
                     table.config.membership.as_ref()?.max_poll_interval.as_millis(),
                     table.config.max_poll_records
                 ),
-                "A member that works longer than max.poll.interval.ms on what one poll returned loses its partitions before it can commit, and the next owner begins again.",
+                "A member that takes longer than max.poll.interval.ms to process the records of one poll loses its partitions before it can commit, and the next owner starts over.",
             )),
             Reason::OpenTransaction { timeout } => {
                 let looks = broker.transaction.abort_timed_out_interval;
@@ -103,12 +103,12 @@ impl Reason {
                             "transaction.abort.timed.out.transaction.cleanup.interval.ms={}",
                             looks.as_millis()
                         ),
-                        "Who reads committed records waits at the first open transaction. Unless its producer ends it, it stays open until its coordinator looks for those that have timed out.",
+                        "A read_committed consumer cannot read past the first open transaction. Unless its producer completes it, that transaction stays open until the coordinator next checks for timed-out transactions.",
                     )
                 } else {
                     Excuse::new(
                         format!("transaction.timeout.ms={}", timeout.as_millis()),
-                        "Who reads committed records waits at the first open transaction. Unless its producer ends it, it stays open until its timeout has passed.",
+                        "A read_committed consumer cannot read past the first open transaction. Unless its producer completes it, that transaction stays open until it times out.",
                     )
                 })
             }
@@ -118,46 +118,46 @@ impl Reason {
                     timeout.as_millis(),
                     table.config.max_poll_records
                 ),
-                "A member writes the results of one poll in one transaction. One that is open longer than transaction.timeout.ms is aborted, and its records begin anew.",
+                "A member writes the output records of one poll in one transaction. A transaction that is open longer than transaction.timeout.ms is aborted, and its input records are processed again.",
             )),
             Reason::NoPosition => Some(Excuse::new(
                 "auto.offset.reset=none",
-                "A group without a committed offset has no position to begin at. The application gets an error and has to set one.",
+                "A group without a committed offset has no position to start from. The application gets an error and has to set one.",
             )),
             Reason::NoKey => Some(Excuse::new(
                 "cleanup.policy=compact",
-                "The topic that the group writes to is compacted. The brokers refuse records without a key there, and the group does not get past them.",
+                "The group's output topic is compacted, so the brokers reject records without a key, and the group cannot get past them.",
             )),
             Reason::TooLarge => Some(Excuse::new(
                 "max.message.bytes",
-                "The topic that the group writes to takes no records of that size, and the group does not get past them.",
+                "The group's output topic does not accept records of that size, and the group cannot get past them.",
             )),
             Reason::OverRequestSize => Some(Excuse::new(
                 format!("max.request.size={}", table.output.as_ref()?.config.max_request_size),
-                "The producer of the group's results takes no records of that size, and the group does not get past them.",
+                "The producer of the group's output does not accept records of that size, and the group cannot get past them.",
             )),
             Reason::OverBuffer => Some(Excuse::new(
                 format!("buffer.memory={}", table.output.as_ref()?.config.buffer_memory),
-                "The producer of the group's results has no room for a record, or for a batch of batch.size, and the group does not get past them.",
+                "The producer of the group's output has too little buffer memory for one record, or for one batch of batch.size, and the group cannot get past these records.",
             )),
             Reason::NoOffsetsTopic => Some(Excuse::new(
                 format!("offsets.topic.replication.factor={}", broker.group.offsets_topic_replication_factor),
-                "There are fewer brokers than the topic of committed offsets has copies: it cannot be created, and no group works without it.",
+                "The replication factor of __consumer_offsets exceeds the number of brokers, so the topic cannot be created. No consumer group works without it.",
             )),
             Reason::NoTransactionLog => Some(Excuse::new(
                 format!(
                     "transaction.state.log.replication.factor={}",
                     broker.transaction.state_log_replication_factor
                 ),
-                "There are fewer brokers than the log of transactions has copies: it cannot be created, and no transaction begins without it.",
+                "The replication factor of __transaction_state exceeds the number of brokers, so the topic cannot be created. No transaction can begin without it.",
             )),
             Reason::TimeoutRefused => Some(Excuse::new(
                 format!("transaction.max.timeout.ms={}", broker.transaction.max_timeout_ms),
-                "A producer that asks for a longer transaction.timeout.ms is refused, and no transaction begins.",
+                "A producer whose transaction.timeout.ms exceeds this limit is rejected, so no transaction begins.",
             )),
             Reason::IdExpires => Some(Excuse::new(
                 format!("transactional.id.expiration.ms={}", broker.transaction.id_expiration.as_millis()),
-                "The coordinator forgets a producer that is idle for so long. A member that starts again is idle until it has joined its group.",
+                "The coordinator expires the transactional.id of a producer that is idle for this long. A member that restarts is idle until it has joined its group.",
             )),
             Reason::FetchTimesOut => Some(Excuse::new(
                 format!(
@@ -165,14 +165,14 @@ impl Reason {
                     table.config.fetch_max_wait.as_millis(),
                     table.config.request_timeout.as_millis()
                 ),
-                "Brokers wait with the answer until there are fetch.min.bytes, and the consumer gives the request up before it comes.",
+                "The broker delays its response until fetch.min.bytes are available, and the consumer's request times out first.",
             )),
             Reason::SilentCoordinator => Some(Excuse::new(
                 format!(
                     "max.poll.interval.ms={}",
                     table.config.membership.as_ref()?.max_poll_interval.as_millis()
                 ),
-                "A member waits for the answer to its JoinGroup as long as a rebalance may take, and nothing tells it that the machine of the coordinator has lost its power.",
+                "A member waits for its JoinGroup response for as long as a rebalance may take, and cannot detect that the coordinator's machine has lost power.",
             )),
             Reason::Refused(error) => refusal::excuse(run, table, error),
             Reason::Unknown => None,

@@ -43,11 +43,11 @@ impl Checker for ZombieCommitFenced {
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "commits of members")
+        found.finding(self.guarantee(), checked, "offset commits by group members")
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no member committed".to_owned()
+        "no member committed an offset".to_owned()
     }
 }
 
@@ -57,9 +57,9 @@ fn absences(view: &GroupView) -> BTreeMap<&str, tribunal_engine::time::Instant> 
 }
 
 fn violation(group: &str, commit: &AcceptedCommit, gone: bool) -> Violation {
-    let who = if gone { "had been counted out" } else { "was of another generation" };
+    let who = if gone { "had been removed from the group" } else { "belonged to another generation" };
     let text = format!(
-        "group {group} took the commit of offset {} of {} by {}, which {who}: it came with epoch {}, the current one was {}",
+        "group {group} accepted a commit of offset {} of {} from {}, which {who}: the commit had epoch {}, and the current epoch was {}",
         commit.offset, commit.partition, commit.member, commit.epoch, commit.current_epoch
     );
     Violation {
@@ -90,7 +90,7 @@ mod tests {
         sample.committed(10, 0, 5, ("a", 1, 2));
         let finding = sample.finish(ZombieCommitFenced);
         assert_eq!(finding.violated(), 1);
-        assert!(finding.violations[0].text.contains("counted out"), "{}", finding.violations[0].text);
+        assert!(finding.violations[0].text.contains("had been removed"), "{}", finding.violations[0].text);
     }
 
     #[test]

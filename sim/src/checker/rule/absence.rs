@@ -46,7 +46,7 @@ impl FinishedRun<'_> {
         (all_late && !older.is_empty()).then(|| {
             Excuse::new(
                 format!("group.instance.id={instance}, max.poll.interval.ms={}", interval.as_millis()),
-                "A static member that does not poll or join within max.poll.interval.ms stays a member until its session ends, but the rebalance goes on without it: it works on a partition that another has got by then.",
+                "A static member that does not poll or rejoin within max.poll.interval.ms remains a member until its session expires, but the rebalance completes without it. It keeps processing a partition that has been assigned to another member.",
             )
         })
     }

@@ -129,8 +129,8 @@ impl<'a> FinishedRun<'a> {
                 What::Event(Event::BecameLeader { start, .. }) => {
                     if (committed..loaded).contains(start) {
                         return Some(Excuse::new(
-                            "two changes of the transaction coordinator in a row",
-                            "A new coordinator of transactions answers from its whole log, also from what is not committed yet. The next one lacked that, and did not end the transaction as it was: no setting of Kafka prevents it.",
+                            "two transaction coordinator failovers in a row",
+                            "A new transaction coordinator responds based on its whole log, including entries that are not yet committed. The next coordinator lacked those entries and did not complete the transaction the same way. No Kafka setting prevents this.",
                         ));
                     }
                     if (from..=answered).contains(&one.at) {
@@ -241,13 +241,13 @@ impl<'a> FinishedRun<'a> {
             let names = ("log.flush.interval.messages", "log.flush.interval.ms");
             return Some(Excuse::new(
                 self.flush_settings(&self.plan.cluster.config.topic_defaults.log, names),
-                "Every broker with a copy lost its power before what a coordinator had stored was on a disk: Kafka does not wait for the disk.",
+                "Every broker with a replica lost power before the coordinator's writes were flushed to disk: Kafka does not wait for fsync.",
             ));
         }
         if lost >= least {
             return Some(Excuse::new(
                 setting,
-                "As many brokers as a coordinator's log needs lost their power before it was on their disks: Kafka does not wait for the disk.",
+                "As many brokers as must acknowledge a write to the coordinator's log lost power before flushing it to disk: Kafka does not wait for fsync.",
             ));
         }
         let was_taken = log.gambles.iter().any(|gamble| {
@@ -257,7 +257,7 @@ impl<'a> FinishedRun<'a> {
         was_taken.then(|| {
             Excuse::new(
                 setting,
-                "As many brokers as a coordinator's log needs stopped uncleanly: Kafka trusts none of them then and takes its last known leader (KIP-966), which had lost records with its power.",
+                "As many brokers as must acknowledge a write to the coordinator's log shut down uncleanly. Kafka then considers none of them eligible and elects the last known leader (KIP-966), which had lost records in a power failure.",
             )
         })
     }
@@ -277,14 +277,14 @@ impl<'a> FinishedRun<'a> {
             .iter()
             .any(|gamble| wiped.get(&gamble.leader).is_some_and(|(at, _)| *at <= gamble.at));
         if wiped.len() < holders.len() {
-            let why = "As many brokers as a coordinator's log needs stopped uncleanly, and its next leader had lost its files.";
+            let why = "As many brokers as must acknowledge a write to the coordinator's log shut down uncleanly, and the next leader of that log had lost its files.";
             return (lost >= least || led).then(|| Excuse::new(format!("{least_name}={least}"), why));
         }
         let setting = match wiped.values().all(|(at, _)| at == first) {
             true => format!("{copies_name}={}", holders.len()),
             false => format!("{} {TOO_SOON}", fault.name()),
         };
-        Some(Excuse::new(setting, "Every copy of the coordinator's log was lost with its files."))
+        Some(Excuse::new(setting, "Every replica of the coordinator's log lost its files."))
     }
 
     /// A broker lost files after a clean stop, or set its log aside for rot. It was still eligible, and was elected. A new disk has no
@@ -317,7 +317,7 @@ impl<'a> FinishedRun<'a> {
         });
         stumbled.then(|| {
             blame_disk(ROT,
-                "Bits rotted in the log of a coordinator, which reads no other copy. Here it forgets all that follows the damage; Kafka's may also take the damaged record as it is, or not load at all.",
+                "The coordinator's log was corrupted on disk, and a coordinator reads only its local replica. In Tribunal it loses everything after the corruption; in Kafka it may also accept the corrupt record, or fail to load.",
             )
         })
     }

@@ -263,21 +263,21 @@ impl FinishedRun<'_> {
         }
         if let Some(fault) = lost.files {
             return Some(if replicas == 1 {
-                Excuse::new("replication.factor=1", "The partition has one copy, and its files are gone.")
+                Excuse::new("replication.factor=1", "The partition has one replica, and its files were lost.")
             } else if lost.brokers.len() >= replicas && lost.in_turn {
                 Excuse::new(
                     format!("{} {TOO_SOON}", fault.name()),
-                    "One broker after the other lost its files, each before the last one had copied the records again. No number of replicas survives that.",
+                    "The brokers lost their files one after another, each before the previous one had replicated the records again. No replication factor protects against that.",
                 )
             } else if lost.brokers.len() >= replicas {
                 Excuse::new(
                     format!("replication.factor={replicas}"),
-                    "Every copy was on a disk that is gone: no setting brings the records back.",
+                    "Every replica was on a disk that was lost: no setting can bring the records back.",
                 )
             } else {
                 Excuse::new(
                     format!("min.insync.replicas={min}"),
-                    "A record may be committed on as many replicas as min.insync.replicas says, and so many have lost their files.",
+                    "A record can be committed on as few as min.insync.replicas replicas, and that many lost their files.",
                 )
             });
         }
@@ -288,17 +288,17 @@ impl FinishedRun<'_> {
         Some(if replicas == 1 {
             Excuse::new(
                 format!("replication.factor=1, {flush}"),
-                "The partition has one copy, and Kafka does not wait for the disk: what was not flushed went with the power of that one machine.",
+                "The partition has one replica, and Kafka does not wait for fsync: unflushed records were lost when that machine lost power.",
             )
         } else if min == 1 && lost.brokers.len() == 1 {
             Excuse::new(
                 "min.insync.replicas=1",
-                "With min.insync.replicas=1 a record may be committed on one replica, and that one lost it with its power before it was on its disk.",
+                "With min.insync.replicas=1, a record can be committed on a single replica, and that replica lost power before flushing the record to disk.",
             )
         } else {
             Excuse::new(
                 flush,
-                "Kafka does not wait for the disk: a record is safe only while one in-sync replica that has it keeps its power, and here none did.",
+                "Kafka does not wait for fsync: an unflushed record survives only if at least one in-sync replica that has it does not lose power, and here all of them lost power.",
             )
         })
     }
@@ -335,7 +335,7 @@ impl FinishedRun<'_> {
         (self.plan.protocol.eligible_leaders == EligibleLeaders::Off).then(|| {
             Excuse::new(
                 "eligible.leader.replicas.version=0",
-                "Without eligible leader replicas (KIP-966) the last replica in sync keeps the leadership, though it has lost records with its power or its files, and the others cut their logs to it.",
+                "Without eligible leader replicas (KIP-966), the last in-sync replica remains the leader even after losing records in a power failure or with its files, and the other replicas truncate their logs to match it.",
             )
         })
     }
@@ -426,13 +426,13 @@ impl FinishedRun<'_> {
         let excuse = match (lost.files, lost.disk_fault) {
             (Some(_), _) => Excuse::new(
                 format!("min.insync.replicas={}", min(elected)),
-                "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), though its files are gone. Give a broker with a new disk no chance to lead: start it when the others are in sync.",
+                "As many replicas as min.insync.replicas shut down uncleanly, each before the previous one was back in sync. Kafka then considers none of them eligible and elects the last known leader (KIP-966), even though its files were lost. To keep a broker with a new disk from becoming leader, start it only when the others are in sync.",
             ),
             (None, Some(rot @ DiskFaultKind::Corrupt { .. })) => broken_disk(rot),
             // A larger minimum loses them, too: no number of replicas protects what one of them had not flushed.
             (None, _) => Excuse::new(
                 self.flush_setting(wanted),
-                "As many replicas as min.insync.replicas stopped uncleanly, one before the other was back in sync: Kafka trusts none of them then and takes the last known leader (KIP-966), which had lost the record with its power.",
+                "As many replicas as min.insync.replicas shut down uncleanly, each before the previous one was back in sync. Kafka then considers none of them eligible and elects the last known leader (KIP-966), which had lost the record in a power failure.",
             ),
         };
         Some((elected, excuse))
@@ -442,7 +442,7 @@ impl FinishedRun<'_> {
 /// The excuse of files that were taken from a broker which had stopped in good order.
 pub(super) fn trusted_without_files(fault: FileLossKind) -> Excuse {
     Excuse::new(
-        format!("{} after a clean stop", fault.name()),
-        "A broker that stopped in good order stays eligible to lead (KIP-966): Kafka believes its .kafka_cleanshutdown, whatever became of its logs. Delete that file when you touch them.",
+        format!("{} after a clean shutdown", fault.name()),
+        "A broker that shut down cleanly remains an eligible leader (KIP-966): Kafka trusts its .kafka_cleanshutdown file regardless of what happened to its logs. Delete that file whenever you modify the logs.",
     )
 }

@@ -48,7 +48,7 @@ impl FinishedRun<'_> {
         })?;
         Some(Excuse::new(
             deleted.setting,
-            "Retention had deleted the last batch of the producer when the next leader copied the log. That one did not know the producer, and took a retry for a new batch. Keep records for longer than delivery.timeout.ms.",
+            "Retention had already deleted the producer's last batch when the next leader replicated the log. That leader had no state for the producer and treated a retry as a new batch. Retain records for longer than delivery.timeout.ms.",
         ))
     }
 
@@ -105,7 +105,7 @@ impl FinishedRun<'_> {
         neighbours.any(|pair| is_silence(pair) == Some(true)).then(|| {
             Excuse::new(
                 format!("producer.id.expiration.ms={}", expiration.as_millis()),
-                "A partition forgets a producer whose last batch is older than producer.id.expiration.ms, and then takes a retry for a new batch, in any order. Keep it well above delivery.timeout.ms.",
+                "A partition expires the state of a producer whose last batch is older than producer.id.expiration.ms, and then accepts a retry as a new batch, in any order. Keep this setting well above delivery.timeout.ms.",
             )
         })
     }

@@ -51,20 +51,20 @@ pub(in crate::checker) fn unprocessed(run: &FinishedRun<'_>, one: &Unprocessed) 
     if !one.was_given && jump.is_none() && sent.is_some_and(cleaned_up) {
         return Some(Excuse::new(
             "cleanup.policy=compact",
-            "Its key had been written again or its transaction aborted, and the replica that the group read had compacted it away.",
+            "The record's key had been written again or its transaction aborted, and compaction had removed it from the replica that the group read.",
         ));
     }
     match table.group.as_ref()?.commit {
         CommitWhen::BeforeProcessing if one.was_given || jump.is_none() => {
             return Some(Excuse::new(
                 "commit=before-processing",
-                "Who commits before processing processes at most once: what a member had taken and not finished when it died is skipped.",
+                "Committing before processing gives at-most-once delivery: records that a member had fetched but not finished processing when it crashed are skipped.",
             ));
         }
         CommitWhen::AutoAsync if one.was_given => {
             return Some(Excuse::new(
                 "enable.auto.commit=true",
-                "Auto-commit commits what the poll before returned; a record that another task has not finished by then is skipped when the member dies.",
+                "Auto-commit commits the offsets returned by the previous poll. A record that another task has not finished processing by then is skipped if the member crashes.",
             ));
         }
         CommitWhen::BeforeProcessing
@@ -110,7 +110,7 @@ fn went_on_at_the_end(
     if from < state.log_start {
         return Some(Excuse::new(
             table.offset_reset(),
-            "Retention had deleted the position of the group: with latest it goes on at the end of the log and not at its start.",
+            "Retention had deleted the record at the group's position. With auto.offset.reset=latest, the group resumes at the end of the log instead of the start.",
         ));
     }
     let mut changes = state.readable.iter().zip(state.readable.iter().skip(1));
@@ -119,7 +119,7 @@ fn went_on_at_the_end(
     Some(Excuse::new(
         format!("{}, {}", gone.setting, table.offset_reset()),
         format!(
-            "{} The position of the group lay behind the end of the log then, and with latest it went on behind what had been written since.",
+            "{} The group's position was then past the end of the log, and with auto.offset.reset=latest it skipped the records written since.",
             gone.sentence
         ),
     ))
@@ -143,7 +143,7 @@ fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionRes
     let Some(last) = last else {
         return Some(Excuse::new(
             table_of(run, &one.group)?.offset_reset(),
-            "A group without a committed offset begins at the end of the log: what was written before it first committed is not read.",
+            "A group without a committed offset starts at the end of the log, so records written before its first commit can be skipped.",
         ));
     };
     let stored = Stored { group: one.group.clone(), since: last.at };
@@ -154,7 +154,7 @@ fn began_at_the_end(run: &FinishedRun<'_>, one: &Unprocessed, jump: &PositionRes
     Some(Excuse::new(
         format!("{}, {reset}", gone.setting),
         format!(
-            "{} Without a committed offset the group went on at the end of the log, because auto.offset.reset is latest.",
+            "{} Without a committed offset, the group resumed at the end of the log because auto.offset.reset is latest.",
             gone.sentence
         ),
     ))
@@ -173,7 +173,7 @@ pub(super) fn began_again_after_expiry(
     let gone = anew.find_map(|reset| expired_while_empty(run, group, partition, *time.start()..=reset.at))?;
     Some(Excuse::new(
         format!("{}, {}", gone.setting, table_of(run, group)?.offset_reset()),
-        format!("{} Without a committed offset the group processed old records again.", gone.sentence),
+        format!("{} Without a committed offset, the group reprocessed old records.", gone.sentence),
     ))
 }
 
@@ -287,7 +287,7 @@ pub(super) fn lost_end(run: &FinishedRun<'_>, table: &ConsumerPlan, until: Insta
 }
 
 fn stay_undecided(lost: Excuse) -> Excuse {
-    let so = "Offsets of a transaction stay undecided then, and no member is told where to go on.";
+    let so = "Offsets committed in a transaction then remain pending, and no member can fetch the offset to resume from.";
     Excuse::new(lost.setting, format!("{} {so}", lost.sentence))
 }
 
@@ -321,7 +321,7 @@ pub(super) fn hanging_transaction_ahead(
 
 /// Adds what it means for a group to the excuse of a transaction that nobody ends.
 pub(super) fn not_past_an_open_transaction(open: Excuse) -> Excuse {
-    let so = "A transaction stays open then, and who reads committed records does not get past it.";
+    let so = "A transaction then stays open, and read_committed consumers cannot read past it.";
     Excuse::new(open.setting, format!("{} {so}", open.sentence))
 }
 
@@ -345,7 +345,7 @@ pub(in crate::checker) fn came_late(
     late.then(|| {
         Excuse::new(
             format!("request.timeout.ms={}", config.request_timeout.as_millis()),
-            "The member had gone on over another connection when the coordinator came to this request: Kafka keeps the order of requests within one connection only.",
+            "The member had already continued on another connection when the coordinator handled this request. Kafka preserves the order of requests only within one connection.",
         )
     })
 }
@@ -377,7 +377,7 @@ pub(in crate::checker) fn began_again(
     was_reset.then(|| {
         Excuse::new(
             table.offset_reset(),
-            "One leader had deleted the position of the group, and the next one had not yet: the group went on at the start of its log, which lay before the position.",
+            "One leader had deleted the record at the group's position, but the next leader had not yet. The group was reset to the new leader's log start offset, which was before its position.",
         )
     })
 }
@@ -426,7 +426,7 @@ fn expired_while_empty(
     allowed.then(|| {
         Excuse::new(
             "offsets.retention.minutes",
-            "The offsets of a group that has been empty for so long are dropped (KIP-211).",
+            "The committed offsets of a group expire once it has been empty for this long (KIP-211).",
         )
     })
 }
@@ -696,7 +696,7 @@ mod tests {
             sample.rebalances(200, None);
             sample.sample.judged(Guarantee::RebalanceEnds)
         };
-        assert_eq!(verdict(2, What::PowerLost), "fsync-lies (illegal hardware)");
+        assert_eq!(verdict(2, What::PowerLost), "fsync-lies (faulty hardware)");
         assert_eq!(verdict(1, What::PowerLost), "Broken", "the coordinator commits alone");
         assert_eq!(verdict(2, What::Crashed), "Broken", "the lies took nothing");
     }
@@ -720,7 +720,7 @@ mod tests {
             sample.committed(200, 0, 5, ("a", 1, 1));
             sample.sample.judged(Guarantee::GroupsProgress)
         };
-        assert_eq!(verdict(5, 2), "fsync-lies (illegal hardware)");
+        assert_eq!(verdict(5, 2), "fsync-lies (faulty hardware)");
         assert_eq!(verdict(6, 2), "Broken", "it could read on");
         assert_eq!(verdict(5, 1), "Broken", "the leader commits alone");
     }
@@ -740,7 +740,7 @@ mod tests {
             }
             judged(&sample, Guarantee::GroupsProgress)
         };
-        assert_eq!(allowed_by(&verdict(What::PowerLost, false)), "fsync-lies (illegal hardware)");
+        assert_eq!(allowed_by(&verdict(What::PowerLost, false)), "fsync-lies (faulty hardware)");
         assert_eq!(verdict(What::PowerLost, true), Verdict::Broken, "another broker leads");
         assert_eq!(verdict(What::Crashed, false), Verdict::Broken, "the lies took nothing");
     }

@@ -29,7 +29,7 @@ pub(in crate::checker) fn decided_by_a_late_request(
     asked_again.then(|| {
         Excuse::new(
             "transaction.version=1",
-            "Until version 2 all transactions of a producer have one epoch: a request that ended an earlier one, and came late, ends the next (KAFKA-17754).",
+            "Before transaction.version=2, all transactions of a producer share one epoch, so a delayed request to end an earlier transaction ends the next one (KAFKA-17754).",
         )
     })
 }

@@ -72,7 +72,7 @@ impl FinishedRun<'_> {
         // Behind a marker of a newer epoch the leader must refuse the write by itself.
         let is_late =
             before.contains(&(one.owner.1, false)) && before.iter().all(|(epoch, _)| *epoch <= one.owner.1);
-        let sentence = "The leader does not ask whether a write belongs to an open transaction: one that comes after its abort is committed with the next transaction of its producer (KIP-890).";
+        let sentence = "The leader does not verify that a write belongs to an open transaction. A write that arrives after its transaction was aborted is committed with the producer's next transaction (KIP-890).";
         (is_late && self.was_commit_at(one, wanted, offset, self.end)?)
             .then(|| Excuse::new(setting, sentence))
     }
@@ -125,7 +125,7 @@ impl FinishedRun<'_> {
             })
         });
         let (since, fault) = lost.min_by_key(|(since, _)| *since)?;
-        let sentence = "The disk called the index of aborted transactions (.txnindex) durable, and the power took it. Kafka does not build it anew below the recovery point: readers of committed records get what was aborted.";
+        let sentence = "The disk reported the index of aborted transactions (.txnindex) as flushed, then lost it in a power failure. Kafka does not rebuild the index below the recovery point, so read_committed consumers receive aborted records.";
         Some((since, blame_disk(fault, sentence)))
     }
 
@@ -412,7 +412,7 @@ mod tests {
             sample.allows(&TransactionsAtomic, &finding.violations[0]).map(|excuse| excuse.setting)
         };
         let both = [What::Stopped, What::PowerLost];
-        assert_eq!(setting("index", false, &both).as_deref(), Some("fsync-lies (illegal hardware)"));
+        assert_eq!(setting("index", false, &both).as_deref(), Some("fsync-lies (faulty hardware)"));
         assert_eq!(setting("log", false, &both), None, "the index was flushed");
         assert_eq!(setting("index", true, &both), None, "a missing entry hides nothing");
         assert_eq!(setting("index", false, &[What::Stopped]), None, "the page cache has it");

@@ -185,7 +185,7 @@ mod tests {
             let run = sample.finished();
             run.too_many_copies_lost(&sample.partition, Offset::ZERO, None, run.end).map(|it| it.setting)
         };
-        assert_eq!(excuse(|it| it.elect(2, 2, &[2])).as_deref(), Some("fsync-lies (illegal hardware)"));
+        assert_eq!(excuse(|it| it.elect(2, 2, &[2])).as_deref(), Some("fsync-lies (faulty hardware)"));
         assert_eq!(excuse(|_| {}), None, "one copy is not too many");
         assert_eq!(excuse(|it| it.elect(1, 2, &[1])), None, "it leads with all that it has");
         let within_the_isr = |it: &mut Sample| {

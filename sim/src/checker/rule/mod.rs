@@ -15,6 +15,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::group::Group;
 use crate::evidence::history::{Delivery, RecordId, Send};
+use crate::scenario::action::Hardware;
 use crate::scenario::disk_fault::DiskFaultKind;
 
 mod absence;
@@ -49,7 +50,7 @@ pub(super) mod transaction;
 mod unclean;
 
 /// Follows the name of a fault in [`Excuse::setting`] if its moment allows the violation, and no setting.
-pub(crate) const TOO_SOON: &str = "before the ISR was complete again";
+pub(crate) const TOO_SOON: &str = "before the ISR had fully recovered";
 
 /// Why a violation is allowed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -65,7 +66,12 @@ const ROT: DiskFaultKind = DiskFaultKind::Corrupt { bits: 1 };
 
 /// An excuse that names a fault of a disk, and no setting.
 fn blame_disk(fault: DiskFaultKind, sentence: &str) -> Excuse {
-    Excuse::new(format!("{} ({} hardware)", fault.name(), fault.hardware()), sentence)
+    let hardware = match fault.hardware() {
+        Hardware::Legal => "normal",
+        Hardware::Rare => "rare",
+        Hardware::Illegal => "faulty",
+    };
+    Excuse::new(format!("{} ({hardware} hardware)", fault.name()), sentence)
 }
 
 /// The excuse of a disk that broke its word, or its bits.
@@ -74,13 +80,13 @@ fn broken_disk(fault: DiskFaultKind) -> Excuse {
         fault,
         match fault {
             DiskFaultKind::FsyncLies { .. } => {
-                "The disk called durable what it had not written, and the power took it from as many replicas as the record could lose: no setting helps against that, only replicas whose disks keep their word."
+                "The disk acknowledged an fsync without writing the data, and a power failure then erased the record from enough replicas to lose it. No setting protects against this, only replicas on disks that honor fsync."
             }
             DiskFaultKind::FsyncError { .. } => {
-                "A flush failed and the kernel forgot the pages it could not write: they went with the power, on as many replicas as the record could lose."
+                "An fsync failed and the kernel discarded the pages it could not write. A power failure then erased them from enough replicas to lose the record."
             }
             _ => {
-                "Bits rotted on the disk: Kafka finds it when it reads the log, cuts it there or serves nothing behind it, and does not repair it from another replica."
+                "Data was corrupted on disk. Kafka detects this when it reads the log, and either truncates the log there or serves nothing past that point. It does not repair the log from another replica."
             }
         },
     )

@@ -26,15 +26,15 @@ impl FinishedRun<'_> {
         if self.plan.protocol.last_resort == LastResort::LastKnownLeader {
             return leaderless.any(|partition| self.only_removed_are_eligible(partition, (by, until))).then(|| {
                 Excuse::new(
-                    "reassign (to fewer replicas in sync than min.insync.replicas)",
-                    "Kafka keeps the removed replicas as eligible leaders then. When the others have stopped uncleanly, it waits for brokers that cannot lead the partition, until an operator holds an unclean election. Lower min.insync.replicas before such a move.",
+                    "reassign (to fewer in-sync replicas than min.insync.replicas)",
+                    "After such a reassignment, Kafka keeps the removed replicas as eligible leaders. If the other replicas shut down uncleanly, it waits for brokers that cannot lead the partition until an operator triggers an unclean leader election. Lower min.insync.replicas before such a reassignment.",
                 )
             });
         }
         leaderless.any(|partition| self.none_is_whole(partition, (by, until))).then(|| {
             Excuse::new(
                 "protocol=longest-log-leads",
-                "No replica that was last in sync or eligible can lead: its log is lost, empty or without its start, or lacks committed records that only a log without its start has. Kafka elects the last leader then, and gives the records up; here an operator must decide, with an unclean election.",
+                "None of the last in-sync or eligible replicas can become leader: each log is lost, empty or missing its beginning, or lacks committed records that exist only in a log that is missing its beginning. Kafka would elect the last known leader and lose those records; here an operator must decide, by triggering an unclean leader election.",
             )
         })
     }

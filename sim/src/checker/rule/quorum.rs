@@ -68,7 +68,7 @@ impl FinishedRun<'_> {
         (is_stuck && self.rotted(&log, leader?, at)).then(|| {
             blame_disk(
                 ROT,
-                "Bits rotted in the metadata log of the active controller. The others cannot copy it and, as in Kafka, ask for it again and again without electing another: nothing more is decided.",
+                "The active controller's metadata log was corrupted on disk. The other controllers cannot replicate it and, as in Kafka, keep retrying the fetch without electing a new leader, so no more metadata is committed.",
             )
         })
     }
@@ -108,7 +108,7 @@ impl FinishedRun<'_> {
         starts.into_iter().any(is_locked_out).then(|| {
             Excuse::new(
                 format!("controller.quorum.{name}.timeout.ms={}", timeout.as_millis()),
-                "An idle leader answers a fetch after 500 ms, and the other controllers depose it before. Each new one begins the sessions of all brokers anew: that of a dead broker does not end, and it cannot register when it starts again.",
+                "An idle quorum leader responds to a fetch after 500 ms, and the other controllers replace it before then. Each new leader restarts all broker sessions, so the session of a crashed broker never expires and the broker cannot register when it restarts.",
             )
         })
     }
@@ -125,7 +125,7 @@ impl FinishedRun<'_> {
         (at.since(last.at) < self.recovery_time()).then(|| {
             Excuse::new(
                 format!("broker.session.timeout.ms={session}"),
-                "The session of a broker ends before its next heartbeat has arrived (broker.heartbeat.interval.ms, and the network). Brokers that are well are fenced again and again, so leaders and coordinators never stay.",
+                "A broker's session expires before its next heartbeat arrives (broker.heartbeat.interval.ms plus network latency). Healthy brokers are fenced repeatedly, so leaders and coordinators keep changing.",
             )
         })
     }
@@ -149,7 +149,7 @@ impl FinishedRun<'_> {
         let voters = &self.view.voters;
         let lost = voters.keys().filter(|id| self.disk_replaced(**id, at).is_some());
         if voters.len() == 1 {
-            let why = "The only controller lost its disk, and with it all metadata: it begins anew, and knows no topic.";
+            let why = "The only controller lost its disk, and with it all metadata. It restarts empty, without any topics.";
             return (lost.count() == 1).then(|| Excuse::new("controllers=1", why));
         }
         // Of an earlier time only those count that the quorum had not taken in.
@@ -158,7 +158,7 @@ impl FinishedRun<'_> {
         (lost.count() > voters.len() / 2 && self.lacks_a_leader(at)).then(|| {
             Excuse::new(
                 format!("controllers={}", voters.len()),
-                "Most controllers lost their disks, each before the others had copied the metadata again. None can prove to have all of it, so none is elected. Replace one disk at a time.",
+                "A majority of the controllers lost their disks, each before the others had replicated the metadata again. None can prove that it has all the metadata, so none is elected. Replace one disk at a time.",
             )
         })
     }
@@ -187,7 +187,7 @@ impl FinishedRun<'_> {
             && (!new.is_empty() || all_lack);
         Some(blame_disk(
             *damaged.values().next().filter(|_| is_stuck)?,
-            "Most controllers have lost metadata that was committed, to damage or with their disks. None can prove to have all of it, so none is elected.",
+            "A majority of the controllers lost committed metadata through corruption or disk loss. None can prove that it has all the metadata, so none is elected.",
         ))
     }
 
@@ -297,7 +297,7 @@ impl FinishedRun<'_> {
         let fault = unaware.find_map(|voter| self.spoiled(*voter, kind, &(Instant::START..=elected)))?;
         Some(blame_disk(
             fault,
-            "A controller came back without metadata that it had acknowledged, and voted as if it had never had it. Kafka does not notice that: the controllers forgot what they had decided.",
+            "A controller restarted without metadata that it had acknowledged, and voted as if it had never had it. Kafka does not detect this, so the quorum lost what it had already decided.",
         ))
     }
 
@@ -375,7 +375,7 @@ impl FinishedRun<'_> {
 fn does_not_start(fault: DiskFaultKind) -> Excuse {
     blame_disk(
         fault,
-        "The disk has spoiled a controller's vote or its snapshot of the metadata. Kafka does not start then, and neither does the broker in the same process, until an operator mends the files.",
+        "The disk corrupted a controller's quorum-state file or metadata snapshot. In Kafka the controller then cannot start, nor can a broker in the same process, until an operator repairs the files.",
     )
 }
 
@@ -393,7 +393,7 @@ mod tests {
     use crate::checker::transaction::Torn;
     use crate::judge::promise::{Verdict, judge};
 
-    const LIES: &str = "fsync-lies (illegal hardware)";
+    const LIES: &str = "fsync-lies (faulty hardware)";
 
     fn role(role: QuorumRole) -> Event {
         Event::QuorumRoleChanged { role, epoch: LeaderEpoch(1), leader: None }

@@ -135,7 +135,7 @@ fn below_an_older_start(
     let old = had.batch.epoch;
     let given_up = run.unclean_between(wanted, old, own).then(unclean);
     let given_up = given_up.or_else(|| run.too_many_copies_lost(wanted, offset, Some(old), led))?;
-    let so = "Its offset was used again. A replica whose log already began behind it never copied the new record, and led later.";
+    let so = "The record's offset was reused. A replica whose log already started past that offset never replicated the new record, and later became leader.";
     Some(Excuse::new(given_up.setting, format!("{} {so}", given_up.sentence)))
 }
 
@@ -153,7 +153,7 @@ pub(in crate::checker) fn taken_for_a_retry(
         run.history.transactions.iter().rfind(|one| one.owner == own.owner && one.began <= written)?;
     // The record may have waited in its producer while the coordinator was away.
     let lost = run.coordinator_lost(&run.log_of_transactions(&own.id), older.began, send.completed?)?;
-    let so = "The producer got an epoch that it had had before, and the leader took a new batch for the retry of an old one.";
+    let so = "The producer was given an epoch that it had used before, and the leader mistook a new batch for a retry of an old one.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
 
@@ -191,14 +191,14 @@ pub(in crate::checker) fn never_counted(
 fn nobody_waited() -> Excuse {
     Excuse::new(
         "acks=0",
-        "With acks=0 the producer does not wait for a broker: a record counts as sent when it has left the client.",
+        "With acks=0, the producer does not wait for the broker: a record is considered sent as soon as it leaves the client.",
     )
 }
 
 fn leader_alone() -> Excuse {
     Excuse::new(
         "acks=1",
-        "With acks=1 the leader answers before the followers have the record: it survives only as long as that leader's log.",
+        "With acks=1, the leader acknowledges a record before the followers have replicated it, so the record is lost if that leader's copy is lost first.",
     )
 }
 
@@ -230,8 +230,8 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
         let history = &run.history;
         if history.session(pair.first.0) != history.session(pair.second.0) {
             return Some(Excuse::new(
-                "a restart of the producer",
-                "Idempotence keeps the order within one session: a producer that comes back has another id, and what its predecessor sent may arrive late.",
+                "a producer restart",
+                "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.",
             ));
         }
         let given_up = run.one_given_up([(&pair.partition, pair.first.1), (&pair.partition, pair.second.1)]);
@@ -241,7 +241,7 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
     if config.acks == Acks::None {
         return Some(Excuse::new(
             "acks=0",
-            "With acks=0 the producer does not learn of a broken connection in time: what it sends on a new one may overtake what is still on its way.",
+            "With acks=0, the producer does not detect a broken connection in time, so records sent on a new connection may overtake those still in flight on the old one.",
         ));
     }
     if repeats(config) && config.max_in_flight_requests_per_connection > 1 {
@@ -250,7 +250,7 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
                 "enable.idempotence=false, max.in.flight.requests.per.connection={}",
                 config.max_in_flight_requests_per_connection
             ),
-            "Without idempotence a request that is sent again after an error falls behind the requests that were in flight with it.",
+            "Without idempotence, a request that is retried after an error is written after the requests that were in flight with it.",
         ));
     }
     // One request at a time keeps the order of what is acknowledged, and of nothing else: a request the client gave
@@ -262,7 +262,7 @@ pub(in crate::checker) fn inversion(run: &FinishedRun<'_>, pair: &Inversion) -> 
     (!in_place(pair.first) || !in_place(pair.second)).then(|| {
         Excuse::new(
             "enable.idempotence=false",
-            "Without idempotence the leader cannot tell a late copy of an old request from a new one.",
+            "Without idempotence, the leader cannot distinguish a delayed copy of an old request from a new request.",
         )
     })
 }
@@ -285,7 +285,7 @@ pub(in crate::checker) fn copy(run: &FinishedRun<'_>, copy: &Copy) -> Option<Exc
     repeats(config).then(|| {
         Excuse::new(
             "enable.idempotence=false",
-            "Without idempotence a request that was written but not answered is written again by the retry.",
+            "Without idempotence, if a request is written but not acknowledged, the retry writes it again.",
         )
     })
 }
@@ -350,7 +350,7 @@ fn kept_below_the_start(run: &FinishedRun<'_>, wanted: &TopicPartition, offset: 
     };
     let mut taken = run.history.sends.iter().flatten().filter(was_taken);
     let due = taken.find_map(|send| run.retention(wanted, offset, send))?;
-    let so = "With them went the place where a follower's log parted from the leader's: it kept its own record there, and acknowledged a retry of it when it led.";
+    let so = "The deleted records included the point where a follower's log diverged from the leader's. The follower kept its own record there, and acknowledged a retry of it after becoming leader.";
     Some(Excuse::new(due.setting, format!("{} {so}", due.sentence)))
 }
 

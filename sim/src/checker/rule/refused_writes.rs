@@ -84,7 +84,7 @@ impl FinishedRun<'_> {
                 old.began,
             )
         })?;
-        let so = "The coordinator went back to an older epoch of a member's transactional.id. Leaders refuse its results until it has started again often enough to reach the epoch that they know.";
+        let so = "The coordinator reverted to an older producer epoch for a member's transactional.id. Leaders reject the member's output records until it has restarted often enough to reach the epoch they know.";
         Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
     }
 

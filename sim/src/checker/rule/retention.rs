@@ -40,9 +40,11 @@ impl FinishedRun<'_> {
                 && self.written(wanted, offset, send).is_some_and(|it| it.at.since(send.invoked) >= kept);
             let sentence = match was_old {
                 true => {
-                    "A record's age counts from the producer's timestamp, and some were older than retention.ms when they were written. With message.timestamp.type=LogAppendTime it counts from the write."
+                    "A record's age is measured from the producer's timestamp, and some records were already older than retention.ms when they were written. With message.timestamp.type=LogAppendTime, age is measured from the time of the write."
                 }
-                false => "Records older than retention.ms are deleted, whether anybody has read them or not.",
+                false => {
+                    "Records older than retention.ms are deleted whether or not they have been consumed."
+                }
             };
             return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
         }
@@ -50,7 +52,7 @@ impl FinishedRun<'_> {
         self.leaves_bytes(wanted, deletion, limit).then(|| {
             Excuse::new(
                 format!("retention.bytes={}", log.retention_bytes),
-                "What lies before the last retention.bytes of a partition is deleted, whether anybody has read it or not.",
+                "Records older than the newest retention.bytes of a partition are deleted whether or not they have been consumed.",
             )
         })
     }

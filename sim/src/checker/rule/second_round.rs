@@ -60,7 +60,7 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
     (group.is_cooperative() && was_replaced).then(|| {
         Excuse::new(
             format!("group.instance.id={instance}, partition.assignment.strategy=CooperativeStickyAssignor"),
-            "A static member came back under a new id between the two rounds of a cooperative rebalance. Kafka gives it the stored assignment without a rebalance, so nobody gets what it had to give up until the group changes again.",
+            "A static member rejoined with a new member id between the two rounds of a cooperative rebalance. Kafka returns the stored assignment without a rebalance, so the partitions it had to revoke stay unassigned until the group changes again.",
         )
     })
 }

@@ -27,7 +27,7 @@ impl FinishedRun<'_> {
         let limits = self.plan.tight_limits().into_iter().filter(|limit| counts(limit) && stops(limit));
         let limits: BTreeMap<String, String> = limits.map(|limit| (limit.setting(), limit.why)).collect();
         let (settings, reasons): (Vec<String>, Vec<String>) = limits.into_iter().unzip();
-        let sentence = format!("That is too small: {}.", reasons.join("; "));
+        let sentence = format!("This is too small: {}.", reasons.join("; "));
         (!settings.is_empty()).then(|| Excuse::new(settings.join(", "), sentence))
     }
 

@@ -89,7 +89,7 @@ pub(in crate::checker) fn successor_forgotten(run: &FinishedRun<'_>, transaction
     let stored = last_known.or_else(|| others.next())?.began;
     let log = run.log_of_transactions(&old.id);
     let lost = run.coordinator_lost(&log, run.copied_by(&log, stored), old.ended.unwrap_or(run.end))?;
-    let so = "The coordinator went back to an older epoch of the transactional.id: it fences nobody by those that it has lost.";
+    let so = "The coordinator reverted to an older producer epoch for the transactional.id, so the epochs that it lost no longer fence any producer.";
     Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
 }
 
@@ -126,7 +126,7 @@ pub(in crate::checker) fn left_open_unverified(plan: &Plan) -> Option<Excuse> {
     (!asks && plan.protocol.transactions != TransactionProtocol::EpochEach).then(|| {
         Excuse::new(
             "transaction.partition.verification.enable=false",
-            "The leader does not ask whether a write belongs to an open transaction: one that comes late opens another, which nobody ends (KAFKA-14402).",
+            "The leader does not verify that a write belongs to an open transaction. A delayed write opens a new transaction, which is left hanging (KAFKA-14402).",
         )
     })
 }
@@ -153,7 +153,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         let reads_all = (!table.config.read_committed).then(|| {
             Excuse::new(
                 "isolation.level=read_uncommitted",
-                "The group reads records of transactions that are aborted, too, and writes results for them.",
+                "The group also reads records of aborted transactions, and writes output records for them.",
             )
         });
         return reads_all.or_else(input_lost);
@@ -179,10 +179,10 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
             let in_doubt = |send: &&Send| send.acknowledged().is_none() && send.abandoned().is_none();
             let why = match sends.clone().count() - sends.clone().filter(in_doubt).count() {
                 0 | 1 if results.len() > 1 => {
-                    "Who commits afterwards writes each result at least once: it sends it again if its producer gives up (delivery.timeout.ms, retries), and the first may have been written all the same."
+                    "Committing after processing writes each output record at least once: the member sends it again if its producer reports a failure (delivery.timeout.ms, retries), although the first attempt may have been written."
                 }
                 _ => {
-                    "Who commits afterwards processes at least once: what was done and not committed when a member died, or lost its partition, is done again."
+                    "Committing after processing gives at-least-once delivery: records that were processed but not committed when a member crashed or lost its partition are processed again."
                 }
             };
             return Some(Excuse::new("commit=after-processing", why));
@@ -190,7 +190,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
         (Commit::BeforeProcessing, 0) => {
             return Some(Excuse::new(
                 "commit=before-processing",
-                "Who commits before processing processes at most once: what a member had taken and not finished when it died is skipped.",
+                "Committing before processing gives at-most-once delivery: records that a member had fetched but not finished processing when it crashed are skipped.",
             ));
         }
         _ => {}
@@ -198,7 +198,7 @@ pub(in crate::checker) fn miscounted(run: &FinishedRun<'_>, one: &Miscounted) ->
     if one.results > 1 && !output.config.enable_idempotence {
         return Some(Excuse::new(
             "enable.idempotence=false",
-            "Without idempotence a request that was written but not answered is written again by the retry.",
+            "Without idempotence, if a request is written but not acknowledged, the retry writes it again.",
         ));
     }
     if let ([only], 2..) = (results.as_slice(), one.results)

@@ -142,6 +142,6 @@ impl FinishedRun<'_> {
 pub(in crate::checker) fn unclean() -> Excuse {
     Excuse::new(
         "unclean.leader.election.enable=true",
-        "An unclean election made a replica leader that was not in sync: what it lacked was given up.",
+        "An unclean leader election made an out-of-sync replica the leader, and the records that it lacked were lost.",
     )
 }

@@ -88,14 +88,25 @@ impl Checker for ExactlyOnceProcessing {
                         continue;
                     }
                     found.add(|| {
-                        let name = record.map_or_else(|| "the record".to_owned(), |record: RecordId| record.to_string());
+                        let name = record
+                            .map_or_else(|| "the record".to_owned(), |record: RecordId| record.to_string());
                         let text = format!(
-                            "{} has passed {name} at offset {offset} of {partition}{}, and {} of its results count",
+                            "{} moved past {name} at offset {offset} of {partition}{}, with {} for it",
                             table.name,
                             if counts { "" } else { ", which was aborted" },
-                            if count == 0 { "none".to_owned() } else { count.to_string() }
+                            match count {
+                                0 => "no committed output record".to_owned(),
+                                1 => "1 committed output record".to_owned(),
+                                _ => format!("{count} committed output records"),
+                            }
                         );
-                        let case = Miscounted { table: table.name.clone(), place, record, results: count, is_aborted: !counts };
+                        let case = Miscounted {
+                            table: table.name.clone(),
+                            place,
+                            record,
+                            results: count,
+                            is_aborted: !counts,
+                        };
                         Violation {
                             partition: Some(partition.clone()),
                             offset: Some(offset),
@@ -108,7 +119,7 @@ impl Checker for ExactlyOnceProcessing {
             }
         }
         found
-            .finding(self.guarantee(), checked, "records that groups have passed")
+            .finding(self.guarantee(), checked, "records that consumer groups moved past")
             .undecided_if(super::why_unread(run).or(unseen))
     }
 
@@ -136,7 +147,7 @@ impl Checker for ExactlyOnceProcessing {
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match run.history.has_committed_read() {
-            true => "no group whose members write has passed a record".to_owned(),
+            true => "no group that writes output records moved past a record".to_owned(),
             false => "committed records were not read at the end".to_owned(),
         }
     }

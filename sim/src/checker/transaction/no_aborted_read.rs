@@ -92,14 +92,18 @@ impl Checker for NoAbortedRead {
                     && !run.stood_until_cleaned(sight.record, sight.partition, sight.offset)
             };
             let why = match (is_there, is_early) {
-                (Some(false), _) if !(may_count && is_lost()) => "is of a transaction that is not committed",
-                (Some(_), true) if sight.committed => "was given before its producer asked for the commit",
+                (Some(false), _) if !(may_count && is_lost()) => {
+                    "belongs to a transaction that is not committed"
+                }
+                (Some(_), true) if sight.committed => {
+                    "was delivered before its producer requested the commit"
+                }
                 _ => continue,
             };
             found.add(|| {
                 let Sight { committed, reader, at, partition, offset, record } = &sight;
-                let reads = if *committed { "committed records only" } else { "everything" };
-                let text = format!("{reader} reads {reads}, and was given {record} at offset {offset} of {partition}, which {why}");
+                let reads = if *committed { "read_committed" } else { "read_uncommitted" };
+                let text = format!("{reader} uses {reads} and received {record} at offset {offset} of {partition}, which {why}");
                 let place = ((*partition).clone(), *offset);
                 Violation {
                     at: Some(*at),
@@ -117,7 +121,7 @@ impl Checker for NoAbortedRead {
                 }
             });
         }
-        found.finding(self.guarantee(), checked, "records of transactions that were read")
+        found.finding(self.guarantee(), checked, "reads of transactional records")
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -125,7 +129,7 @@ impl Checker for NoAbortedRead {
         if torn.reads_all {
             return Some(Excuse::new(
                 "isolation.level=read_uncommitted",
-                "By default consumers read records of transactions that are open or aborted, too.",
+                "By default, consumers also read records of open and aborted transactions.",
             ));
         }
         transaction::lost_decision(run, torn, violation.at)
@@ -148,7 +152,7 @@ impl Checker for NoAbortedRead {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no consumer was given a record of a transaction".to_owned()
+        "no consumer received a transactional record".to_owned()
     }
 }
 

@@ -108,6 +108,6 @@ pub(super) fn may_be_hidden(
 pub(super) fn why_unseen(run: &FinishedRun<'_>, result: RecordId) -> Option<String> {
     let (partition, offset) = run.history.send(result)?.acknowledged()?;
     offset.or_else(|| run.removed_from(partition, result)).is_none().then(|| {
-        format!("results with acks=0 may have been lost, or removed from {partition} before anybody saw them: give that topic a consumer")
+        format!("output records with acks=0 may have been lost, or removed from {partition} before any consumer read them: add a consumer for that topic")
     })
 }

@@ -50,9 +50,9 @@ impl Checker for TransactionsAtomic {
                         "{} at offset {offset} of {partition} {}: {}",
                         send.record,
                         if wanted {
-                            "is missing for readers of committed records"
+                            "is missing for read_committed consumers"
                         } else {
-                            "is read as committed"
+                            "is visible to read_committed consumers"
                         },
                         told(one)
                     );
@@ -96,9 +96,9 @@ impl Checker for TransactionsAtomic {
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
         match run.history.has_committed_read() {
             true if run.history.transactions.iter().any(|one| written(run, one).next().is_some()) => {
-                "all records of transactions were lost, removed, or behind an open transaction".to_owned()
+                "all transactional records were lost, removed, or blocked by an open transaction".to_owned()
             }
-            true => "no record of a transaction was acknowledged".to_owned(),
+            true => "no transactional record was acknowledged".to_owned(),
             false => "committed records were not read at the end".to_owned(),
         }
     }
@@ -108,14 +108,16 @@ impl Checker for TransactionsAtomic {
 fn told(one: &Transaction) -> String {
     let id = &one.id;
     match &one.end {
-        TransactionEnd::Committed => format!("{id} was told that its transaction is committed"),
+        TransactionEnd::Committed => format!("{id} was told that its transaction was committed"),
         TransactionEnd::Aborted(None) => format!("{id} aborted the transaction"),
         TransactionEnd::Aborted(Some(why)) => {
             format!("{id} was told that its transaction cannot be committed ({why})")
         }
-        TransactionEnd::Open => format!("{id} never asked for a commit"),
+        TransactionEnd::Open => format!("{id} never requested a commit"),
         TransactionEnd::Unknown => {
-            format!("{id} does not know whether its transaction is committed, and another record of it is")
+            format!(
+                "{id} does not know whether its transaction was committed, but another record of that transaction is visible"
+            )
         }
     }
 }

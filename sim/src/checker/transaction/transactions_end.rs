@@ -28,7 +28,7 @@ impl Checker for TransactionsEnd {
         for (partition, (stable, end)) in read.into_iter().flat_map(|read| &read.open) {
             found.add(|| {
                 let text = format!(
-                    "a transaction is open at offset {stable} of {partition}, and nobody ends it: readers of committed records do not get to the end at {end}"
+                    "a transaction is hanging at offset {stable} of {partition}: read_committed consumers cannot reach the end of the log at offset {end}"
                 );
                 Violation { partition: Some(partition.clone()), offset: Some(*stable), ..Violation::saying(text) }
             });
@@ -58,9 +58,7 @@ impl Checker for TransactionsEnd {
 }
 
 fn stays_in(id: &str, state: &str) -> String {
-    format!(
-        "the transaction of {id} stays in the state {state}, and nobody ends it: its producer cannot begin another"
-    )
+    format!("the transaction of {id} is stuck in state {state}, so its producer cannot begin another")
 }
 
 #[cfg(test)]

@@ -56,7 +56,7 @@ impl Checker for ZombieProducerFenced {
                             info.map_or_else(String::new, |info| info.name.clone())
                         };
                         let text = format!(
-                            "{} committed a transaction as {} after {} had taken the transactional.id over",
+                            "{} committed a transaction as {} after {} had taken over that transactional.id",
                             name(old),
                             old.id,
                             name(next)
@@ -66,7 +66,11 @@ impl Checker for ZombieProducerFenced {
                 }
             }
         }
-        found.finding(self.guarantee(), checked, "transactions before another producer took their id")
+        found.finding(
+            self.guarantee(),
+            checked,
+            "transactions whose transactional.id another producer took over",
+        )
     }
 
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
@@ -75,7 +79,7 @@ impl Checker for ZombieProducerFenced {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no two producers had one transactional.id, and one that is restarted leaves no zombie".to_owned()
+        "no two producers shared a transactional.id, and a restarted producer leaves no zombie".to_owned()
     }
 }
 

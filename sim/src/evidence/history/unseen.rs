@@ -59,4 +59,4 @@ impl History {
 
 /// What is said of [`History::undelivered`].
 pub(crate) const UNDELIVERED: &str =
-    "records with acks=0 still waited for their broker when the run ended: raise `settle` in [run]";
+    "records with acks=0 were still waiting for their broker when the run ended: raise `settle` in [run]";

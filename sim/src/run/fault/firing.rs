@@ -142,7 +142,7 @@ impl Firing {
     pub(super) fn unfinished(&self) -> Option<String> {
         let action = self.strike.action.name();
         matches!(self.state, State::Operating { .. })
-            .then(|| format!("{} ({action}) is still under way", self.record.label()))
+            .then(|| format!("{} ({action}) is still in progress", self.record.label()))
     }
 
     /// Ends what the operator has done.

@@ -309,7 +309,7 @@ pub(super) fn outcome_of(outcome: Outcome<RecordMetadata>) -> SendOutcome {
 fn unanswered(why: &ConnectionError) -> &'static str {
     match why {
         ConnectionError::Connect(_) | ConnectionError::ConnectTimeout => "no connection to the broker",
-        _ => "no answer from the broker",
+        _ => "no response from the broker",
     }
 }
 
@@ -318,10 +318,10 @@ fn reason(error: &ClientError) -> String {
     match error {
         ClientError::DeliveryTimeout { last: Some(last), .. } => match &**last {
             ClientError::Connection(why) => format!("{} within delivery.timeout.ms", unanswered(why)),
-            last => format!("{} until delivery.timeout.ms had passed", reason(last)),
+            last => format!("{} until delivery.timeout.ms expired", reason(last)),
         },
         ClientError::DeliveryTimeout { last: None, .. } => WAITED.to_owned(),
-        ClientError::Blocked(_) => "max.block.ms passed: no metadata, or buffer.memory is full".to_owned(),
+        ClientError::Blocked(_) => "max.block.ms expired: no metadata, or buffer.memory is full".to_owned(),
         ClientError::RecordTooLarge { bytes_max, .. } => {
             format!("{OVER_REQUEST_SIZE}={bytes_max}")
         }
@@ -349,11 +349,11 @@ mod tests {
         );
         assert_eq!(
             given_up(ClientError::Connection(ConnectionError::Disconnected)),
-            "no answer from the broker within delivery.timeout.ms"
+            "no response from the broker within delivery.timeout.ms"
         );
         assert_eq!(
             given_up(ClientError::Broker(ErrorCode::NotEnoughReplicas)),
-            "NOT_ENOUGH_REPLICAS until delivery.timeout.ms had passed"
+            "NOT_ENOUGH_REPLICAS until delivery.timeout.ms expired"
         );
     }
 }

@@ -104,7 +104,7 @@ fn results_with_acks_0_that_were_removed_are_not_missing() {
         "[consumer.audit]\ntopics = [\"invoices\"]\nconfig = { \"auto.offset.reset\" = \"earliest\" }";
     assert_pipeline(audit, &changes, &[(ONCE, Held)]);
     for unread in &judged("cleaned-pipeline.toml", &changes, &[1]).variants[1..] {
-        assert_says(&verdict(unread, ONCE).explanation, "give that topic a consumer");
+        assert_says(&verdict(unread, ONCE).explanation, "add a consumer for that topic");
     }
 }
 

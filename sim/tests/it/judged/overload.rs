@@ -32,7 +32,7 @@ fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
     assert_says(&headline(&whole).cause, "on average to be written");
     let cut_short = overloaded(&bounds, "", &over_quota("0"), "3s");
     assert_eq!(statuses(&cut_short), [Inconclusive; 5]);
-    cut_short.expectations.iter().for_each(|one| assert_says(&one.sentence, "still waited for their broker"));
+    cut_short.expectations.iter().for_each(|one| assert_says(&one.sentence, "waiting for their broker"));
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn sends_without_an_answer_at_the_end_may_be_the_slowest() {
     assert_eq!(statuses(&overloaded(&bounds, early, &over_quota("1"), "2m")), [NotMet, NotMet, NotMet, Met]);
     let cut_short = overloaded(&bounds, early, &over_quota("1"), "3s");
     assert_eq!(statuses(&cut_short), [Inconclusive, Inconclusive, NotMet, Met]);
-    assert_says(&cut_short.expectations[0].sentence, "had no answer when the run ended");
+    assert_says(&cut_short.expectations[0].sentence, "had no response when the run ended");
 }
 
 #[test]
@@ -94,5 +94,5 @@ fault.k = { at = "10s", for = "5s", action = "crash", target = "leader(orders/0)
 fn the_time_that_recovery_may_take_is_not_said_to_be_enough_for_a_backlog() {
     let slow = r#"cluster = { disk.fsync = "50ms", config = { "log.flush.interval.messages" = 1 } }"#;
     let artifact = overloaded(&["holds recovers"], slow, r#"config = { "batch.size" = 1 }"#, "20s");
-    assert_says(&artifact.expectations[0].sentence, "writes that have heaped up may take longer");
+    assert_says(&artifact.expectations[0].sentence, "the backlog of writes may take longer");
 }

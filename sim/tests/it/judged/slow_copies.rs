@@ -10,7 +10,7 @@ fn a_reassignment_that_still_copies_is_undecided_until_it_gets_its_time() {
     let hasty = judged("slow-copies.toml", &[], &[1]);
     let recovers = verdict(&hasty.variants[0], "recovers");
     assert_eq!(recovers.undecided, 1);
-    assert_says(&recovers.explanation, "a new replica still copies");
+    assert_says(&recovers.explanation, "a new replica is still catching up");
     let patient = judged("slow-copies.toml", &[("\"60s\"", "\"60s\", settle = \"5m\"")], &[1]);
     assert_eq!(verdict(&patient.variants[0], "recovers").outcome, Outcome::Held);
 }

@@ -265,8 +265,8 @@ fn a_file_of_another_kind_is_named_as_such() {
     good(&folder, &["new", "a"]);
     good(&folder, &["run", "a", "--seeds", "1..1", "--no-advice", "--out", "out"]);
     assert!(refused(&folder, &["run", "out/report.html"]).contains("`tribunal replay out/report.html`"));
-    assert!(refused(&folder, &["check", "out"]).contains("it is a folder"));
-    assert!(refused(&folder, &["check", "/dev/zero"]).contains("it is no plain file"));
+    assert!(refused(&folder, &["check", "out"]).contains("it is a directory"));
+    assert!(refused(&folder, &["check", "/dev/zero"]).contains("it is not a regular file"));
     assert!(good(&folder, &["replay", "out"]).contains("identical"));
     let text = fs::File::open(folder.join("a.toml")).expect("the scenario");
     let mut command = Command::new(env!("CARGO_BIN_EXE_tribunal"));

@@ -47,7 +47,7 @@ consumer.billing = { topics = ["orders"], members = 1, commit = "transaction", t
 fault.dark = { at = "10s", action = "power-loss", target = "leader(invoices/0)", for = "3s" }
 "#;
     let told = told("results", &[ORDERS, rest].concat());
-    assert!(told.contains("Each record has one result ○ allowed"), "{told}");
+    assert!(told.contains("Each record is processed exactly once ○ allowed"), "{told}");
     assert!(!told.contains("allowed by min.insync.replicas=1"), "{told}");
 }
 

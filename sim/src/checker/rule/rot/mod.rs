@@ -86,7 +86,7 @@ impl FinishedRun<'_> {
             let mut later = self.view.happenings.iter().filter(|it| rot.at <= it.at && it.node == Some(rot.node));
             later.find(|it| matches!(&it.what, What::Event(Event::Recovered { partition, .. }) if partition == wanted))
         });
-        let sentence = "Bits rotted on the disk, and the index of aborted transactions (.txnindex) has no checksum: readers of committed records get what was aborted, or miss what was not.";
+        let sentence = "The index of aborted transactions (.txnindex), which has no checksum, was corrupted on disk. As a result, read_committed consumers receive aborted records or miss committed ones.";
         Some((read_back.map(|it| it.at).min()?, blame_disk(ROT, sentence)))
     }
 

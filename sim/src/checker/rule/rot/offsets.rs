@@ -23,7 +23,7 @@ impl<'a> FinishedRun<'a> {
     pub(in crate::checker) fn misplaced(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
         self.shifted_in(wanted).any(|offsets| offsets.contains(&offset)).then(|| {
             blame_disk(ROT,
-                "Bits rotted in the offset of a batch, which no checksum covers: a consumer takes its records at the wrong place, and drops what then seems to lie behind it.",
+                "The base offset of a batch, which the CRC does not cover, was corrupted on disk. A consumer receives the batch's records at the wrong offsets, and drops records that then appear to be before its position.",
             )
         })
     }
@@ -32,7 +32,7 @@ impl<'a> FinishedRun<'a> {
     pub(in crate::checker) fn moved_marker(&self, wanted: &TopicPartition, offset: Offset) -> Option<Excuse> {
         self.shifted_in(wanted).any(|batch| *batch.start() == offset).then(|| {
             blame_disk(ROT,
-                "Bits rotted in the offset of the marker that ends a transaction, which no checksum covers. Readers and replicas that miss it end the transaction as the next one of its producer.",
+                "The offset of a transaction marker, which the CRC does not cover, was corrupted on disk. Consumers and replicas that miss the marker give the transaction the outcome of the producer's next one.",
             )
         })
     }
@@ -190,7 +190,7 @@ impl<'a> FinishedRun<'a> {
         });
         was_sent_back.then(|| {
             blame_disk(ROT,
-                "Bits rotted in the offset of a batch, which no checksum covers. A member followed it beyond the end of the log, began again, and processed old records.",
+                "The base offset of a batch, which the CRC does not cover, was corrupted on disk. A member followed it past the end of the log, reset its position, and reprocessed old records.",
             )
         })
     }
@@ -272,7 +272,7 @@ impl<'a> FinishedRun<'a> {
 fn handed_out_elsewhere() -> Excuse {
     blame_disk(
         ROT,
-        "Bits rotted in the offset of a batch, which no checksum covers: Kafka hands its records out at the wrong offset, and consumers go on from there.",
+        "The base offset of a batch, which the CRC does not cover, was corrupted on disk. Kafka serves the batch's records at the wrong offsets, and consumers continue from there.",
     )
 }
 
