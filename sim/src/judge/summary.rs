@@ -120,15 +120,15 @@ impl Seen {
         (Seen::LeaderChanges, "leader changes"),
         (Seen::UncleanElections, "unclean elections"),
         (Seen::Truncations, "truncations"),
-        (Seen::Restarts, "restarts of a process"),
+        (Seen::Restarts, "process restarts"),
         (Seen::FencedBrokers, "brokers fenced"),
         (Seen::IsrChanges, "ISR changes"),
-        (Seen::DamagedTails, "damaged tails cut at recovery"),
-        (Seen::DiskFailures, "logs failed at the disk"),
+        (Seen::DamagedTails, "corrupt log tails truncated during recovery"),
+        (Seen::DiskFailures, "disk errors on partition logs"),
         (Seen::PositionResets, "consumer positions reset"),
-        (Seen::Rebalances, "rebalances of consumer groups"),
+        (Seen::Rebalances, "consumer group rebalances"),
         (Seen::ExpelledMembers, "group members timed out"),
-        (Seen::CoordinatorMoves, "coordinators that took over groups"),
+        (Seen::CoordinatorMoves, "group coordinator changes"),
     ];
 }
 

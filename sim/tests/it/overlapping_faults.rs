@@ -174,17 +174,17 @@ fn a_follower_is_silent_only_if_the_cut_lies_between_it_and_its_leader() {
     };
     let (leader, followers) = (r#""leader(orders/0)""#, r#""followers(orders/0)""#);
     for (a, b, says) in [
-        (r#""all-brokers""#, r#""producer shop""#, "clients waited for an answer"),
-        (leader, followers, "the leader waited for a silent follower"),
+        (r#""all-brokers""#, r#""producer shop""#, "clients waited for a response"),
+        (leader, followers, "the leader waited for an unresponsive follower"),
     ] {
         for said in [setting(a, b), setting(b, a)] {
             assert!(said.starts_with(says), "{a} and {b}: {said}");
         }
     }
-    assert!(setting(leader, r#""rest""#).starts_with("clients waited for an answer"));
+    assert!(setting(leader, r#""rest""#).starts_with("clients waited for a response"));
     assert!(
         setting(r#""any(followers(orders/0))""#, r#""rest""#)
-            .starts_with("the leader waited for a silent follower")
+            .starts_with("the leader waited for an unresponsive follower")
     );
 }
 
@@ -193,7 +193,7 @@ fn a_slow_link_between_brokers_and_controllers_silences_no_follower() {
     let cut = r#"at = "5s", for = "5s", action = "pause", target = "leader(orders/0)""#;
     let slow = r#"at = "2s", for = "20s", action = "slow-link", target = "link(all-brokers, all-controllers)", latency = "1ms""#;
     let said = measured(ONE_PARTITION, cut, slow).outage_setting.expect("a setting");
-    assert!(said.starts_with("clients waited for an answer"), "{said}");
+    assert!(said.starts_with("clients waited for a response"), "{said}");
 }
 
 #[test]

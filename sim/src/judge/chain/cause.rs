@@ -38,11 +38,11 @@ impl Cause {
         match self {
             Cause::NeverAppended => "never appended",
             Cause::UncleanElection => "unclean election",
-            Cause::LostWithPower => "not on disk when the power failed",
+            Cause::LostWithPower => "not flushed before the power failure",
             Cause::LeaderAlone => "acknowledged by the leader alone",
             Cause::NotOnTheNewLeader => "acknowledged before the next leader had it",
-            Cause::AcknowledgedTooEarly => "acks=all answered before all in-sync replicas had it",
-            Cause::CutBeforeElection => "cut by an in-sync replica that then led",
+            Cause::AcknowledgedTooEarly => "acknowledged with acks=all before all in-sync replicas had it",
+            Cause::CutBeforeElection => "truncated by an in-sync replica that then became leader",
             Cause::Deleted => "deleted from the start of the log",
             Cause::Unexplained => "unexplained",
         }
@@ -70,11 +70,11 @@ impl Strike {
     pub(super) fn words(self) -> &'static str {
         match self {
             Strike::Crashed => "leader crashed",
-            Strike::Stopped => "leader stopped in good order",
+            Strike::Stopped => "leader shut down gracefully",
             Strike::PowerLost => "leader lost power",
             Strike::Paused => "leader paused",
-            Strike::OtherFault => "leader cut off",
-            Strike::None => "no fault at the leader",
+            Strike::OtherFault => "network or other fault",
+            Strike::None => "no fault on the leader",
         }
     }
 }
@@ -97,7 +97,7 @@ pub enum Removal {
 impl Removal {
     pub(super) fn words(self) -> &'static str {
         match self {
-            Removal::TruncatedOnReturn => "truncated on return",
+            Removal::TruncatedOnReturn => "truncated on rejoining",
             Removal::Truncated => "truncated",
             Removal::LostAtRestart => "lost at restart",
             Removal::Both => "lost at restart and truncated",
@@ -168,11 +168,13 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
             format!("{} was not in sync and became leader without the record.", capital(&elected))
         }
         Cause::LostWithPower => format!(
-            "The record was only in page caches: {} lost it with its power, and led on without it.",
+            "The record was only in the page cache: {} lost it in a power failure, then led the partition \
+             without it.",
             if elected.is_empty() { acker } else { elected }
         ),
         Cause::LeaderAlone if lost.producer.acks == Acks::None => format!(
-            "The producer did not wait for an answer: only {acker} had the record, and {elected} was elected without it."
+            "The producer did not wait for a response: only {acker} had the record, and {elected} was \
+             elected without it."
         ),
         Cause::LeaderAlone => format!(
             "{} acknowledged before any follower had the record, and {elected} was elected without it.",
@@ -188,18 +190,21 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
             let missing: Vec<NodeId> =
                 isr.iter().copied().filter(|member| !trace.held_by.contains(member)).collect();
             format!(
-                "{} acknowledged although {} of the in-sync replicas did not have the record.",
+                "{} acknowledged although {} in the ISR did not have the record.",
                 capital(&acker),
                 brokers(&missing)
             )
         }
         Cause::CutBeforeElection => format!(
-            "{} had the record, was in sync, and cut it from its log before it was elected.",
+            "{} was in sync and had the record, but truncated it from its log before being elected.",
             capital(&elected)
         ),
         Cause::Deleted => "The record was deleted from the start of the log.".to_owned(),
         Cause::Unexplained => {
-            format!("{} is gone, and neither an election nor a cut explains it.", lost.send.record)
+            format!(
+                "{} is missing, and neither a leader election nor a log truncation explains it.",
+                lost.send.record
+            )
         }
     }
 }

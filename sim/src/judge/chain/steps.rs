@@ -70,10 +70,11 @@ fn sent(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
     let text = match (trace.leader, arrived) {
         (Some(leader), true) => format!("{producer} sends {} to broker {leader}.", lost.send.record),
         (Some(leader), false) => format!(
-            "{producer} sends {} for {}, which broker {leader} leads; no broker is known to have got it.",
+            "{producer} sends {} to {}, which broker {leader} leads; no broker is known to have received \
+             it.",
             lost.send.record, lost.partition
         ),
-        (None, _) => format!("{producer} sends {} for {}.", lost.send.record, lost.partition),
+        (None, _) => format!("{producer} sends {} to {}.", lost.send.record, lost.partition),
     };
     ChainStep::new(lost.send.invoked, StepKind::Message, producer, "sends", text)
         .towards(trace.leader.map(broker), arrived)
@@ -96,16 +97,17 @@ fn appended(trace: &Trace<'_>) -> Vec<ChainStep> {
         let is_replaced = trace.election.is_some_and(|election| election.at < append.at);
         let text = match leads {
             true if is_replaced => format!(
-                "Broker {} has not heard of that. It still leads epoch {} and appends it at offset {offset}.",
+                "Broker {}, now a stale leader, is still in epoch {} and appends the record at offset \
+                 {offset}.",
                 append.broker, batch.epoch
             ),
             true => format!(
-                "Broker {} leads epoch {} and appends it at offset {offset}.",
+                "Broker {}, the leader in epoch {}, appends the record at offset {offset}.",
                 append.broker, batch.epoch
             ),
-            false => format!("Broker {} copies offset {offset} from its leader.", append.broker),
+            false => format!("Broker {} replicates offset {offset} from the leader.", append.broker),
         };
-        let label = if leads { "appends" } else { "copies" };
+        let label = if leads { "appends" } else { "replicates" };
         ChainStep::new(append.at, StepKind::Appended, broker(append.broker), label, text)
     };
     first.iter().map(step).collect()
@@ -115,20 +117,21 @@ fn acked(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
     let at = lost.send.completed.unwrap_or(lost.send.invoked);
     let producer = format!("producer {}", lost.producer.name);
     let Some((given, offset)) = trace.given.as_ref().zip(lost.offset) else {
-        let text = format!("acks=0: {producer} counts it as sent and gets no answer.");
+        let text = format!("acks=0: {producer} counts the record as sent and gets no response.");
         return ChainStep::new(at, StepKind::Acked, producer, "counts as sent", text);
     };
     let is_late = trace
         .fault
         .is_some_and(|fault| fault.node == Some(given.broker) && (given.at..at).contains(&fault.at));
-    let under_way = if is_late { ", already on its way," } else { "" };
+    let under_way = if is_late { ", already in flight," } else { "" };
     let behind: Vec<NodeId> = given.isr.iter().copied().filter(|one| !trace.held_by.contains(one)).collect();
     let behind = match behind.as_slice() {
         [] => String::new(),
-        some => format!(", {} had not copied it yet", brokers(some)),
+        some => format!(", and {} had not replicated it yet", brokers(some)),
     };
     let text = format!(
-        "Broker {}'s acknowledgement of offset {offset}{under_way} reaches {producer} (acks={}, ISR {:?}); {} had it then{behind}.",
+        "Broker {}'s acknowledgment of offset {offset}{under_way} reaches {producer} (acks={}, ISR {:?}). \
+         At the time of the acknowledgment, {} had the record{behind}.",
         given.broker,
         given.acks,
         given.isr.iter().map(|member| member.0).collect::<Vec<i32>>(),
@@ -151,7 +154,7 @@ pub(super) fn verb(what: &What) -> &'static str {
         | What::Resumed
         | What::FaultBegan { .. }
         | What::FaultEnded { .. }
-        | What::Phase(_) => "was cut off",
+        | What::Phase(_) => "was hit by a fault",
     }
 }
 
@@ -160,10 +163,10 @@ fn struck(happening: &Happening) -> ChainStep {
         (What::FaultBegan { fault, action, targets }, _) => (
             format!("fault {fault}"),
             action.as_str(),
-            format!("The fault {fault} begins: {action} of {}.", listed(targets.split(", "))),
+            format!("Fault {fault} ({action}) hits {}.", listed(targets.split(", "))),
         ),
         (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}.", verb(what))),
-        (what, None) => ("fault".to_owned(), verb(what), "A fault strikes.".to_owned()),
+        (what, None) => ("fault".to_owned(), verb(what), "A fault occurs.".to_owned()),
     };
     ChainStep::new(happening.at, StepKind::Fault, from, label, text)
 }
@@ -172,16 +175,21 @@ fn elected(election: &Election, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep
     let Election { leader, epoch, end, .. } = election;
     let why = match election.reason {
         ElectionReason::Created => "the topic is created",
-        ElectionReason::LeaderLost => "it has given up on the old leader, and this replica was in sync",
-        ElectionReason::EligibleReplicaReturned => "it is back, and no other replica may lead",
-        ElectionReason::LastKnownLeader => "nobody is in sync or eligible, and it was the last to lead",
+        ElectionReason::LeaderLost => {
+            "the former leader is unavailable, and this replica was in sync or eligible"
+        }
+        ElectionReason::EligibleReplicaReturned => "it is back, and no other replica can be elected",
+        ElectionReason::LastKnownLeader => {
+            "no replica is in sync or eligible, and it is the last known leader"
+        }
         ElectionReason::Preferred => "it is the preferred replica, and in sync",
         ElectionReason::Reassigned => "the partition was reassigned",
-        ElectionReason::Unclean => "no replica of the ISR is alive, and unclean election is on",
+        ElectionReason::Unclean => "no in-sync replica is available, and unclean leader election is enabled",
     };
     let offset = trace.offset.map_or_else(String::new, |offset| format!(" at offset {offset}"));
     let text = format!(
-        "The controller makes broker {leader} leader of epoch {epoch}: {why}. Its log ends at {end}; it does not have {}{offset}.",
+        "The controller elects broker {leader} as leader in epoch {epoch}: {why}. Its log ends at offset \
+         {end}; it does not have {}{offset}.",
         lost.send.record
     );
     ChainStep::new(election.at, StepKind::Election, "controller".to_owned(), "elects", text)
@@ -197,23 +205,29 @@ fn removed(run: &RunOutcome, cut: &Cut, trace: &Trace<'_>) -> ChainStep {
         let stop = own.find(|it| matches!(it.what, What::PowerLost | What::Crashed | What::Stopped));
         // Otherwise they may have been there, in files that were cut or deleted.
         let how = match stop.is_some_and(|stop| matches!(stop.what, What::PowerLost)) {
-            true => format!("{records} had not reached its disk"),
-            false => format!("its disk lacks {records}"),
+            true => format!("{records} had not been flushed to disk"),
+            false => format!("its disk is missing {records}"),
         };
-        let text = format!("Broker {} is back with a log that ends at {}; {how}.", cut.broker, cut.to);
+        let text =
+            format!("Broker {} restarts with a log that ends at offset {}; {how}.", cut.broker, cut.to);
         ("lost at restart", text)
     } else {
         let after =
             trace.election.filter(|election| election.leader != cut.broker && election.effective <= cut.at);
-        let why = after.map_or_else(String::new, |election| format!(" to follow broker {}", election.leader));
-        ("truncates", format!("Broker {} cuts {records} from offset {} on{why}.", cut.broker, cut.to))
+        let why = after.map_or_else(String::new, |election| {
+            format!(" to match the new leader (broker {})", election.leader)
+        });
+        (
+            "truncates",
+            format!("Broker {} truncates its log to offset {}{why}, dropping {records}.", cut.broker, cut.to),
+        )
     };
     ChainStep::new(cut.at, StepKind::Truncation, broker(cut.broker), label, text)
 }
 
 fn deleted(deletion: &Deletion, lost: &Lost<'_>) -> ChainStep {
     let text = format!(
-        "Retention deletes the oldest records of {}: its log starts at offset {} now.",
+        "Retention deletes the oldest records of {}: the log start offset is now {}.",
         lost.partition, deletion.log_start
     );
     ChainStep::new(deletion.at, StepKind::Truncation, "retention".to_owned(), "deletes", text)
@@ -225,8 +239,8 @@ fn missing(run: &RunOutcome, lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
         let there = records.iter().find(|(position, _)| *position == offset);
         match there {
             Some((_, Some(other))) => format!(" Offset {offset} holds {other}."),
-            Some((_, None)) => format!(" Offset {offset} holds a record that is none of ours."),
-            None => format!(" Nothing is at offset {offset}."),
+            Some((_, None)) => format!(" Offset {offset} holds an unrecognized record."),
+            None => format!(" There is no record at offset {offset}."),
         }
     });
     let text = format!(

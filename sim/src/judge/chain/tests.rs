@@ -102,7 +102,7 @@ fn a_record_the_leader_had_alone_is_told_from_send_to_hole() {
 #[test]
 fn the_signature_is_the_same_for_the_same_kind_of_loss() {
     let signature = signature(&only(&leader_alone()));
-    assert_eq!(signature, "acknowledged by the leader alone, leader crashed, truncated on return");
+    assert_eq!(signature, "acknowledged by the leader alone, leader crashed, truncated on rejoining");
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn a_leader_that_lost_power_and_led_on_is_named() {
     sample.log_is(&[]);
     let chain = only(&sample);
     assert_eq!((chain.cause, chain.removal), (Cause::LostWithPower, Removal::LostAtRestart));
-    assert_eq!(signature(&chain), "not on disk when the power failed, leader lost power, lost at restart");
+    assert_eq!(signature(&chain), "not flushed before the power failure, leader lost power, lost at restart");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn an_acknowledgement_before_all_in_sync_replicas_had_it_is_named() {
     sample.log_is(&[]);
     let chain = only(&sample);
     assert_eq!(chain.cause, Cause::AcknowledgedTooEarly);
-    assert!(chain.rule.contains("although broker 3 of the in-sync replicas did not have"), "{}", chain.rule);
+    assert!(chain.rule.contains("although broker 3 in the ISR did not have"), "{}", chain.rule);
 }
 
 #[test]

@@ -35,8 +35,9 @@ fn told(group: &Group<'_>, load: Instant, figures: &BTreeMap<String, measure::Gr
             0 => String::new(),
             more => format!(" ({} more later)", format::count(more)),
         };
-        let text =
-            format!("The coordinator of group {name} removes a member that was silent for too long{more}.");
+        let text = format!(
+            "The coordinator of group {name} removes a member after a session or rebalance timeout{more}."
+        );
         told.push((first.at, 78, text));
     }
     told.extend(too_slow(group));
@@ -73,7 +74,7 @@ fn too_slow(group: &Group<'_>) -> Option<Told> {
         more => format!(" ({} more later)", format::count(more)),
     };
     let text = format!(
-        "{member} has worked on one batch for max.poll.interval.ms={} and leaves group {}{more}.",
+        "{member} exceeds max.poll.interval.ms={} while processing one batch, and leaves group {}{more}.",
         interval.as_millis(),
         group.table.name
     );
@@ -101,9 +102,10 @@ fn processed_again(group: &Group<'_>, all: u64) -> Option<Told> {
         Some((at, partition, place.0, member, before))
     });
     let (at, partition, offset, member, before) = again?;
-    let who = if member == before { "once more".to_owned() } else { format!("after {before}") };
+    let who = if member == before { "again".to_owned() } else { format!("again, after {before}") };
     let text = format!(
-        "{member} processes offset {offset} of {partition} {who}: the first of {} that group {} processed again.",
+        "{member} processes offset {offset} of {partition} {who}: the first of {} that group {} \
+         reprocessed.",
         format::plural(all, "record"),
         group.table.name
     );

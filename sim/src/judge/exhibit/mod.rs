@@ -71,11 +71,11 @@ pub fn exhibit(
 
 fn why(scenario: &Scenario, summary: &RunSummary) -> &'static str {
     match summary.rank {
-        Rank::Broken if summary.lost > 0 => "the first seed that broke a promise and lost a record",
-        Rank::Broken => "the first seed that broke a promise",
+        Rank::Broken if summary.lost > 0 => "the first seed that broke a guarantee and lost a record",
+        Rank::Broken => "the first seed that broke a guarantee",
         Rank::Allowed if summary.lost > 0 => "the first seed that lost a record, which a setting allows",
-        Rank::Allowed => "the first seed in which something happened that a setting allows",
-        Rank::Quiet if scenario.run.seeds.len() > 1 => "the first seed: none broke a promise",
+        Rank::Allowed => "the first seed with a violation that a setting allows",
+        Rank::Quiet if scenario.run.seeds.len() > 1 => "the first seed: none broke a guarantee",
         Rank::Quiet => "the only seed",
     }
 }

@@ -39,18 +39,22 @@ pub(super) fn story(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>])
         let died =
             before.and_then(|before| Some((before, before.ended.filter(|ended| *ended <= delivery.at)?)));
         if let Some((before, ended)) = died {
-            told.push((ended, WEIGHT, format!("{} dies. It had not committed that record.", before.name)));
+            told.push((
+                ended,
+                WEIGHT,
+                format!("{} terminates before that record's offset is committed.", before.name),
+            ));
         }
         let why = before.map_or_else(String::new, |before| because(before, life, delivery.at));
         let result = match result(run, one, life, delivery) {
             Some(at) => {
                 let after = u64::try_from(at.since(delivery.at).as_nanos()).unwrap_or(u64::MAX);
-                format!("writes its result {} later", format::duration(after))
+                format!("writes the output record {} later", format::duration(after))
             }
-            None if life.ended.is_some() => "dies before it has written the result".to_owned(),
-            None => "writes no result".to_owned(),
+            None if life.ended.is_some() => "terminates before writing the output record".to_owned(),
+            None => "writes no output record".to_owned(),
         };
-        told.push((delivery.at, WEIGHT, format!("{} is given {what}{why} and {result}.", life.name)));
+        told.push((delivery.at, WEIGHT, format!("{} receives {what}{why} and {result}.", life.name)));
         before = Some(life);
     }
     told
@@ -78,8 +82,8 @@ fn because(before: &MemberLife, next: &MemberLife, at: Instant) -> String {
         return " again".to_owned();
     }
     match before.ended.is_some_and(|ended| ended <= at) {
-        true => format!(", because {} died before that was committed,", before.name),
-        false => format!(", because {} lost the partition before that was committed,", before.name),
+        true => format!(", because {} terminated before the offset was committed,", before.name),
+        false => format!(", because {} lost the partition before the offset was committed,", before.name),
     }
 }
 

@@ -81,8 +81,7 @@ fn is_again(firing: Option<u32>) -> bool {
 /// That the run goes on like its beginning: `again` are the moments of all further firings, in their order.
 fn the_rest(run: &RunOutcome, again: &[Instant]) -> Option<Candidate> {
     let (times, last) = (format::count(again.len() as u64), seconds(run.began(Phase::Load)?, *again.last()?));
-    let text =
-        format!("From here on faults fire {times} more times, for the last time after {last} of load.");
+    let text = format!("Faults fire {times} more times from here on, the last one after {last} of load.");
     Some(Candidate { at: *again.first()?, weight: 98, text })
 }
 
@@ -92,8 +91,9 @@ fn worst_of_the_rest(measured: &Measured) -> Option<Candidate> {
     let label = measured.fault_behind(outage)?;
     measured.recoveries.iter().find(|one| one.label == label && one.stopped && is_again(one.firing))?;
     let time = seconds(outage.start, outage.end);
-    let text =
-        format!("The longest outage follows fault {label}: nobody can write to {partition} for {time}.");
+    let text = format!(
+        "The longest outage follows fault {label}: {partition} is unavailable for writes for {time}."
+    );
     Some(Candidate { at: outage.start, weight: 88, text })
 }
 
@@ -116,7 +116,7 @@ fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {
     let leader =
         first.map_or_else(String::new, |(partition, leader)| format!("; broker {leader} leads {partition}"));
     let text = format!(
-        "Load begins: {} to {}{leader}.",
+        "Load begins: {} writing to {}{leader}.",
         format::plural(u64::from(clients), "producer"),
         format::plural(partitions, "partition"),
     );
@@ -127,7 +127,8 @@ fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {
 fn described(action: &Action) -> String {
     match action.hardware() {
         Hardware::Legal => action.name().to_owned(),
-        hardware => format!("{}, {hardware} hardware", action.name()),
+        Hardware::Rare => format!("{}, rare hardware", action.name()),
+        Hardware::Illegal => format!("{}, faulty hardware", action.name()),
     }
 }
 
@@ -163,7 +164,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
     };
     let spared = match fault.targets.len() - hit.len() {
         0 => String::new(),
-        spared => format!(" The fault does not get to {spared} of its {} targets.", fault.targets.len()),
+        spared => format!(" The fault does not reach {spared} of its {} targets.", fault.targets.len()),
     };
     let targets = listed(hit.iter().copied());
     let in_turns = planned.is_some_and(|(_, strike)| strike.stagger.is_some()) && hit.len() > 1;
@@ -172,7 +173,7 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
     let mut told = vec![Candidate { at, weight: begins, text }];
     if let Some(ended) = fault.ended.filter(|ended| *ended > at) {
         let struck = fault.struck.map_or_else(String::new, |struck| {
-            format!(" It changed {}.", format::plural(struck, "disk operation"))
+            format!(" It affected {}.", format::plural(struck, "disk operation"))
         });
         let text = format!("Fault {} ends after {}.{struck}", fault.label(), seconds(at, ended));
         told.push(Candidate { at: ended, weight: ends, text });
@@ -191,18 +192,18 @@ fn of_recovery(recovery: &FaultRecovery) -> Vec<Candidate> {
     }
     // Where nobody had to wait, writes never stopped.
     if let Some(at) = recovery.first_ack.filter(|_| recovery.stopped) {
-        let all = if recovery.partitions.len() > 1 { " on every partition that it hit," } else { "" };
+        let all = if recovery.partitions.len() > 1 { " on all affected partitions" } else { "" };
         let text = if recovery.counts_from == recovery.began {
-            format!("Writes work again{all} {} after fault {} began.", since(at), recovery.label)
+            format!("Writes resume{all} {} after fault {} began.", since(at), recovery.label)
         } else {
             let stopped = seconds(recovery.counts_from, at);
-            format!("Writes work again, {stopped} after they stopped because of fault {}.", recovery.label)
+            format!("Writes resume {stopped} after fault {} stopped them.", recovery.label)
         };
         told.push(Candidate { at, weight: 70 - lighter, text });
     }
     if let Some(at) = recovery.isr_full {
         let text =
-            format!("Every replica is in the ISR again, {} after fault {} began.", since(at), recovery.label);
+            format!("All replicas are back in the ISR {} after fault {} began.", since(at), recovery.label);
         told.push(Candidate { at, weight: 50 - lighter, text });
     }
     told
@@ -229,7 +230,7 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
         if let Some(last) = told.last_mut().filter(|last| last.at == happening.at) {
             more += 1;
             if more == 1 {
-                last.text.push_str(" Other partitions change their leader with it.");
+                last.text.push_str(" Other partitions change leader at the same time.");
             }
             continue;
         }
@@ -237,7 +238,10 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
         let isr = list(isr);
         let text = match (leader, reason) {
             (None, _) => {
-                format!("{partition} has no leader: no replica that may lead lives (epoch {epoch}).")
+                format!(
+                    "{partition} has no leader: no replica that can be elected is available (epoch \
+                     {epoch})."
+                )
             }
             (Some(leader), ElectionReason::Unclean) => format!(
                 "Broker {leader} is elected leader of {partition} in epoch {epoch} from outside the ISR: an unclean election."
@@ -248,7 +252,8 @@ fn elections(run: &RunOutcome) -> Vec<Candidate> {
                 )
             }
             (Some(leader), ElectionReason::LastKnownLeader) => format!(
-                "Broker {leader}, the last to lead {partition}, leads it again in epoch {epoch} with what it still has: nobody was in sync or eligible."
+                "Broker {leader}, the last known leader of {partition}, is elected in epoch {epoch} with \
+                 whatever its log still holds: no replica was in sync or eligible."
             ),
             (Some(leader), ElectionReason::Preferred) => format!(
                 "Broker {leader} takes over {partition} in epoch {epoch} as its preferred replica, ISR {isr}."
@@ -282,19 +287,20 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
         }
         What::Event(Event::Truncated { partition, from, to, .. }) => {
             let records = u64::try_from(from.since(*to)).unwrap_or(0);
-            let are = if records == 1 { "is" } else { "are" };
             let records = format::plural(records, "record");
             (
                 90,
                 format!(
-                    "Broker {node} cuts {partition} from offset {from} to {to}: {records} {are} gone from it. Only acknowledged ones count as lost."
+                    "Broker {node} truncates its log of {partition} from offset {from} to {to}, dropping \
+                     {records}. Only acknowledged records count as lost."
                 ),
             )
         }
         What::Event(Event::RecoveryCut { partition, at, reason: Event::MISSING_START, .. }) => (
             85,
             format!(
-                "Broker {node} lacks the start of its log of {partition}: it has no file before offset {at}."
+                "Broker {node} is missing the start of its log of {partition}: it has no segment before \
+                 offset {at}."
             ),
         ),
         What::Event(Event::RecoveryCut { partition, at, bytes, reason }) => {
@@ -302,29 +308,36 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
             (
                 85,
                 format!(
-                    "Broker {node} finds a damaged tail in its log of {partition} ({reason}) and cuts {size} at \
-                     offset {at}."
+                    "Broker {node} finds a corrupt tail in its log of {partition} ({reason}) and truncates \
+                     {size} at offset {at}."
                 ),
             )
         }
         What::Event(Event::LogShrank { partition, from, to }) => (
             85,
             format!(
-                "Broker {node} finds records missing in its log of {partition}: it ends at offset {to}, and had reached {from} at the last checkpoint."
+                "Broker {node} finds records missing from its log of {partition}: it ends at offset {to}, \
+                 but had reached {from} at the last checkpoint."
             ),
         ),
         What::Event(Event::ForeignSetAside { partition, .. }) => (
             85,
             format!(
-                "Broker {node} finds no log in the files of {partition}, and sets them aside as they are."
+                "Broker {node} does not recognize the files of {partition} as a log, and moves them aside \
+                 unchanged."
             ),
         ),
-        What::Event(Event::LeaderAwaited { partition, of }) if !of.is_empty() => {
-            (85, format!("{partition} waits for {}, which may have the last records.", list(of)))
-        }
+        What::Event(Event::LeaderAwaited { partition, of }) if !of.is_empty() => (
+            85,
+            format!(
+                "The leader election for {partition} waits for replicas {}, which may have the latest \
+                 records.",
+                list(of)
+            ),
+        ),
         // That the process ends because of it says more.
         What::Event(Event::StorageFailed { partition }) => {
-            (45, format!("The log of {partition} fails at the disk of broker {node}."))
+            (45, format!("Broker {node} gets a disk error on its log of {partition}."))
         }
         _ => return None,
     };
@@ -337,11 +350,11 @@ fn of_disk(plan: &Plan, happening: &Happening) -> Option<Candidate> {
     let text = if plan.cluster.broker_ids().any(|id| id == node) {
         let session = plan.cluster.config.broker_session_timeout.as_millis();
         format!(
-            "The process of broker {node} ends because its disk failed. What it led gets another leader when \
-             broker.session.timeout.ms={session} is over."
+            "Broker {node} exits because its disk failed. The partitions it led get new leaders when its \
+             session expires (broker.session.timeout.ms={session})."
         )
     } else {
-        format!("The process of controller {node} ends because its disk failed.")
+        format!("Controller {node} exits because its disk failed.")
     };
     Some(Candidate { at: happening.at, weight: 86, text })
 }
@@ -369,7 +382,7 @@ fn ending(run: &RunOutcome, measured: &Measured) -> Option<Candidate> {
         (Some(why), _) => format!("The run ends early: {why}."),
         (None, Some(0)) => {
             format!(
-                "The final read misses none of {}.",
+                "The final read finds no loss among {}.",
                 format::plural(measured.counts.acked, "acknowledged record")
             )
         }

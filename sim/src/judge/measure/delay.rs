@@ -74,7 +74,7 @@ fn of_writes(
         let linger = writer.config.linger.as_millis();
         let up_to = if writer.config.linger > figure { "up to " } else { "" };
         return Some(format!(
-            "With linger.ms={linger} a record of {} waits {up_to}that long for others to join it.",
+            "With linger.ms={linger}, a record of {} waits {up_to}that long for others to join its batch.",
             writer.name
         ));
     }
@@ -85,7 +85,7 @@ fn of_writes(
     let slow = latency.during.iter().map(|(fault, during)| (during.at_least(figure), fault));
     let (_, fault) = slow.filter(|(writes, _)| *writes > 0).max()?;
     Some(format!(
-        "The fault `{fault}` held up the slowest writes; outside faults {quantity} was {}.",
+        "The fault `{fault}` delayed the slowest writes; outside fault periods, {quantity} was {}.",
         format::time(calm)
     ))
 }
@@ -125,12 +125,12 @@ fn of_reads(plan: &Plan, facts: RunFacts<'_>, table: &ConsumerPlan, figure: Dura
     let what_for = if most == write {
         "to be written".to_owned()
     } else if most == transaction {
-        "for the end of their transaction (isolation.level=read_committed)".to_owned()
+        "for their transaction to complete (isolation.level=read_committed)".to_owned()
     } else {
         at_the_reader(plan, table, each)
     };
-    let fault =
-        fault_on(run, &ways, measured.end).map(|fault| format!(" Most of them met the fault `{fault}`."));
+    let fault = fault_on(run, &ways, measured.end)
+        .map(|fault| format!(" Most of them were in transit during the fault `{fault}`."));
     Some(format!(
         "The slowest records of {name} waited {} on average {what_for}.{}",
         format::time(each),
@@ -172,14 +172,15 @@ fn at_the_reader(plan: &Plan, table: &ConsumerPlan, time_each: Duration) -> Stri
     let of_a_poll = work.saturating_mul(u32::try_from(config.max_poll_records).unwrap_or(u32::MAX));
     if config.fetch_min_bytes > 1 && work < time_each / 2 && time_each <= wait + ON_ITS_WAY.min(wait) {
         format!(
-            "for a fetch: a broker holds it until there are fetch.min.bytes={}, for up to fetch.max.wait.ms={}",
+            "for a fetch response: the broker delays it until fetch.min.bytes={} is reached, for up to \
+             fetch.max.wait.ms={}",
             config.fetch_min_bytes,
             wait.as_millis()
         )
     } else if of_a_poll >= time_each / 2 {
-        format!("to be read and processed, with up to {} of work on each", format::time(work))
+        format!("to be read and processed, with up to {} of processing per record", format::time(work))
     } else if config.read_committed && plan.has_transactions() {
-        "to be read, or for the end of an earlier transaction (isolation.level=read_committed)".to_owned()
+        "to be read, or for an earlier transaction to complete (isolation.level=read_committed)".to_owned()
     } else {
         "to be read, after they were written".to_owned()
     }

@@ -171,7 +171,7 @@ impl Doubts<'_> {
         let why = match (open, unsent) {
             (0, 0) => return None,
             (_, 0) => format!(
-                "{} had no answer when the run ended; make `settle` longer",
+                "{} had no response when the run ended; increase `settle`",
                 format::plural(open, "send")
             ),
             _ => format!(
@@ -198,24 +198,29 @@ impl Doubts<'_> {
         if let Some(missed) = measured.missed.get(name) {
             let mut undelivered = self.facts.run.history.undelivered().filter_map(Send::acknowledged);
             let is_undelivered = undelivered.any(|(partition, _)| table.topics.contains(&partition.topic));
-            let lacked =
-                format!("{name} lacked {} when the run ended", format::plural(missed.records, "record"));
+            let lacked = format!(
+                "{name} was still missing {} when the run ended",
+                format::plural(missed.records, "record")
+            );
             let why = match (missed.skipped, &table.group) {
                 _ if is_undelivered => UNDELIVERED.to_owned(),
                 (1.., _) => format!(
                     "{name} skipped {}, and those have no latency",
                     format::plural(missed.skipped, "record")
                 ),
-                (0, Some(_)) => format!("{lacked}; if it was still at work, make `settle` longer"),
+                (0, Some(_)) => format!("{lacked}; if it was still processing, increase `settle`"),
                 (0, None) => format!(
-                    "{lacked}; a run waits only for groups, so give it `members` or make `duration` longer"
+                    "{lacked}; a run waits only for consumer groups, so set `members` or increase \
+                     `duration`"
                 ),
             };
             return Some(Doubt { at_most: Value::Duration(missed.at_worst.figure(quantity)?), why });
         }
         (!measured.end_to_end.contains_key(name) && self.sent_for(table).next().is_some()).then(|| Doubt {
             at_most: WITHOUT_END,
-            why: format!("records were sent for {name}, and it got none that counts"),
+            why: format!(
+                "records were sent to the topics of {name}, but it received none that counts toward latency"
+            ),
         })
     }
 
@@ -239,8 +244,9 @@ impl Doubts<'_> {
         } else {
             let table = self.plan.consumers.iter().find(|table| table.name == name)?;
             let any_written = self.sent_for(table).map(|send| send.acknowledged().is_some()).max()?;
-            (!any_written)
-                .then(|| format!("no write for {name} was acknowledged, so it had nothing to do"))?
+            (!any_written).then(|| {
+                format!("no write to the topics of {name} was acknowledged, so it had nothing to consume")
+            })?
         };
         Some(Doubt { at_most: ANY_NUMBER, why })
     }
@@ -254,7 +260,10 @@ impl Doubts<'_> {
         let may_grow = !(never_repeats && matches!(quantity, Quantity::Repeated(_)));
         (may_grow && ends_in_a_slow_poll(&group, &run.finished(plan))).then(|| Doubt {
             at_most: ANY_NUMBER,
-            why: format!("{name} had taken too long for a poll when the run ended, and was not done; make `settle` longer"),
+            why: format!(
+                "{name} had taken too long to process a poll and had not caught up when the run ended; \
+                 increase `settle`"
+            ),
         })
     }
 
@@ -276,10 +285,11 @@ impl Doubts<'_> {
         let (seen_until, why) = match run.recovery {
             Recovery::After(_) => (
                 measured.load.end,
-                "the cluster recovered, but no write of the load got through to show when; make `duration` longer, or end the fault sooner",
+                "the cluster recovered, but no write of the load succeeded to show when; increase \
+                 `duration`, or end the fault sooner",
             ),
             _ if still_waited => {
-                (measured.end, "writes still waited when the run ended; make `settle` longer")
+                (measured.end, "writes were still pending when the run ended; increase `settle`")
             }
             _ => return None,
         };
@@ -331,7 +341,7 @@ impl Doubts<'_> {
         let mut writers = self.plan.writers().filter(|one| one.topic == topic).peekable();
         (writers.peek().is_some() && writers.all(|one| one.config.acks == Acks::None)).then(|| Doubt {
             at_most: WITHOUT_END,
-            why: "with acks=0 no producer waits for an answer, so an outage shows only in what is lost"
+            why: "with acks=0 no producer waits for a response, so an outage shows only as lost records"
                 .to_owned(),
         })
     }

@@ -55,7 +55,9 @@ pub(super) fn of(
     let is_long = outage.length() > plan.cluster.config.broker_session_timeout * 2 + REJOINS_WITHIN;
     // A controller that takes over has heard no heartbeat yet, and gives every broker a whole session.
     Some(match setting == session_setting(plan) && is_long && takeovers > 1 {
-        true => format!("the active controller changed {takeovers} times, and each began {setting} anew"),
+        true => {
+            format!("the active controller changed {takeovers} times, and {setting} started over each time")
+        }
         false => setting,
     })
 }
@@ -98,7 +100,7 @@ fn behind(
         let setting = format!("controller.socket.timeout.ms={}", timeout.as_millis());
         return Some(match waited + GIVES_UP_WITHIN >= timeout {
             true => setting,
-            false => format!("the leader waited for a silent controller, for at most {setting}"),
+            false => format!("the leader waited for an unresponsive controller, for at most {setting}"),
         });
     }
     let request = writers().next()?.config.request_timeout;
@@ -141,13 +143,13 @@ fn behind(
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
         return Some(format!(
-            "the leader waited for a silent follower, for at most replica.lag.time.max.ms={lag}"
+            "the leader waited for an unresponsive follower, for at most replica.lag.time.max.ms={lag}"
         ));
     }
     if let Some(leader) = silent {
         let each = if outage.length() > request + GIVES_UP_WITHIN { "each time " } else { "" };
         return Some(format!(
-            "clients waited for an answer from broker {leader}, {each}for at most request.timeout.ms={}",
+            "clients waited for a response from broker {leader}, {each}for at most request.timeout.ms={}",
             request.as_millis()
         ));
     }
@@ -293,16 +295,16 @@ fn machines(
     }
     if is_missing(&controllers, controllers.len() / 2 + 1) {
         let missing = match leaderless(run, awaited, outage) > most {
-            true => "elected a leader",
-            false => "took a silent replica out of the ISR",
+            true => "no leader was elected",
+            false => "an unresponsive replica stayed in the ISR",
         };
-        return Some(format!("most controllers were down, and nobody {missing}"));
+        return Some(format!("a majority of the controllers was down, so {missing}"));
     }
     if replicas.len() > 1 && without_replica_in_sync(run, steps, outage) > most {
         // A broker that hangs or is cut off is fenced while it runs.
         let last = steps.iter().rfind(|step| step.at <= outage.start && !step.isr.is_empty());
         let state = if last.is_some_and(|step| is_missing(step.isr, 1)) { "down" } else { "fenced" };
-        return Some(format!("every replica in sync was {state}"));
+        return Some(format!("every in-sync replica was {state}"));
     }
     let (name, least) = awaited.least;
     let least = least.min(replicas.len());

@@ -27,7 +27,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, u64> {
         };
         let quota = plan.producers.iter().find(|table| Some(&table.name) == producer.table.as_ref());
         if let Some(quota) = quota.and_then(ProducerPlan::exceeded_quota) {
-            let why = format!("{why} (it sends more than its quota, producer_byte_rate={quota})");
+            let why = format!("{why} (the producer exceeds its quota, producer_byte_rate={quota})");
             *refusals.entry(why).or_default() += 1;
             continue;
         }
@@ -113,7 +113,7 @@ fn explained(plan: &Plan, writer: Option<(&TopicName, &ProducerConfig)>, send: &
         let (least, replicas) = (topic.config.min_insync_replicas, topic.replication);
         format!("{why} (min.insync.replicas={least} of {replicas} replicas)")
     } else if age_max < i64::MAX && (why.contains("INVALID_TIMESTAMP") || is_too_old()) {
-        format!("{why} (they had waited for longer than message.timestamp.before.max.ms={age_max})")
+        format!("{why} (the records were older than message.timestamp.before.max.ms={age_max})")
     } else {
         why.to_owned()
     }

@@ -65,7 +65,7 @@ pub(super) fn measure(plan: &Plan, run: &RunOutcome, load: Span) -> TransactionC
             }
             TransactionEnd::Open => continue,
             TransactionEnd::Unknown if one.ended.is_none() => continue,
-            TransactionEnd::Unknown => "nobody knows whether they are committed",
+            TransactionEnd::Unknown => "it is unknown whether they were committed",
             TransactionEnd::Aborted(Some(why)) => why,
         };
         let timeout = finished.producer(one.producer).and_then(|writer| timed_out(one, writer.config));

@@ -220,7 +220,7 @@ fn disk_fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
     let idle = fired().filter(|fault| !effective.contains(&(&fault.name, fault.strike)));
     let mut idle = idle.filter_map(|fault| Some((fault, fault.planned(plan)?)));
     let (fault, (_, strike)) = idle.find(|(_, (planned, _))| !planned.optional)?;
-    Some(format!("fault {} ({}) changed no operation of a disk", fault.name, strike.action.name()))
+    Some(format!("fault {} ({}) affected no disk operation", fault.name, strike.action.name()))
 }
 
 fn clean(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &Finding) -> Verdict {

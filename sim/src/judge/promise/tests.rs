@@ -331,7 +331,7 @@ fn a_loss_after_lying_flushes_and_the_power_loss_of_every_replica_names_the_lie(
         sample.power_cycle(broker, 0);
     }
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
-    assert_eq!(setting(&verdict), "fsync-lies (illegal hardware)");
+    assert_eq!(setting(&verdict), "fsync-lies (faulty hardware)");
 }
 
 #[test]
@@ -446,7 +446,7 @@ fn a_fault_of_disks_that_changed_nothing_tests_nothing() {
     sample.log_is(&[(0, 0, 0)]);
     assert_eq!(
         verdict(&sample, Guarantee::NoAckedRecordLost),
-        Verdict::NotTested { reason: "fault one (fsync-error) changed no operation of a disk".to_owned() }
+        Verdict::NotTested { reason: "fault one (fsync-error) affected no disk operation".to_owned() }
     );
     disk_fault(&mut sample, "fsync-error", 1);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Held, "another time it did");
@@ -568,7 +568,7 @@ fn two_sessions_of_an_idempotent_producer_have_no_order() {
     sample.history.sessions.insert(producer, vec![1]);
     sample.acked(producer, 0);
     sample.log_is(&[(0, 0, 1), (1, 0, 0)]);
-    assert_eq!(setting(&verdict(&sample, Guarantee::OrderPerPartition)), "a restart of the producer");
+    assert_eq!(setting(&verdict(&sample, Guarantee::OrderPerPartition)), "a producer restart");
 }
 
 #[test]
@@ -935,7 +935,7 @@ fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
         sample.elect_because(ElectionReason::EligibleReplicaReturned, 1, 1, &[1]);
         sample.judged(Guarantee::NoAckedRecordLost)
     };
-    assert_eq!(judged("cut-file", What::Stopped, false), "cut-file after a clean stop");
+    assert_eq!(judged("cut-file", What::Stopped, false), "cut-file after a clean shutdown");
     assert_eq!(judged("cut-file", What::Crashed, false), "Broken", "it was not eligible");
     assert_eq!(judged("replace-disk", What::Stopped, false), "Broken", "the mark went with the disk");
     assert_eq!(judged("cut-file", What::Stopped, true), "Broken", "this protocol checks the logs");

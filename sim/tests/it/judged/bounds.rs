@@ -50,10 +50,10 @@ fn the_time_until_the_end_of_a_run_can_miss_a_bound_and_cannot_meet_one() {
     let fault = r#"fault.k = { at = "15s", action = "power-loss", target = "consumer billing" }"#;
     let cut_short = bounded(&bounds, fault, &[("\"20s\"", "\"20s\", settle = \"3s\"")], &[1]);
     assert_eq!(statuses(&cut_short), [Inconclusive, NotMet, Met]);
-    assert_says(&cut_short.expectations[0].sentence, "make `settle` longer");
+    assert_says(&cut_short.expectations[0].sentence, "increase `settle`");
     let limited = bounded(&["p99(end-to-end) < 30s"], "", &[("members = 1", "quota = \"500B/s\"")], &[1]);
     assert_eq!(statuses(&limited), [Inconclusive]);
-    assert_says(&limited.expectations[0].sentence, "a run waits only for groups");
+    assert_says(&limited.expectations[0].sentence, "a run waits only for consumer groups");
 }
 
 #[test]
@@ -61,7 +61,10 @@ fn records_that_wait_for_the_last_fetch_leave_no_doubt_and_the_fetch_is_the_caus
     let patient = ("\"earliest\"", r#""earliest", "fetch.min.bytes" = 1000000, "fetch.max.wait.ms" = 3000"#);
     let artifact = bounded(&["p99(end-to-end) < 1s", "max(end-to-end) < 4s"], "", &[ALONE, patient], &[1]);
     assert_eq!(statuses(&artifact), [NotMet, Met]);
-    assert_says(&headline(&artifact).cause, "fetch.min.bytes=1000000, for up to fetch.max.wait.ms=3000.");
+    assert_says(
+        &headline(&artifact).cause,
+        "fetch.min.bytes=1000000 is reached, for up to fetch.max.wait.ms=3000.",
+    );
 }
 
 #[test]
@@ -141,7 +144,7 @@ fn a_consumer_that_never_gets_a_record_is_not_the_fastest() {
     let artifact =
         bounded(&["p99(end-to-end) < 1s", "p99(end-to-end) < 1s of billing"], audit, &[aborts], &[1]);
     assert_eq!(statuses(&artifact), [Inconclusive, Met]);
-    assert_says(&artifact.expectations[0].sentence, "records were sent for audit");
+    assert_says(&artifact.expectations[0].sentence, "records were sent to the topics of audit");
 }
 
 #[test]
@@ -170,7 +173,7 @@ fn a_partition_that_refuses_every_write_meets_no_bound_on_its_outage_or_on_a_lag
     let artifact = bounded(&["unavailable(orders/0) < 1s", "max(lag(billing)) < 10"], "", &small, &[1]);
     assert_eq!(statuses(&artifact), [Inconclusive, Inconclusive]);
     assert_says(&artifact.expectations[0].sentence, "no write to orders was acknowledged");
-    assert_says(&artifact.expectations[1].sentence, "no write for billing was acknowledged");
+    assert_says(&artifact.expectations[1].sentence, "no write to the topics of billing was acknowledged");
 }
 
 #[test]
@@ -311,7 +314,7 @@ fn the_cause_of_a_bound_on_a_part_of_the_run_is_of_that_part() {
     let crash = r#"fault.k = { at = "5s", for = "8s", action = "crash", target = "leader(orders/0)" }"#;
     let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = 100 }");
     let cause = headline(&bounded(&["p90(produce) < 50ms outside faults"], crash, &[lingers], &[1])).cause;
-    assert_eq!(cause, "With linger.ms=100 a record of shop waits that long for others to join it.");
+    assert_eq!(cause, "With linger.ms=100, a record of shop waits that long for others to join its batch.");
 }
 
 #[test]
@@ -321,18 +324,21 @@ fn a_missed_bound_says_where_the_time_went() {
     let late = "p99(end-to-end) < 100ms";
     let long = ("\"50/s\"", "\"50/s\"\ntransaction = { records = 100 }");
     let committed = ("\"earliest\"", r#""earliest", "isolation.level" = "read_committed""#);
-    assert_says(&cause(late, "", &[long, committed]), "for the end of their transaction");
-    assert_says(&cause(late, "", &[("members = 1", "members = 1\nwork = \"19ms\"")]), "of work on each");
+    assert_says(&cause(late, "", &[long, committed]), "for their transaction to complete");
+    assert_says(
+        &cause(late, "", &[("members = 1", "members = 1\nwork = \"19ms\"")]),
+        "of processing per record",
+    );
     let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = 500 }");
     assert_says(&cause(late, "", &[lingers]), "on average to be written");
     assert_says(
         &cause("p50(produce) < 20ms", "", &[lingers]),
-        "With linger.ms=500 a record of shop waits up to that long",
+        "With linger.ms=500, a record of shop waits up to that long",
     );
     let far = r#"fault.far = { at = "5s", for = "5s", action = "slow-link", target = "link(consumer billing, all-brokers)", latency = "800ms" }"#;
-    assert_says(&cause(late, far, &[]), "Most of them met the fault `far`.");
+    assert_says(&cause(late, far, &[]), "Most of them were in transit during the fault `far`.");
     let pause = r#"fault.k = { at = "5s", for = "5s", action = "pause", target = "producer shop" }"#;
-    assert_says(&cause("p99(produce) < 1s", pause, &[]), "The fault `k` held up the slowest writes");
+    assert_says(&cause("p99(produce) < 1s", pause, &[]), "The fault `k` delayed the slowest writes");
     let crash = r#"fault.k = { at = "5s", action = "crash", target = "consumer billing" }"#;
     assert_says(&cause("max(lag(billing)) < 100", crash, &[]), "billing had no running member");
 }
@@ -361,7 +367,7 @@ config = { "request.timeout.ms" = 500, "delivery.timeout.ms" = 1000 }"#;
     let artifact =
         bounded(&["rto(k) < 30s", "rto(k) < 3100ms"], crash, &[ALONE, ("\"50/s\"", impatient)], &[1]);
     assert_eq!(statuses(&artifact), [Inconclusive, NotMet]);
-    assert_says(&artifact.expectations[0].sentence, "make `duration` longer");
+    assert_says(&artifact.expectations[0].sentence, "increase `duration`");
 }
 
 #[test]

@@ -116,5 +116,9 @@ fn a_missing_start_is_told_and_is_no_damaged_tail() {
     );
     let story = &run.variants[0].exhibit.as_ref().expect("a run is shown").story;
     let told = |part: &str| story.iter().filter(|step| step.text.contains(part)).count();
-    assert_eq!((told("lacks the start of its log of orders/0"), told("damaged tail")), (2, 1), "{story:?}");
+    assert_eq!(
+        (told("is missing the start of its log of orders/0"), told("corrupt tail")),
+        (2, 1),
+        "{story:?}"
+    );
 }

@@ -81,7 +81,7 @@ fn the_story_counts_the_clients_that_a_fault_hit_and_those_it_did_not_get_to() {
     let faults =
         r#"fault.deploy = { at = "1s", action = "restart", target = "producer shop", stagger = "400ms" }"#;
     let told = serde_json::to_string(&fleet(faults, &[("20s", "6s")])).expect("it can be written");
-    assert_says(&told, "and 10 more one after the other. The fault does not get to 17 of its 30 targets.");
+    assert_says(&told, "and 10 more one after the other. The fault does not reach 17 of its 30 targets.");
 }
 
 #[test]

@@ -48,14 +48,14 @@ impl Overload {
     pub fn reason(&self) -> String {
         let Overload { work, busiest: (most, partition), members, later, owners, partitions } = self;
         let members = later.as_ref().unwrap_or(members);
-        let when = if later.is_some() { " in the end" } else { "" };
+        let when = if later.is_some() { " at the end" } else { "" };
         let needed = work.div_ceil(FULL);
-        let busy = |work: u64| format!("{}.{} s of work every second", work / FULL, work % FULL / 10);
-        let all = format!("Its records bring {}", busy(*work));
+        let busy = |work: u64| format!("{}.{} s of processing per second", work / FULL, work % FULL / 10);
+        let all = format!("Its records need {}", busy(*work));
         if needed <= *partitions && *most > FULL {
-            format!("{partition} alone brings {}, and only one member reads a partition.", busy(*most))
+            format!("{partition} alone needs {}, and only one member can consume a partition.", busy(*most))
         } else if needed <= *owners {
-            format!("{all}, and the assignment gives one of its {members} members more than it can do.")
+            format!("{all}, and the assignment gives one of its {members} members more than it can process.")
         } else if owners < members {
             format!(
                 "{all}, which takes at least {needed} members, but only {owners} of its {members} got a partition{when}."
