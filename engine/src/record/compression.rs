@@ -109,6 +109,7 @@ impl Compression {
         match self {
             Compression::None => Bytes::copy_from_slice(content),
             Compression::Gzip => {
+                // Reusing an encoder would save a quarter of the time for 1 KB, but we would have to write gzip's framing ourselves.
                 let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
                 encoder.write_all(content).expect(REASON);
                 Bytes::from(encoder.finish().expect(REASON))
@@ -135,6 +136,7 @@ impl Compression {
             Compression::None if content.len() > bytes_max => Err(CompressionError::TooLarge { bytes_max }),
             Compression::None => Ok(content.clone()),
             Compression::Gzip => {
+                // Reusing a decoder gains nothing.
                 self.read_bounded(flate2::bufread::MultiGzDecoder::new(&content[..]), bytes_max)
             }
             Compression::Snappy => snappy::decompress(content, bytes_max).map(Bytes::from),

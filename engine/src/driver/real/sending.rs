@@ -2,6 +2,8 @@
 //!
 //! What is not in the page cache is read into it on another thread first: a reader of old records must not stop the loop.
 //!
+//! On loopback `sendfile` costs no less CPU time than a copy (0.34 against 0.29 s/GB); what it saves is user time and memory.
+//!
 //! Files are Linux only; elsewhere the disk hands out none.
 
 use std::io;

@@ -69,7 +69,7 @@ mod linux {
     use super::{BatchSearch, DiskDone, FileDisk, FileName, Lending, io};
     use crate::file_range::{FileRange, Lease};
 
-    /// Fewer bytes are read: two system calls for one would cost more than the copy.
+    /// Fewer bytes are read: two system calls for one would cost more than the copy. A limit of 96 or 512 KiB is no faster.
     pub(in super::super) const LENT_BYTES_MIN: u64 = 32 * 1024;
     /// Once this many bytes are held, smaller ranges are lent, too. An answer may have thousands of them, and stays in memory until its
     /// reader takes it: a hundred readers would need gigabytes.
