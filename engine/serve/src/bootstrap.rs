@@ -42,13 +42,13 @@ pub(super) fn find(controllers: &[Endpoint]) -> io::Result<Quorum> {
         std::thread::sleep(PAUSE);
     }
     Err(io::Error::other(format!(
-        "no controller answers ({}); start one, or correct `controller.quorum.bootstrap.servers`",
+        "no controller is responding ({}); start one, or correct `controller.quorum.bootstrap.servers`",
         failures.join("; ")
     )))
 }
 
 fn ask(controller: &Endpoint) -> io::Result<Quorum> {
-    let none = Err(io::Error::other("the name has no address"));
+    let none = Err(io::Error::other("the host name does not resolve"));
     (&*controller.host, controller.port)
         .to_socket_addrs()?
         .fold(none, |before, address| before.or_else(|_| ask_at(address)))
@@ -74,6 +74,6 @@ fn ask_at(address: SocketAddr) -> io::Result<Quorum> {
             let voters = answer.brokers.into_iter().map(|voter| (voter.id, voter.endpoint)).collect();
             Ok(Quorum { cluster_id: answer.cluster_id, voters })
         }
-        _ => Err(io::Error::other("this is not the port of a controller")),
+        _ => Err(io::Error::other("not a controller listener")),
     }
 }

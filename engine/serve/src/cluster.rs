@@ -78,9 +78,8 @@ impl ClusterPlan {
             // Everybody here is this machine. A file of a real broker may have it all the same.
             if let Some(Given { origin: origin @ Origin::Flag(_), .. }) = properties.take(name) {
                 let message = format!("`{name}` cannot work here: brokers and clients have the same address");
-                problems.push(
-                    Problem::new(&origin, message).help("leave it out, or start each node with --node"),
-                );
+                problems
+                    .push(Problem::new(&origin, message).help("remove it, or start each node with --node"));
             }
         }
         properties.add_default("--brokers", "controller.quorum.election.timeout.ms", ELECTION_TIMEOUT_MS);
@@ -90,9 +89,10 @@ impl ClusterPlan {
         properties.add_default("--brokers", "transaction.state.log.replication.factor", &replicas);
         if let Some(controllers) = controllers.filter(|controllers| *controllers > brokers) {
             let origin = Origin::Flag(format!("--controllers {controllers}"));
-            let message = format!("controllers are brokers, too, and there are {brokers} of those");
+            let message = format!("every controller is also a broker, but --brokers is {brokers}");
             problems.push(
-                Problem::new(&origin, message).help(format!("--brokers {controllers}, or fewer controllers")),
+                Problem::new(&origin, message)
+                    .help(format!("use --brokers {controllers}, or fewer controllers")),
             );
         }
         match settings::broker_config(&properties) {
@@ -262,8 +262,8 @@ fn check_root(root: &Path) -> Result<(), ServeError> {
     let Some(node) = there.ancestors().find(|folder| is_node(folder)) else { return Ok(()) };
     let whole = node.parent().filter(|whole| ids.into_iter().any(|id| broker_folder(whole, id) == node));
     let advice = match whole {
-        Some(whole) => format!("give the directory of the whole cluster: --data {}", whole.display()),
-        None => "start that node with --node ID --config FILE, or give another directory".to_owned(),
+        Some(whole) => format!("use the directory of the whole cluster: --data {}", whole.display()),
+        None => "start that node with --node ID --config FILE, or use another directory".to_owned(),
     };
     Err(ServeError::OfOneNode { path: root.display().to_string(), advice })
 }

@@ -66,7 +66,7 @@ fn written(root: &Path) -> Result<Option<u16>, ServeError> {
     match text.trim().parse() {
         Ok(count @ (1 | 3 | 5)) => Ok(Some(count)),
         _ => {
-            let source = io::Error::new(io::ErrorKind::InvalidData, "it says neither 1, 3 nor 5");
+            let source = io::Error::new(io::ErrorKind::InvalidData, "expected 1, 3 or 5");
             Err(ServeError::ControllersFile { path: file.display().to_string(), source })
         }
     }

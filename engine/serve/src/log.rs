@@ -15,20 +15,20 @@ use tribunal_engine::id::{DirectoryId, Endpoint, NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 
 /// Where the manual tells how a cluster goes on with the metadata of one controller.
-const MANUAL: &str = "docs/serve.md under \"When most controllers have lost their disks\"";
+const MANUAL: &str = "\"When most controllers have lost their disks\" in docs/operate.md";
 
-/// How much is said.
+/// The log level.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, clap::ValueEnum)]
 pub enum Level {
-    /// Only what went wrong.
+    /// Errors only.
     Error,
-    /// And what may go wrong.
+    /// Also warnings.
     Warn,
-    /// And what changes in the cluster.
+    /// Also changes of cluster state.
     Info,
-    /// And what changes in replicas.
+    /// Also changes of replica state.
     Debug,
-    /// And every batch.
+    /// Also every batch.
     Trace,
 }
 
@@ -85,43 +85,43 @@ fn awaited(partitions: &[TopicPartition], of: &[NodeId], failed: &[NodeId], brok
     let brokers = format!("broker {}", joined(of, " and broker "));
     if of.is_empty() {
         return format!(
-            "{which} {has} no leader: the replicas that were in sync have lost their logs. If you still have the old disk or a copy, stop \
-             the cluster, copy the folders of these partitions from it and start again. To go on with the longest log that is left, without the \
-             records that only they had: {election}"
+            "{which} {has} no leader: the in-sync replicas have lost their logs. If you still have the old disk or a backup, \
+             stop the cluster, copy the partition directories from it and restart. To continue with the longest remaining log \
+             and lose the records it lacks, run: {election}"
         );
     }
     if !failed.is_empty() {
         return format!(
-            "{which} {has} no leader and {has} to wait for {brokers}. The disk of broker {} is full or does not work, which says \
-             nothing about the logs on it. Free space on it or repair it, and restart the broker",
+            "{which} {has} no leader and {has} to wait for {brokers}. The disk of broker {} is full or has failed; its logs may \
+             still be intact. Free up space or repair the disk, then restart the broker",
             joined(failed, " and of broker "),
         );
     }
     format!(
-        "{which} {has} no leader and {has} to wait for {brokers}, which may have records that the others lack. Start what is \
-         missing. To go on without these records: {election}"
+        "{which} {has} no leader and {has} to wait for {brokers}, which may have records that the others lack. Start the \
+         missing brokers. To continue without these records, run: {election}"
     )
 }
 
 /// Which logs end earlier than before this start, and what that means.
 fn shrank(logs: &[(TopicPartition, Offset, Offset)]) -> String {
-    const WHY: &str = "the power failed, or files are missing or were cut. What is gone comes back from the other replicas, if \
-                       there are any";
+    const WHY: &str = "the power failed, or files were deleted or truncated. The missing records are replicated from other replicas, if there \
+         are any";
     if let [(partition, from, to)] = logs {
         let now = match *to {
-            Offset::ZERO => "is empty now".to_owned(),
-            to => format!("ends at {to} now"),
+            Offset::ZERO => "is now empty".to_owned(),
+            to => format!("now ends at offset {to}"),
         };
-        return format!("the log of {partition} reached offset {from} before this start, and {now}: {WHY}");
+        return format!("the log of {partition} reached offset {from} before the restart and {now}: {WHY}");
     }
     let empty: Vec<&TopicPartition> =
         logs.iter().filter(|(.., to)| *to == Offset::ZERO).map(|(partition, ..)| partition).collect();
     let which = match empty.len() {
         0 => some(logs.iter().map(|(partition, ..)| partition)),
-        count if count == logs.len() => format!("all of them empty now: {}", some(empty.into_iter())),
-        count => format!("{count} of them empty now: {}", some(empty.into_iter())),
+        count if count == logs.len() => format!("all of them now empty: {}", some(empty.into_iter())),
+        count => format!("{count} of them now empty: {}", some(empty.into_iter())),
     };
-    format!("{} logs end earlier than before this start ({which}): {WHY}", logs.len())
+    format!("{} logs are shorter than before the restart ({which}): {WHY}", logs.len())
 }
 
 /// A log with where it ended before this start, and where it ends.
@@ -134,14 +134,14 @@ pub(super) fn lost(logs: &[LostRecords]) -> String {
         logs => {
             let partitions = some(logs.iter().map(|(partition, ..)| partition));
             format!(
-                "{} partitions ({partitions}) have lost records that they had before this start",
+                "{} partitions ({partitions}) have lost records that they had before the restart",
                 logs.len()
             )
         }
     };
     format!(
-        "{which}: no broker that runs has them, so they are gone for good. If you have copies of the folders, stop the cluster, put \
-         them back on all brokers, and start again"
+        "{which}: no running broker has them, so they are permanently lost. If you have a backup of the partition directories, \
+         stop the cluster, restore them on all brokers and restart"
     )
 }
 
@@ -169,7 +169,7 @@ fn awaited_metadata(damaged: &[NodeId], ahead: &[NodeId], silent: &[NodeId]) -> 
     let mut reasons = Vec::new();
     if !damaged.is_empty() {
         reasons.push(format!(
-            "the metadata log of controller {} is missing, cut or damaged",
+            "the metadata log of controller {} is missing, truncated or corrupt",
             joined(damaged, " and of controller ")
         ));
     }
@@ -179,19 +179,19 @@ fn awaited_metadata(damaged: &[NodeId], ahead: &[NodeId], silent: &[NodeId]) -> 
         reasons.push(format!("controller {ahead} {have} metadata that this one lacks"));
     }
     if !silent.is_empty() {
-        reasons.push(format!("controller {} does not answer", joined(silent, " and controller ")));
+        reasons.push(format!("controller {} is not responding", joined(silent, " and controller ")));
     }
     let reasons = reasons.join("; ");
     if damaged.is_empty() && silent.is_empty() {
         return format!(
-            "no controller can be elected: {reasons}, and no controller has all of it. Logs are damaged, or older copies of folders have \
-             run without the newest. Stop the cluster, put the newest __cluster_metadata-0 folder in place of the others, as {MANUAL} \
-             says, and start again"
+            "no controller can be elected: {reasons}, and no controller has all of it. Either the logs are corrupt, or \
+             controllers were started from older backups without the newest metadata. Stop the cluster, replace the other \
+             __cluster_metadata-0 directories with the newest one and restart. See {MANUAL}"
         );
     }
     format!(
-        "no controller can be elected: {reasons}. Start all controllers. If they all run, stop the cluster, put the newest \
-         __cluster_metadata-0 folders back from copies and start again. If there are no copies, see {MANUAL}"
+        "no controller can be elected: {reasons}. Start all controllers. If they are all running, stop the cluster, restore the \
+         newest __cluster_metadata-0 directories from a backup and restart. If there is no backup, see {MANUAL}"
     )
 }
 
@@ -210,42 +210,43 @@ fn write(name: &str, event: &Event, broker: &str) {
     match event {
         Event::StorageFailed { .. } => error!("{name}: {event}"),
         Event::QuorumVoters { votes: false, directory, directories } => warn!(
-            "{name}: the quorum does not know this controller by the directory it has ({directory}; it knows {}): \
-             its disk was replaced or emptied. It takes no part in elections and counts for no commit until it has \
-             caught up and the leader has taken the new directory in, which needs the other controllers and nothing \
-             else. Do not start a controller of this id on the old disk any more",
+            "{name}: the quorum does not recognize this controller's directory id ({directory}; the voters have {}): its disk \
+             was replaced or wiped. It does not vote or count toward commits until it has caught up and the leader has \
+             registered the new directory. This happens automatically while the other controllers are running. Do not start a \
+             controller with this id on the old disk again",
             shown(directories),
         ),
         Event::QuorumLost { voters } => error!(
-            "{name}: the disks of controllers were lost: {}. Those that are left are no majority: nothing can be elected, \
-             read or written. Stop the cluster, and give back the data directories that are gone, or the metadata folders that \
-             are missing in them. If they are gone for good, see {MANUAL}",
+            "{name}: the disks of controllers were lost: {}. The remaining controllers are not a majority, so no elections, \
+             reads or writes are possible. Stop the cluster and restore the missing data directories, or the \
+             __cluster_metadata-0 directories in them. If they cannot be restored, see {MANUAL}",
             joined(voters, ", "),
         ),
         Event::MetadataLost { from, to } => warn!(
-            "{name}: its metadata log had everything before offset {from} when it last ran, and ends at offset {to} now: files in \
-             its folder __cluster_metadata-0 were cut or damaged. It gets back what is missing from a controller that has it, and \
-             leads nothing before",
+            "{name}: its metadata log reached offset {from} before the restart and now ends at offset {to}: files in \
+             __cluster_metadata-0 are truncated or corrupt. It fetches the missing records from another controller and cannot \
+             become leader until then",
         ),
         Event::MetadataAwaited { damaged, ahead, silent } => {
             error!("{name}: {}", awaited_metadata(damaged, ahead, silent));
         }
         Event::MetadataRefused { controller, from, to } => error!(
-            "{name}: the cluster has lost metadata: this node has metadata up to offset {from}, and controller {controller}, which leads \
-             now, has something else from offset {to} on, or from before. So older copies of controllers' folders, or damaged ones, have \
-             run without the newest. This node keeps all its files as they are and takes no part. Stop all nodes, put the newest \
-             __cluster_metadata-0 folder in place of the others, as {MANUAL} says, and start all nodes together",
+            "{name}: the cluster has lost metadata: this node has metadata up to offset {from}, but the log of the active \
+             controller {controller} diverges at offset {to} or earlier. Controllers were started from older backups or corrupt \
+             logs without the newest metadata. This node leaves its files unchanged and does not join the cluster. Stop all \
+             nodes, replace the other __cluster_metadata-0 directories with the newest one and start all nodes together. See \
+             {MANUAL}",
         ),
         Event::QuorumVoters { .. } => info!("{name}: {event}"),
         Event::ReplicaSetAside { partition, directory, .. } => warn!(
-            "{name}: the cluster knows no log of {partition} here: its topic was deleted while this broker was away, or the \
-             controllers have lost their metadata. Its files are now in {directory}; nothing was deleted. If the topic was \
-             deleted, delete that folder. If not, stop the cluster, give the controllers their directories back, and start \
-             again: the log comes back by itself",
+            "{name}: the cluster metadata has no replica of {partition} on this broker: the topic was deleted while the broker \
+             was offline, or the controllers have lost their metadata. Its files were moved to {directory}; nothing was deleted. \
+             If the topic was deleted, delete that directory. Otherwise stop the cluster, restore the controllers' directories \
+             and restart: the log is then restored automatically",
         ),
         Event::ForeignSetAside { partition, directory } => warn!(
-            "{name}: a folder has the name that the log of {partition} would have, and no log in it. It is in {directory} now, \
-             with all its files. Keep other files out of the cluster's data directories",
+            "{name}: a directory is named like partition {partition} but contains no log. It was moved to {directory} with all \
+             its files. Keep other files out of the cluster's data directories",
         ),
         Event::LogsShrank { logs, for_good: false } => warn!("{name}: {}", shrank(logs)),
         Event::LogsShrank { logs, for_good: true } => warn!("{}", lost(logs)),
@@ -255,28 +256,28 @@ fn write(name: &str, event: &Event, broker: &str) {
         // Nobody must be told to delete this folder.
         Event::BatchDamaged { partition, at, .. } if *partition == TopicPartition::cluster_metadata() => {
             error!(
-                "{name}: the metadata log of the active controller is damaged at offset {at}: what follows cannot be copied"
+                "{name}: the metadata log of the active controller is corrupt at offset {at}: later records cannot be replicated"
             );
         }
         Event::BatchDamaged { partition, at, file: Some(file) } if partition.topic.is_internal() => {
             let TopicPartition { topic, partition: index } = partition;
             error!(
-                "{name}: the log of {partition} is damaged at offset {at} or later, in the file {file} of this broker. Whenever a \
-                 coordinator loads it, it forgets the committed offsets or transactions behind the damage, also those that are \
-                 written from now on. If another replica is in sync, stop the cluster, delete the folder {topic}-{index} of this \
-                 broker, and start again: it is copied anew. If not, see \"Damaged records\" in docs/serve.md"
+                "{name}: the log of {partition} is corrupt at offset {at} or later, in the file {file} on this broker. Each \
+                 time a coordinator loads it, it loses the committed offsets or transactions after that point, including those \
+                 written from now on. If another replica is in sync, stop the cluster, delete the directory {topic}-{index} on \
+                 this broker and restart: it is replicated again. Otherwise see \"Corrupt records\" in docs/operate.md"
             );
         }
         Event::BatchDamaged { partition, at, file } => {
             let TopicPartition { topic, partition: index } = partition;
             let place = file.as_ref().map_or_else(
-                || "on the broker that leads it, and no replica can copy what follows".to_owned(),
-                |file| format!("in the file {file} of this broker, and readers stop there"),
+                || "on the leader, and followers cannot replicate past it".to_owned(),
+                |file| format!("in the file {file} on this broker, and consumers cannot read past it"),
             );
             error!(
-                "{name}: the log of {partition} is damaged at offset {at}, {place}. If another replica has these records, stop the \
-                 cluster, delete the folder {topic}-{index} of the broker with the damage, and start again: it is copied anew. If \
-                 not, consumers can only go on behind the damage",
+                "{name}: the log of {partition} is corrupt at offset {at}, {place}. If another replica has these records, stop \
+                 the cluster, delete the directory {topic}-{index} on the affected broker and restart: it is replicated again. \
+                 Otherwise move consumers past the corrupt offset",
             );
         }
         // Clients come early or stay long, and come back.
@@ -286,7 +287,7 @@ fn write(name: &str, event: &Event, broker: &str) {
         Event::RecoveryCut { .. } | Event::ConnectionClosed { .. } => warn!("{name}: {event}"),
         // Some of them may have been acknowledged, with acks=1 or before an unclean election, and nothing else tells of that.
         Event::Truncated { partition, from, to, .. } => info!(
-            "{name}: cuts its log of {partition} from offset {from} back to {to}: the leader does not have these records"
+            "{name}: truncating {partition} from offset {from} to {to}: the leader does not have these records"
         ),
         Event::BrokerRegistered { .. }
         | Event::BrokerFenced { .. }
@@ -326,7 +327,7 @@ mod tests {
         let event = Event::Truncated { partition, from, to, reason };
         tracing::subscriber::with_default(log.finish(), || write("broker-2", &event, ""));
         let said = io::read_to_string(said).expect("text");
-        assert!(said.contains("broker-2: cuts its log of orders/0 from offset 20 back to 7"), "{said}");
+        assert!(said.contains("broker-2: truncating orders/0 from offset 20 to 7"), "{said}");
     }
 
     #[test]
@@ -353,8 +354,8 @@ mod tests {
     #[test]
     fn whoever_waits_for_metadata_is_told_of_every_reason_there_is() {
         let said = awaited_metadata(&[NodeId(1), NodeId(3)], &[], &[NodeId(2)]);
-        let expected = "no controller can be elected: the metadata log of controller 1 and of controller 3 is missing, cut or damaged; \
-                        controller 2 does not answer. Start all controllers.";
+        let expected = "no controller can be elected: the metadata log of controller 1 and of controller 3 is missing, truncated or \
+             corrupt; controller 2 is not responding. Start all controllers.";
         assert!(said.starts_with(expected), "{said}");
     }
 
@@ -368,10 +369,10 @@ mod tests {
         let said = awaited(&partitions(4), &[], &[], "127.0.0.1:9092");
         assert_eq!(
             said,
-            "54 partitions (orders/0, orders/1, orders/2 and 51 more) have no leader: the replicas that were in sync have lost \
-             their logs. If you still have the old disk or a copy, stop the cluster, copy the folders of these partitions from it and \
-             start again. To go on with the longest log that is left, without the records that only they had: \
-             kafka-leader-election --bootstrap-server 127.0.0.1:9092 --election-type unclean --all-topic-partitions"
+            "54 partitions (orders/0, orders/1, orders/2 and 51 more) have no leader: the in-sync replicas have lost their \
+             logs. If you still have the old disk or a backup, stop the cluster, copy the partition directories from it and \
+             restart. To continue with the longest remaining log and lose the records it lacks, run: kafka-leader-election \
+             --bootstrap-server 127.0.0.1:9092 --election-type unclean --all-topic-partitions"
         );
     }
 
@@ -390,7 +391,7 @@ mod tests {
         let log = |index, to| (TopicPartition::new("orders", index), Offset(20), Offset(to));
         let said = lost(&[log(0, 7)]);
         assert!(
-            said.starts_with("orders/0 has lost its records from offset 7 up to 20: no broker"),
+            said.starts_with("orders/0 has lost its records from offset 7 up to 20: no running broker"),
             "{said}"
         );
         let said = lost(&[log(0, 7), log(1, 0)]);
@@ -404,16 +405,16 @@ mod tests {
                 |(index, to): (i32, &i64)| (TopicPartition::new("orders", index), Offset(20), Offset(*to));
             (0..).zip(ends).map(log).collect::<Vec<_>>()
         };
-        assert!(shrank(&logs(&[7])).contains("before this start, and ends at 7 now"));
-        assert!(shrank(&logs(&[0])).contains("before this start, and is empty now"));
+        assert!(shrank(&logs(&[7])).contains("before the restart and now ends at offset 7"));
+        assert!(shrank(&logs(&[0])).contains("before the restart and is now empty"));
         let said = shrank(&logs(&[0, 0]));
         assert!(
             said.starts_with(
-                "2 logs end earlier than before this start (all of them empty now: orders/0, orders/1)"
+                "2 logs are shorter than before the restart (all of them now empty: orders/0, orders/1)"
             ),
             "{said}"
         );
         let said = shrank(&logs(&[7, 0, 7]));
-        assert!(said.contains("(1 of them empty now: orders/1)"), "{said}");
+        assert!(said.contains("(1 of them now empty: orders/1)"), "{said}");
     }
 }

@@ -23,7 +23,8 @@ pub enum ServeError {
     Directory(#[from] OpenError),
     /// A port cannot be listened on.
     #[error(
-        "cannot listen on {endpoint}: {source}; stop what listens there, or choose another --port (0: any free one); with --node the ports are those of `listeners` in the file"
+        "cannot listen on {endpoint}: {source}; stop the process that uses the port, or choose another --port (0: any free \
+         port); with --node the ports come from `listeners` in the file"
     )]
     Listen {
         /// Where.
@@ -32,7 +33,7 @@ pub enum ServeError {
         source: io::Error,
     },
     /// There are not enough ports.
-    #[error("{count} ports from {first} on reach beyond 65535; choose a lower --port")]
+    #[error("{count} ports starting at {first} would exceed 65535; choose a lower --port")]
     Ports {
         /// The first port.
         first: u16,
@@ -58,7 +59,7 @@ pub enum ServeError {
     },
     /// The file that says how many controllers there are cannot be used.
     #[error(
-        "{path}, which says how many controllers the cluster has: {source}; write their number into it, or restore it"
+        "cannot use {path}, which stores the number of controllers: {source}; write the number into it, or restore it"
     )]
     ControllersFile {
         /// The file.
@@ -76,8 +77,8 @@ pub enum ServeError {
     },
     /// There are topics, and nobody knows them any more.
     #[error(
-        "{path} has logs of topics, but the controllers' metadata is gone: the folder {folder} is in none of its directories; put \
-         it back into most of them, or use another --data"
+        "{path} has topic logs, but the controllers' metadata is gone: no node has a {folder} directory; restore it on a \
+         majority of the controllers, or use another --data"
     )]
     NoMetadata {
         /// The data directory.
@@ -87,7 +88,7 @@ pub enum ServeError {
     },
     /// Fewer files may be open than the processes need to start.
     #[error(
-        "only {limit} files may be open, and this needs {needed} at least; raise the limit (`ulimit -n`)"
+        "only {limit} files may be open, but at least {needed} are needed; raise the limit (`ulimit -n`)"
     )]
     Files {
         /// How many may.

@@ -20,7 +20,7 @@ pub(super) fn resolve(properties: &mut ServerProperties, of_process: &[&str]) ->
         match resolved(&written, &given.value) {
             Ok(value) => properties.replace(name, value),
             Err(why) => {
-                let problem = Problem::new(&given.origin, format!("`{name}` has no value: {why}"));
+                let problem = Problem::new(&given.origin, format!("`{name}` cannot be resolved: {why}"));
                 problems.push(problem.help(format!("provide it, or add --config {name}=VALUE")));
             }
         }
@@ -51,7 +51,9 @@ fn provide(class: &str, what: &str) -> Result<String, String> {
     };
     let (path, name) = what.rsplit_once(':').unwrap_or(("", what));
     match class.trim_start_matches("org.apache.kafka.common.config.provider.") {
-        "EnvVarConfigProvider" => std::env::var(name).map_err(|_| format!("the variable {name} is not set")),
+        "EnvVarConfigProvider" => {
+            std::env::var(name).map_err(|_| format!("the environment variable {name} is not set"))
+        }
         "DirectoryConfigProvider" => read(&Path::new(path).join(name)),
         "FileConfigProvider" => {
             let text = read(Path::new(path))?;
@@ -59,6 +61,6 @@ fn provide(class: &str, what: &str) -> Result<String, String> {
                 lines(&text).into_iter().filter_map(|line| line.setting.ok()).collect();
             settings.remove(name).ok_or_else(|| format!("{path} has no `{name}`"))
         }
-        _ => Err(format!("the provider {class} is not built")),
+        _ => Err(format!("the config provider {class} is not supported")),
     }
 }

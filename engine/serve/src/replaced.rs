@@ -49,8 +49,9 @@ impl Replaced {
         let is_over = self.relied_on.contains(node) && self.in_sync.contains(node) && self.nodes.remove(node);
         is_over.then(|| {
             format!(
-                "node {node} has on its new disk what other nodes have: its controller votes, and every partition with other \
-                 replicas is in sync. The next disk may be replaced now; a partition with one replica loses its records with its disk"
+                "node {node} has caught up on its new disk: its controller votes, and every replicated partition is in sync. \
+                 The next disk may be replaced now; a partition with only one replica loses its records when its disk is \
+                 replaced"
             )
         })
     }
@@ -82,7 +83,7 @@ mod tests {
         assert_eq!(replaced.hear("broker-3", &Event::ReplicasInSync), None, "its controller does not count");
         assert_eq!(replaced.ready("broker-3"), None);
         let said = replaced.ready("controller-3").expect("everything is there");
-        assert!(said.starts_with("node 3 has on its new disk what other nodes have"), "{said}");
+        assert!(said.starts_with("node 3 has caught up on its new disk"), "{said}");
         assert_eq!(replaced.hear("broker-3", &Event::ReplicasInSync), None, "it is said once");
     }
 }

@@ -68,7 +68,7 @@ impl Ending {
 fn reason(error: &BootError) -> String {
     match error {
         BootError::Disk(_) | BootError::Quorum(QuorumError::Disk(_)) => {
-            "its files cannot be used, for the reason told before".to_owned()
+            "its files cannot be used; see the error above".to_owned()
         }
         other => other.to_string(),
     }
@@ -233,13 +233,13 @@ impl Running {
                 Err(RecvTimeoutError::Timeout) => {
                     patience = None;
                     if locked(&self.said).is_explained {
-                        warn!("not ready yet: {}, for the reason given before", self.waiting.join(", "));
+                        warn!("not ready yet: {}; see the messages above", self.waiting.join(", "));
                         continue;
                     }
                     warn!(
-                        "not ready yet: {}. It may be that logs are checked after a crash, that the old session of a broker that was \
-                         killed has not ended (broker.session.timeout.ms), or that no majority of the controllers is there with its \
-                         data. If it is the data, the controllers say so within a minute",
+                        "not ready yet: {}. Possible causes: log recovery after a crash, the session of a killed broker has not \
+                         expired yet (broker.session.timeout.ms), or a majority of the controllers is down or has lost its data. \
+                         Controllers report lost data within a minute",
                         self.waiting.join(", ")
                     );
                 }
@@ -273,8 +273,8 @@ impl Running {
                         let running = self.processes.keys().filter(|name| !self.ended.contains_key(*name));
                         let running: Vec<&str> = running.map(String::as_str).collect();
                         info!(
-                            "still stopping: {}. Logs are being closed, or most controllers have stopped before: then a broker waits for \
-                             an answer of them, 15 s at most. A second signal ends at once",
+                            "still stopping: {}. Either logs are being closed, or most controllers have already stopped and a \
+                             broker is waiting up to 15 s for their response. A second signal exits immediately",
                             running.join(", ")
                         );
                     }
@@ -302,7 +302,7 @@ impl Running {
             if let Err(error) = directory.leave_clean_mark() {
                 let path = directory.path().display();
                 warn!(
-                    "{path}: cannot leave the mark of a clean shutdown: {error}; the next start checks the logs"
+                    "{path}: cannot write the clean shutdown marker: {error}; the next start will run log recovery"
                 );
             }
         }
@@ -310,8 +310,8 @@ impl Running {
             self.directories.iter().map(|(directory, _)| directory).collect();
         if let Err(error) = DataDirectory::share_whole_logs(&directories) {
             warn!(
-                "cannot note which logs are whole: {error}; if a disk is lost before the next start, partitions may wait for an \
-                 operator"
+                "cannot record which logs are complete: {error}; if a disk is lost before the next start, partitions may wait \
+                 for an operator"
             );
         }
     }
@@ -349,14 +349,12 @@ impl Running {
                         let path = directory.map_or_else(String::new, |(directory, _)| {
                             format!(" with the data in {}", directory.path().display())
                         });
-                        let what = if self.waiting.contains(&name) { "start" } else { "go on" };
+                        let what = if self.waiting.contains(&name) { "start" } else { "continue" };
                         error!("{name}: cannot {what}{path}: {}", reason(&error));
                         Ending::Failed
                     }
                     ProcessEnd::Panicked => {
-                        error!(
-                            "{name}: ended by a bug, or by a disk that failed under it; the lines above say where"
-                        );
+                        error!("{name}: crashed because of a bug or a disk failure; see the messages above");
                         Ending::Bug
                     }
                 };

@@ -62,7 +62,7 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
             let known =
                 setting(Scope::Broker, name).filter(|known| !known.is_secret && !given.value.contains("${"));
             if let Some(Err(why)) = known.map(|known| known.check(&given.value)) {
-                warn!("Apache Kafka does not start with this `{name}`: {why}");
+                warn!("Apache Kafka would not start with this `{name}`: {why}");
             }
             passed_over.insert(name.to_owned(), given.value.clone());
         } else {
@@ -80,14 +80,14 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
                     || name.starts_with("config.providers")
             });
         if !relied_on.is_empty() {
-            warn!("these settings are not built and are ignored: {}", relied_on.join(", "));
+            warn!("these settings are not supported and are ignored: {}", relied_on.join(", "));
         }
         if !names.is_empty() {
             info!("these settings have no effect here: {}", names.join(", "));
         }
         if !others.is_empty() {
             warn!(
-                "{} lines of the file are no settings and are left out: is a value on several lines?",
+                "{} lines of the file are not settings and are ignored: does a value span several lines?",
                 others.len()
             );
         }
@@ -95,7 +95,7 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
     // Changes of metadata that come together are synced together anyway: to wait for more would only make elections slower.
     read.entry("controller.quorum.append.linger.ms".to_owned()).or_insert_with(|| "0".to_owned());
     for refusal in refusals(Scope::Broker, &read) {
-        warn!("Apache Kafka does not start with this `{}`: {}", refusal.name, refusal.why);
+        warn!("Apache Kafka would not start with this `{}`: {}", refusal.name, refusal.why);
     }
     match BrokerConfig::from_properties(&read) {
         Ok(config) if problems.is_empty() => Ok(BrokerConfig { of_process: passed_over, ..config }),
@@ -118,14 +118,14 @@ fn with_addresses(given: &Given) -> Result<String, Problem> {
     let mut addresses = Vec::new();
     for part in given.value.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         let Some((host, most)) = part.rsplit_once(':') else {
-            let message = format!("`{part}` has no number; expected host:number");
+            let message = format!("`{part}` has no connection count; expected host:count");
             return Err(Problem::new(&given.origin, message));
         };
         let host = host.trim_start_matches('[').trim_end_matches(']');
         match (host, 0).to_socket_addrs() {
             Ok(found) => addresses.extend(found.map(|address| format!("{}:{most}", address.ip()))),
             // A file may name hosts that are not up yet, or that only another network knows.
-            Err(error) => warn!("{CONNECTIONS_OF_HOSTS}: `{host}` has no address and is left out: {error}"),
+            Err(error) => warn!("{CONNECTIONS_OF_HOSTS}: `{host}` does not resolve and is ignored: {error}"),
         }
     }
     Ok(addresses.join(","))
@@ -168,13 +168,13 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
     };
     let given = properties.get(name).or_else(|| properties.iter().find(same).map(|(_, given)| given));
     let origin =
-        given.map_or_else(|| Origin::Flag("the settings together".to_owned()), |given| given.origin.clone());
+        given.map_or_else(|| Origin::Flag("the combined settings".to_owned()), |given| given.origin.clone());
     let is_known = is_missed(name) || PROCESS_KEYS.contains(&name.as_str());
     let message = if is_known { format!("`{name}` cannot be used here") } else { error.to_string() };
     let problem = Problem::new(&origin, message);
     match error {
         ConfigError::Unknown { .. } if PROCESS_KEYS.contains(&name.as_str()) => problem.help(
-            "this is a setting of one process; it belongs into a file for `tribunal serve --node ID --config FILE`",
+            "this is a per-node setting; put it in a file for `tribunal serve --node ID --config FILE`",
         ),
         ConfigError::Unknown { .. } => problem.help(suggestion(name)),
         ConfigError::Invalid { .. } => problem,
@@ -191,9 +191,9 @@ fn suggestion(name: &str) -> String {
     match misspelt(name) {
         Some(near) => format!("did you mean `{near}`?"),
         None if is_missed(name) => {
-            "this is not built, and leaving it out would change what is promised".to_owned()
+            "this setting is not supported, and ignoring it would change the cluster's guarantees".to_owned()
         }
-        None => "`tribunal explain` knows every setting there is".to_owned(),
+        None => "`tribunal explain NAME` describes any supported setting".to_owned(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! docs/serve.md tells how a cluster goes on when most controllers have lost their disks: its steps, with its words.
+//! docs/operate.md tells how a cluster goes on when most controllers have lost their disks: its steps, with its words.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -39,25 +39,25 @@ pub enum QuorumError {
     #[error("the disk of the metadata log failed: {0}")]
     Disk(#[from] DiskError),
     /// A batch is damaged in a way recovery did not cut.
-    #[error("the metadata log is damaged: {0}")]
+    #[error("the metadata log is corrupt: {0}")]
     Batch(#[from] BatchError),
     /// A record is not one of ours.
-    #[error("the metadata log is damaged: {0}")]
+    #[error("the metadata log is corrupt: {0}")]
     Record(#[from] RecordError),
     /// The log does not start at offset 0, and there is no snapshot of what lies before.
-    #[error("the metadata log starts at {0}, and no whole snapshot says what lies before")]
+    #[error("the metadata log starts at {0}, and no intact snapshot covers the earlier offsets")]
     NoSnapshot(Offset),
     /// A quorum of one would elect itself over what the others have.
     #[error(
-        "the metadata log was written by the controllers {}, and only one is to start now: records that it lacks would be lost. Start \
-         all of them; if their metadata folders are gone, put them back first", listed(.0)
+        "the metadata log was written by the controllers {}, but only one is being started: any records it lacks would be lost. \
+         Start all of them; if their metadata directories are missing, restore them first", listed(.0)
     )]
     Alone(Vec<NodeId>),
     /// A quorum of one has nobody who could give back what its log has lost.
     #[error(
-        "the metadata log in {directory} ends at offset {to}, and before this start it had everything before offset {from}: files \
-         were cut or damaged. Put the folder back from a copy. To go on with what is left, delete all files named \
-         {COMMITTED_METADATA}, here and in the folders of the brokers"
+        "the metadata log in {directory} ends at offset {to}, but reached offset {from} before the restart: files are truncated \
+         or corrupt. Restore the directory from a backup. To continue with what is left, delete all files named \
+         {COMMITTED_METADATA}, here and in the brokers' data directories"
     )]
     Lost {
         /// The log's folder.
@@ -69,10 +69,10 @@ pub enum QuorumError {
     },
     /// What is committed in the log does not add up.
     #[error(
-        "the metadata log in {directory} cannot be applied: at offset {offset} there is a {reason}. The log was put together from parts \
-         that do not belong together, as when controllers ran on older copies of their folders. Stop the cluster, and put a whole \
-         copy of the folder in its place: a kept one, or that of a controller that starts, as docs/serve.md says under \"When most \
-         controllers have lost their disks\""
+        "the metadata log in {directory} cannot be applied: at offset {offset} there is a {reason}. The log mixes diverging \
+         histories, for example because controllers were started from older backups. Stop the cluster and replace the directory \
+         with an intact copy, from a backup or from a controller that starts. See \"When most controllers have lost their \
+         disks\" in docs/operate.md"
     )]
     Unfit {
         /// The log's folder.

@@ -30,9 +30,9 @@ pub struct ElectionState {
 /// The same may have happened to every controller, and each is told what to do: so nothing may go but this file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
-    "the file `__cluster_metadata-0/{QUORUM_STATE}` is empty or damaged, in which this controller notes how it has voted. Delete this \
-     file and nothing else, and start again: topics and settings are in the files beside it, and nothing is lost. Do the same on every \
-     controller that says so"
+    "the file `__cluster_metadata-0/{QUORUM_STATE}`, which stores this controller's vote, is empty or corrupt. Delete this file \
+     and nothing else, then restart: topics and settings are in other files, so nothing is lost. Do the same on every controller \
+     that reports this"
 )]
 pub struct ElectionStateError;
 

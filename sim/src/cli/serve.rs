@@ -20,27 +20,27 @@ use tribunal_serve::{
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  tribunal serve                                     three brokers on 127.0.0.1:9092, 9093, 9094, each also one of
-                                                     three controllers, on 9095, 9096, 9097
-  tribunal serve --port 0                            on free ports, which the ready line names
-  tribunal serve --data ./cluster                    keep the data; the next start has every record
-  tribunal serve --config min.insync.replicas=2      any broker setting of Kafka that `explain` knows
-  tribunal serve --judge                             what test suites of Kafka clients take for granted
-  tribunal serve --node 1 --config server.properties one node of a cluster of several processes
+  tribunal serve                                     three brokers on 127.0.0.1:9092, 9093, 9094; each is also a
+                                                     controller, on 9095, 9096, 9097
+  tribunal serve --port 0                            use free ports; the ready line lists them
+  tribunal serve --data ./cluster                    keep the data across restarts
+  tribunal serve --config min.insync.replicas=2      set a Kafka broker setting (see `tribunal explain`)
+  tribunal serve --judge                             use the defaults that Kafka client test suites expect
+  tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
 
-When every broker serves, one line on stdout says so:
+When all brokers are ready, it prints one line to stdout:
   ready: bootstrap.servers=127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 Point any Kafka client there:  kcat -b 127.0.0.1:9092 -L
 
-Ctrl-C or SIGTERM closes the cluster in order: logs are synced and marked as closed. A second Ctrl-C ends it at once;
-what was acknowledged is still there, and the next start checks the logs.
+Ctrl-C or SIGTERM shuts the cluster down gracefully and flushes its logs. A second Ctrl-C exits immediately;
+acknowledged records are kept, and the next start runs log recovery.
 
-Without --data everything is in a temporary directory that goes with the cluster.
+Without --data, the data is in a temporary directory that is deleted on shutdown.
 
-Exit codes: 0 closed in order, 2 could not start (a port is taken, a directory is another node's, a bad setting: the
-            message says what to do, and nothing was changed), 70 a bug in tribunal, 130 ended by a second Ctrl-C")]
+Exit codes: 0 graceful shutdown, 2 could not start (port in use, another node's directory, invalid setting; nothing
+            was changed), 70 a bug in tribunal, 130 stopped by a second Ctrl-C")]
 pub(super) struct Arguments {
-    /// Brokers of the cluster
+    /// Number of brokers
     #[arg(long, value_name = "N", default_value_t = 3, conflicts_with = "node",
         value_parser = clap::value_parser!(u16).range(1..=i64::from(ClusterPlan::BROKERS_MAX)))]
     brokers: u16,
@@ -51,25 +51,26 @@ pub(super) struct Arguments {
     /// Port of the first broker; the others follow, then the controllers. 0: any free ports
     #[arg(long, value_name = "PORT", default_value_t = 9092, conflicts_with = "node")]
     port: u16,
-    /// Keep the data here
+    /// Data directory, kept across restarts
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// A broker setting, or a file of them in the format of server.properties. Can be given again
+    /// A broker setting, or a file of them in the format of server.properties. Can be repeated
     #[arg(long, value_name = "KEY=VALUE|FILE")]
     config: Vec<String>,
-    /// A file of broker settings in the format of server.properties. Can be given again
+    /// A file of broker settings in the format of server.properties. Can be repeated
     #[arg(long, value_name = "FILE")]
     properties: Vec<PathBuf>,
-    /// What test suites of clients expect: topics are created on first use, with 4 partitions and 3 replicas
+    /// Use the defaults that client test suites expect: topics are created on first use, with 4 partitions and 3 replicas
     #[arg(long, conflicts_with = "node")]
     judge: bool,
-    /// Run this one node of a cluster, as its --config FILE describes it
+    /// Run a single node of a cluster, configured by --config FILE
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node: Option<i32>,
-    /// The id of the cluster the node belongs to; by default from controller.quorum.voters, a controller, or a single controller's data
+    /// Cluster id. Default: derived from controller.quorum.voters, fetched from a controller, or read from a single controller's
+    /// data directory
     #[arg(long, value_name = "ID", requires = "node")]
     cluster_id: Option<String>,
-    /// How much to say on stderr
+    /// Log level for stderr
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "info")]
     log_level: Level,
 }
@@ -149,7 +150,7 @@ impl Planned {
                 for folder in plan.left_out(data) {
                     let folder = folder.display();
                     tracing::warn!(
-                        "{folder} is of a broker this cluster has no more; start with more --brokers"
+                        "{folder} belongs to a broker that is no longer in this cluster; raise --brokers to include it"
                     );
                 }
                 plan.open(data)

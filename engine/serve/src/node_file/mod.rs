@@ -63,7 +63,7 @@ impl NodePlan {
     ) -> Result<NodePlan, Vec<Problem>> {
         providers::resolve(&mut properties, settings::PROCESS_KEYS)?;
         for (setting, why) in refusals::refusals(&properties) {
-            warn!("Apache Kafka does not start with this `{setting}`: {why}");
+            warn!("Apache Kafka would not start with this `{setting}`: {why}");
         }
         let mut reader = Reader { problems: Vec::new() };
         reader.node_id(node, properties.take("node.id"));
@@ -162,8 +162,8 @@ impl Reader {
     fn node_id(&mut self, node: NodeId, given: Option<Given>) {
         let Some(given) = given else { return };
         if given.value.parse() != Ok(node.0) {
-            let message = format!("`node.id` is {}, and this is to be node {node}", given.value);
-            self.push(&given, message, "give --node the id of the file, or another file");
+            let message = format!("`node.id` is {}, but --node is {node}", given.value);
+            self.push(&given, message, "pass the file's `node.id` to --node, or use another file");
         }
     }
 
@@ -178,7 +178,7 @@ impl Reader {
             match role {
                 "broker" => broker = true,
                 "controller" => controller = true,
-                other => self.push(given, format!("`{other}` is no role"), help),
+                other => self.push(given, format!("`{other}` is not a valid role"), help),
             }
         }
         (broker, controller)
@@ -197,8 +197,8 @@ impl Reader {
                 Some((id, Ok(_))) if voters.iter().any(|(other, _)| *other == id) => {
                     self.push(
                         &given,
-                        format!("voter {id} is named twice"),
-                        "each controller has an id of its own",
+                        format!("voter {id} is listed twice"),
+                        "each controller needs a unique id",
                     );
                 }
                 Some((id, Ok(endpoint))) => voters.push((id, endpoint)),
@@ -216,8 +216,8 @@ impl Reader {
     /// A quorum of one, as Kafka's own `server.properties` has it.
     fn alone(&mut self, node: NodeId, given: &Given) -> Vec<(NodeId, Endpoint)> {
         if given.value.contains(',') {
-            let help = "give the ids as for `kafka-storage format --initial-controllers`: \
-                        --config controller.quorum.voters=1@host-1:9093,2@host-2:9093,3@host-3:9093";
+            let help = "list the ids as for `kafka-storage format --initial-controllers`: --config \
+                 controller.quorum.voters=1@host-1:9093,2@host-2:9093,3@host-3:9093";
             self.push(given, "a controller must know the ids of all controllers", help);
             return Vec::new();
         }
@@ -248,8 +248,8 @@ impl Reader {
             if ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocol) {
                 self.push(
                     given,
-                    format!("`{name}:{protocol}` is not built"),
-                    "only NAME:PLAINTEXT works so far",
+                    format!("`{name}:{protocol}` is not supported"),
+                    "only NAME:PLAINTEXT is supported",
                 );
             }
         }
@@ -259,7 +259,7 @@ impl Reader {
         let Some(given) = given else { return Vec::new() };
         let mut listeners = Vec::new();
         if given.value.contains(';') {
-            self.push(&given, "`;` stands between listeners", "listeners are separated by commas");
+            self.push(&given, "listeners are separated by `;`", "separate them with commas");
             return listeners;
         }
         for listener in given.value.split(',').map(str::trim) {
@@ -280,7 +280,7 @@ impl Reader {
         let Some(given) = given else { return "PLAINTEXT".to_owned() };
         let name = given.value.to_uppercase();
         if !listeners.is_empty() && listeners.iter().all(|at| at.name != name) {
-            let help = "name one of `listeners` that is not a controller's";
+            let help = "use one of `listeners` that is not a controller listener";
             self.push(&given, format!("`{}` is not a listener of the broker", given.value), help);
         }
         name
@@ -297,7 +297,7 @@ impl Reader {
             let told = told.or(advertised.first().filter(|_| found.is_empty())).map(|(_, at)| at.clone());
             let is_nowhere = ["0.0.0.0", "::"].contains(&&*bind.host);
             if told.is_none() && !found.is_empty() && (is_nowhere || !advertised.is_empty()) {
-                warn!("the listener {name} is left out: it is not in `advertised.listeners`");
+                warn!("the listener {name} is ignored: it is not in `advertised.listeners`");
             } else {
                 found.push(self.listening(name, bind, told));
             }
@@ -317,8 +317,8 @@ impl Reader {
         if everywhere && advertised.is_none() {
             self.missing(
                 "advertised.listeners",
-                "a broker that listens everywhere must say where clients reach it: \
-                 advertised.listeners = PLAINTEXT://127.0.0.1:9092",
+                "a broker that binds to all interfaces must advertise an address to clients: advertised.listeners = \
+                 PLAINTEXT://127.0.0.1:9092",
             );
         }
         let bind = bindable(bind);
@@ -334,7 +334,7 @@ impl Reader {
         let voter = voters.iter().find(|(id, _)| *id == node).map(|(_, endpoint)| endpoint.clone());
         let Some(advertised) = voter else {
             if !voters.is_empty() {
-                let example = format!("a controller is one of the voters: {node}@127.0.0.1:9093");
+                let example = format!("a controller must be one of the voters: {node}@127.0.0.1:9093");
                 self.missing("controller.quorum.voters with this node", &example);
             }
             return None;
@@ -349,8 +349,12 @@ impl Reader {
     /// Kafka's rule, too: the others would wait for the vote of somebody who has none.
     fn is_no_voter(&mut self, node: NodeId, roles: &Given, voters: &[(NodeId, Endpoint)]) {
         if voters.iter().any(|(voter, _)| *voter == node) {
-            let message = format!("node {node} is one of the voters, but no controller");
-            self.push(roles, message, "process.roles = broker,controller, or voters without this node");
+            let message = format!("node {node} is one of the voters but does not have the controller role");
+            self.push(
+                roles,
+                message,
+                "set process.roles = broker,controller, or remove this node from the voters",
+            );
         }
     }
 
@@ -362,17 +366,17 @@ impl Reader {
         let chosen = used.next().or(named.first())?;
         if let Some(other) = used.next() {
             let message = format!(
-                "a node has one log directory here, and both {} and {} have data",
+                "only one log directory per node is supported, but both {} and {} have data",
                 chosen.display(),
                 other.display()
             );
             self.push(
                 given,
                 message,
-                "move the folders of all partitions into one of them, and name only that",
+                "move all partition directories into one of them and list only that one",
             );
         } else if named.len() > 1 {
-            warn!("a node has one log directory here: everything goes to {}", chosen.display());
+            warn!("only one log directory per node is supported: using {}", chosen.display());
         }
         Some(chosen.to_path_buf())
     }
@@ -382,11 +386,14 @@ impl Reader {
         let is_elsewhere = listen(&Endpoint::new(&own.advertised.host, 0))
             .is_err_and(|error| error.kind() == std::io::ErrorKind::AddrNotAvailable);
         if is_elsewhere || own.advertised.port != own.bind.port {
-            let message = format!("{} is not this controller, and a quorum cannot grow", own.advertised);
+            let message = format!(
+                "{} is not this controller, and adding controllers to a quorum is not supported",
+                own.advertised
+            );
             self.push(
                 given,
                 message,
-                "name all controllers in `controller.quorum.voters`, or make this node only a broker",
+                "list all controllers in `controller.quorum.voters`, or make this node only a broker",
             );
         }
     }
@@ -494,7 +501,7 @@ min.insync.replicas=2
     fn voters_that_cannot_be_a_quorum_are_refused() {
         for (voters, expected) in [
             ("1@127.0.0.1:9093,2@127.0.0.1:9193", "f:6: a quorum has 1, 3 or 5 controllers, not 2"),
-            ("1@127.0.0.1:9093,1@127.0.0.1:9193,3@127.0.0.1:9293", "f:6: voter 1 is named twice"),
+            ("1@127.0.0.1:9093,1@127.0.0.1:9193,3@127.0.0.1:9293", "f:6: voter 1 is listed twice"),
             ("one@127.0.0.1:9093", "f:6: `one@127.0.0.1:9093` is not id@host:port"),
             ("-1@127.0.0.1:9093", "f:6: `-1@127.0.0.1:9093` is not id@host:port"),
             ("1@127.0.0.1:99999", "f:6: `99999` is not a port"),
@@ -515,7 +522,7 @@ min.insync.replicas=2
     fn a_voter_that_is_no_controller_is_refused() {
         let problems = problems(&GOOD.replace("broker,controller\n", "broker\n"));
         assert!(
-            problems[0].starts_with("f:2: node 1 is one of the voters, but no controller"),
+            problems[0].starts_with("f:2: node 1 is one of the voters but does not have the controller role"),
             "{problems:#?}"
         );
     }

@@ -100,7 +100,7 @@ impl NodePlan {
                 }
                 // Earlier releases opened only the first, and their files must go on working.
                 Err(error) => {
-                    warn!("the listener {} is left out: cannot listen on {}: {error}", at.name, at.bind);
+                    warn!("the listener {} is ignored: cannot listen on {}: {error}", at.name, at.bind);
                 }
             }
         }

@@ -22,7 +22,7 @@ pub(super) fn refusals(file: &ServerProperties) -> Vec<(&'static str, String)> {
     let mut seen = BTreeSet::new();
     for listener in &listeners {
         if !seen.insert(listener) {
-            found.push(("listeners", format!("two are named {listener}")));
+            found.push(("listeners", format!("two listeners are named {listener}")));
         }
         let has_protocol = match value("listener.security.protocol.map") {
             Some(_) => names("listener.security.protocol.map").contains(listener),
@@ -34,7 +34,7 @@ pub(super) fn refusals(file: &ServerProperties) -> Vec<(&'static str, String)> {
         if value("process.roles") == Some("controller") && !of_controllers.contains(listener) {
             found.push((
                 "listeners",
-                format!("{listener} is not in `controller.listener.names`, and this is no broker"),
+                format!("{listener} is not in `controller.listener.names`, and this node is not a broker"),
             ));
         }
     }
@@ -44,18 +44,20 @@ pub(super) fn refusals(file: &ServerProperties) -> Vec<(&'static str, String)> {
         }
     }
     if parts("advertised.listeners").iter().any(|part| part.contains("://0.0.0.0:")) {
-        found.push(("advertised.listeners", "no client can reach 0.0.0.0; name this machine".to_owned()));
+        found.push((
+            "advertised.listeners",
+            "clients cannot connect to 0.0.0.0; use this machine's host name or address".to_owned(),
+        ));
     }
     if of_controllers.is_empty() {
-        found.push(("controller.listener.names", "it must name the listener of the controllers".to_owned()));
+        found.push(("controller.listener.names", "it must name the controller listener".to_owned()));
     }
     if let Some(protocol) = value("security.inter.broker.protocol") {
         if value("inter.broker.listener.name").is_some() {
             let why = "only this or `inter.broker.listener.name` may be set";
             found.push(("security.inter.broker.protocol", why.to_owned()));
         } else if !listeners.contains(&name(protocol)) && value("process.roles") != Some("controller") {
-            let why =
-                format!("no listener is named {protocol}. Here brokers talk to each other in plain text");
+            let why = format!("no listener is named {protocol}. Inter-broker traffic uses PLAINTEXT here");
             found.push(("security.inter.broker.protocol", why));
         }
     }

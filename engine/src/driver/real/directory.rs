@@ -56,7 +56,7 @@ pub enum OpenError {
     },
     /// It holds files and none of them says that they are ours.
     #[error(
-        "{path} is not empty, and its files are not those of a node: it has no meta.properties; use an empty directory"
+        "{path} is not empty and is not a node's data directory: it has no meta.properties; use an empty directory"
     )]
     Foreign {
         /// The directory.
@@ -77,8 +77,8 @@ pub enum OpenError {
     },
     /// It is of another cluster.
     #[error(
-        "{path} belongs to the cluster {found}, not to {wanted}; if it is the same cluster with other \
-         voters, start it with --cluster-id {found}; a node that changes its cluster needs an empty directory"
+        "{path} belongs to the cluster {found}, not to {wanted}; if it is the same cluster with different voters, start it with \
+         --cluster-id {found}; a node that moves to another cluster needs an empty directory"
     )]
     OtherCluster {
         /// The directory.
@@ -89,7 +89,9 @@ pub enum OpenError {
         wanted: String,
     },
     /// Its `meta.properties` cannot be understood.
-    #[error("{path}/meta.properties is damaged: {problem}; restore it from a copy, or use another directory")]
+    #[error(
+        "{path}/meta.properties is corrupt: {problem}; restore it from a backup, or use another directory"
+    )]
     Damaged {
         /// The directory.
         path: String,
@@ -98,9 +100,9 @@ pub enum OpenError {
     },
     /// It is ours, and the file that says whose is gone.
     #[error(
-        "{path} has the logs of a node and no meta.properties, the file that says of which; put the file back. It has four \
-         lines: version=1, cluster.id=... as the other nodes have it, node.id=..., and directory.id=..., which an older log of a \
-         controller names for each node behind `voters`"
+        "{path} has logs but no meta.properties, which identifies the node; restore the file. It has four lines: version=1, \
+         cluster.id=... (as on the other nodes), node.id=... and directory.id=... (listed for each node after `voters` in \
+         earlier log output of a controller)"
     )]
     Nameless {
         /// The directory.
@@ -175,7 +177,10 @@ impl DataDirectory {
             Ok(text) => text.trim().parse().map(DirectoryId).map_err(|_| {
                 io_error(
                     &file,
-                    io::Error::new(io::ErrorKind::InvalidData, "it is no UUID; delete the folder"),
+                    io::Error::new(
+                        io::ErrorKind::InvalidData,
+                        "not a valid UUID; delete the directory that contains this file",
+                    ),
                 )
             }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(self.id),
@@ -376,18 +381,18 @@ fn content(path: &Path) -> Result<Content, OpenError> {
 pub(super) fn advice(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::PermissionDenied => {
-            "; let this user read and write it and all that is in it, or use another directory"
+            "; give this user read and write access to it and its contents, or use another directory"
         }
         io::ErrorKind::NotADirectory | io::ErrorKind::AlreadyExists => {
-            "; it is a file, or lies below one, and a directory is needed: choose another name"
+            "; a directory is needed, but the path or one of its parents is a file: choose another path"
         }
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            "; free space on that disk and start again"
+            "; free up space on that disk and restart"
         }
         io::ErrorKind::FileTooLarge => {
-            "; let files grow larger (`ulimit -f`), or set a smaller `log.segment.bytes`, and start again"
+            "; raise the file size limit (`ulimit -f`) or lower `log.segment.bytes`, and restart"
         }
-        io::ErrorKind::ReadOnlyFilesystem => "; mount that disk for writing, or use another directory",
+        io::ErrorKind::ReadOnlyFilesystem => "; mount that disk read-write, or use another directory",
         _ => "",
     }
 }
@@ -403,7 +408,7 @@ fn parse(text: &str) -> Result<(Identity, Option<DirectoryId>), String> {
     let node = node.parse().map_err(|_| format!("node.id is {node:?}, not a number"))?;
     // A directory of before there were ids gets one.
     let id =
-        value("directory.id").map(|id| id.parse().map_err(|_| format!("directory.id is {id:?}, no UUID")));
+        value("directory.id").map(|id| id.parse().map_err(|_| format!("directory.id is {id:?}, not a UUID")));
     let id = id.transpose()?.map(DirectoryId);
     match value("version") {
         Some("1") => Ok((Identity { cluster_id: cluster_id.to_owned(), node: NodeId(node) }, id)),
@@ -460,13 +465,10 @@ mod tests {
         write_durably(&folder, "notes.txt", "aside", b"mine").expect("written");
         let file = folder.join("notes.txt");
         let error = DataDirectory::open(&file, &identity(1, "c")).expect_err("a file").to_string();
-        assert!(
-            error.contains("notes.txt") && error.ends_with("a directory is needed: choose another name"),
-            "{error}"
-        );
+        assert!(error.contains("notes.txt") && error.ends_with("is a file: choose another path"), "{error}");
         for (kind, expected) in [
-            (io::ErrorKind::PermissionDenied, "let this user read and write it"),
-            (io::ErrorKind::StorageFull, "free space"),
+            (io::ErrorKind::PermissionDenied, "give this user read and write access"),
+            (io::ErrorKind::StorageFull, "free up space"),
         ] {
             let error = io_error(&file, kind.into()).to_string();
             assert!(error.contains(expected), "{error}");
@@ -554,7 +556,7 @@ mod tests {
             let error =
                 DataDirectory::open(path, &identity(1, "c")).expect_err("nothing is there").to_string();
             let expected =
-                format!("{} is a link to {}, and nothing is there", link.display(), there.display());
+                format!("{} is a link to {}, which does not exist", link.display(), there.display());
             assert!(error.starts_with(&expected), "{error}");
         }
         assert!(!there.exists());

@@ -56,9 +56,9 @@ pub(super) fn is_starved(error: &io::Error) -> bool {
 /// What helps when there are too many files open.
 pub(super) fn relief(error: &io::Error) -> &'static str {
     match error.raw_os_error() {
-        Some(ENFILE) => "the whole machine has too many open; raise its limit (`sysctl fs.file-max`)",
+        Some(ENFILE) => "the system-wide limit on open files is reached; raise it (`sysctl fs.file-max`)",
         _ => {
-            "raise the limit of this process (`ulimit -n`) before it starts, or use fewer connections and partitions"
+            "raise the open file limit (`ulimit -n`) before starting, or use fewer connections and partitions"
         }
     }
 }

@@ -21,8 +21,8 @@ impl fmt::Display for BrokenLink {
         let (link, target) = (self.link.display(), self.target.display());
         write!(
             formatter,
-            "{link} is a link to {target}, and nothing is there. Mount that disk, or put back what was there; if it is gone for \
-             good, delete the link"
+            "{link} is a link to {target}, which does not exist. Mount that disk or restore the target; if it is permanently \
+             lost, delete the link"
         )
     }
 }

@@ -118,7 +118,7 @@ impl Network for TcpNetwork {
                     if is_starved(&error)
                         && let Some(tell) = self.trouble.take()
                     {
-                        tell(&format!("cannot take connections for now: {error}; {}", relief(&error)));
+                        tell(&format!("temporarily cannot accept connections: {error}; {}", relief(&error)));
                     }
                     tokio::time::sleep_until(tokio::time::Instant::now() + ACCEPT_BACKOFF).await;
                 }

@@ -44,8 +44,8 @@ const ELECTIONS_MAX: Duration = Duration::from_secs(1);
 const ELECTIONS_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What a broker says when it stops reading requests, and how often at most: under too much load it stops many times a second.
-const BACKLOG: &str = "the disk does not keep up, so no requests are read until it has written more. If clients time out, check the \
-                       disk, or let producers send less";
+const BACKLOG: &str = "the disk cannot keep up, so no requests are read until pending writes complete. If clients time out, check the disk or \
+     reduce the produce rate";
 const BACKLOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Hears what a machine notes, and the words of its disk about errors. Called on the process's thread.

@@ -94,9 +94,9 @@ impl FileDisk {
                 && self.0.checks.borrow().known.get(&name) == Some(&number)
             {
                 (self.0.trouble)(&format!(
-                    "{} is damaged at offset {at}: what is there is not what was written. Consumers that check it stop there \
-                     (`check.crcs`), and others may get changed records. If another replica has these records, stop the cluster, \
-                     delete the folder {} of this broker, and start again: it is copied anew",
+                    "{} is corrupt at offset {at}: the data differs from what was written. Consumers with `check.crcs` stop \
+                     there; others may receive corrupt records. If another replica has these records, stop the cluster, delete \
+                     the directory {} on this broker and restart: it is replicated again",
                     self.path(&name).display(),
                     name.directory
                 ));

@@ -432,8 +432,8 @@ impl FileDisk {
             if kind == DiskError::NotFound && !self.0.root.exists() {
                 if !self.0.is_gone.replace(true) {
                     (self.0.trouble)(&format!(
-                        "its data directory {} was deleted or moved away while it runs; stop the cluster, put the directory back \
-                         if you still have it, and start again",
+                        "its data directory {} was deleted or moved while in use; stop the cluster, restore the directory if \
+                         you still have it, and restart",
                         self.0.root.display()
                     ));
                 }

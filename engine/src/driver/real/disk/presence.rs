@@ -75,10 +75,10 @@ impl FileDisk {
             return;
         }
         let folder = self.0.root.join(&*name.directory);
-        let (what, path) = if folder.exists() { ("file", self.path(name)) } else { ("folder", folder) };
+        let (what, path) = if folder.exists() { ("file", self.path(name)) } else { ("directory", folder) };
         (self.0.trouble)(&format!(
-            "the {what} {} was deleted or moved away while it is in use. Stop the cluster, put it back if you still have it, and \
-             start again; if not, the log is copied from the other replicas, if there are any",
+            "the {what} {} was deleted or moved while in use. Stop the cluster, restore it if you still have it, and restart; \
+             otherwise the log is replicated from the other replicas, if there are any",
             shown(&path)
         ));
     }

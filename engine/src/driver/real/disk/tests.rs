@@ -386,7 +386,7 @@ fn a_data_directory_that_is_deleted_is_missed_once_and_not_made_anew() {
     }
     assert!(!root.exists());
     let told = told.borrow();
-    assert!(told.len() == 1 && told[0].contains("was deleted or moved away"), "{told:?}");
+    assert!(told.len() == 1 && told[0].contains("was deleted or moved while in use"), "{told:?}");
 }
 
 /// A disk, and what it tells.
@@ -447,7 +447,7 @@ mod links {
         fs::remove_file(root.join("there")).expect("removed");
         assert_eq!(runtime.block_on(disk.list("orders-0")), Err(DiskError::Io));
         let told = told.borrow();
-        assert!(told.len() == 1 && told[0].contains("there, and nothing is there"), "{told:?}");
+        assert!(told.len() == 1 && told[0].contains("there, which does not exist"), "{told:?}");
     }
 }
 
@@ -476,7 +476,7 @@ fn a_log_that_is_deleted_under_its_process_is_missed_and_not_made_anew() {
     perform(&disk, DiskOp::RemoveDirectory { directory: "orders-0".into() }).expect("nothing to do");
     perform(&disk, append(&name, b"new")).expect("written");
     let told = told.borrow();
-    assert!(told.len() == 1 && told[0].contains("orders-0 was deleted or moved away"), "{told:?}");
+    assert!(told.len() == 1 && told[0].contains("orders-0 was deleted or moved while in use"), "{told:?}");
 }
 
 #[test]
@@ -489,7 +489,7 @@ fn a_file_that_is_deleted_under_its_process_is_not_made_anew() {
     fs::remove_file(root.join("orders-0/a.log")).expect("removed");
     disk.0.handles.borrow_mut().close_all();
     assert_eq!(perform(&disk, append(&name, b"two")), Err(DiskError::NotFound));
-    assert!(told.borrow()[0].contains("a.log was deleted or moved away"), "{told:?}");
+    assert!(told.borrow()[0].contains("a.log was deleted or moved while in use"), "{told:?}");
 }
 
 #[cfg(unix)]
@@ -535,7 +535,7 @@ fn a_segment_that_the_disk_has_changed_is_told_of_when_it_is_first_sent() {
         futures_util::future::select(pin!(disk.check_files()), pin!(is_told)).await;
     });
     let told = told.borrow();
-    assert!(told.len() == 1 && told[0].contains("0020.log is damaged at offset 2020"), "{told:?}");
+    assert!(told.len() == 1 && told[0].contains("0020.log is corrupt at offset 2020"), "{told:?}");
 }
 
 /// For a process of its own, which the next test starts: the limit holds for a whole process.
