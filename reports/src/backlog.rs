@@ -24,14 +24,14 @@ fn left_of(figures: &Figures) -> (u64, u64) {
     (figures.acked_late.saturating_add(unsent), figures.acked.saturating_add(unsent))
 }
 
-/// `got only 1 320 records a second through, and left 73 % of them waiting when the load ended`
+/// `reached only 1 320 records per second, with 73 % of all records still queued when the load ended`
 pub(crate) fn gets_through(variant: &Variant) -> String {
     let figures = &variant.figures;
     let (left, all) = left_of(figures);
     match backlog(variant) {
-        0 => "kept up with what its producers send".to_owned(),
+        0 => "kept up with the offered load".to_owned(),
         _ => format!(
-            "got only {} a second through, and left {} waiting when the load ended",
+            "reached only {} per second, with {} of all records still queued when the load ended",
             format::plural(figures.acked_per_second, "record"),
             format::share(left, all)
         ),
@@ -55,7 +55,7 @@ pub(crate) fn outlasts_an_outage(artifact: &RunArtifact) -> Option<String> {
     let worst = heaped.filter(|one| was_down(one) && slow(one) / 2 > outage(one)).max_by_key(slow)?;
     let (left, all) = left_of(&worst.figures);
     Some(format!(
-        "Writes{} took far longer than any outage: {} at p99, and {} were still waiting when the load ended.",
+        "Writes{} took far longer than any outage: {} at p99, and {} were still queued when the load ended.",
         with(worst),
         format::duration(slow(&worst)),
         format::share(left, all)

@@ -28,11 +28,11 @@ const NAMED_MAX: usize = 3;
 
 /// Which variant to take.
 pub(crate) struct Comparison {
-    /// `Use acks=all: it lost nothing in 40 seeds.`
+    /// `Use acks=all: it lost nothing in 40 runs.`
     pub(crate) sentence: String,
-    /// `acks=1 lost 18 records in 12 of 40.`
+    /// `acks=1 lost records in 12 of 40 runs, 18 in total.`
     pub(crate) others: String,
-    /// `Price against acks=1: +2.20 ms at p50, +3.70 ms at p99.` Empty if nothing was measured.
+    /// `Produce latency compared with acks=1: p50 +2.20 ms, p99 +3.70 ms.` Empty if nothing was measured.
     pub(crate) price: String,
     /// Whether nothing went wrong with it.
     pub(crate) is_clean: bool,
@@ -57,6 +57,14 @@ pub(crate) fn main_refusal(figures: &Figures) -> Option<&Refusal> {
     let first = figures.refusals.first()?;
     let explains = |refusal: &&Refusal| refusal.why.contains("min.insync.replicas=");
     Some(figures.refusals.iter().filter(|one| one.sends >= first.sends / 2).find(explains).unwrap_or(first))
+}
+
+/// `: NOT_ENOUGH_REPLICAS`. Artifacts of all versions store [`Refusal::UNTIL_THE_END`], so it is reworded only when it is shown.
+pub(crate) fn because(refusal: &Refusal) -> String {
+    match refusal.why.as_str() {
+        Refusal::UNTIL_THE_END => ": no response before the run ended".to_owned(),
+        why => format!(": {why}"),
+    }
 }
 
 /// Whether records are only gone because they were old or many: that is what was asked for.
@@ -109,8 +117,8 @@ const MEASURES: &[Measure] = &[
         value: |variant| cases(variant, EXACTLY_ONCE),
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| {
-            let broken = ("gave", " no result or several");
-            tells(variant, EXACTLY_ONCE, "gave each record one result", broken)
+            let held = "wrote exactly one output record per input record";
+            tells(variant, EXACTLY_ONCE, held, "had duplicate or missing output", for_records)
         },
         decided_by: |_| None,
         has_price: true,
@@ -122,7 +130,7 @@ const MEASURES: &[Measure] = &[
         value: |variant| cases(variant, ATOMIC),
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| {
-            tells(variant, ATOMIC, "kept transactions whole", ("tore", " from their transactions"))
+            tells(variant, ATOMIC, "kept transactions atomic", "broke transaction atomicity", for_records)
         },
         decided_by: |_| None,
         has_price: true,
@@ -133,7 +141,7 @@ const MEASURES: &[Measure] = &[
         guarantee: Some(ONCE),
         value: |variant| cases(variant, ONCE),
         differ: |best, worst| best == 0 && worst > 0,
-        says: |variant| tells(variant, ONCE, "stored every record once", ("stored", " again")),
+        says: |variant| tells(variant, ONCE, "wrote no duplicates", "wrote duplicates", format::count),
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
@@ -143,7 +151,7 @@ const MEASURES: &[Measure] = &[
         guarantee: Some(SKIPPED),
         value: |variant| cases(variant, SKIPPED),
         differ: |best, worst| best == 0 && worst > 0,
-        says: |variant| tells(variant, SKIPPED, "skipped nothing", ("skipped", "")),
+        says: |variant| tells(variant, SKIPPED, "skipped nothing", "skipped records", format::count),
         decided_by: |_| None,
         has_price: false,
         names_failed: false,
@@ -174,8 +182,10 @@ const MEASURES: &[Measure] = &[
         value: behind,
         differ: |best, worst| best == 0 && worst > 0,
         says: |variant| match behind(variant) {
-            0 => "kept up with what is written".to_owned(),
-            _ if is_overtaken(variant) => "fell so far behind that retention took records first".to_owned(),
+            0 => "kept up with the producers".to_owned(),
+            _ if is_overtaken(variant) => {
+                "fell so far behind that retention deleted unread records".to_owned()
+            }
             records => format!("fell {} behind", format::plural(records, "record")),
         },
         decided_by: |_| None,
@@ -189,8 +199,8 @@ const MEASURES: &[Measure] = &[
         // A difference of less than one percent is one of the seeds.
         differ: |best, worst| worst >= best.saturating_add(10_000).max(best.saturating_mul(3) / 2),
         says: |variant| match stopped(variant) {
-            0 => "never stopped its members".to_owned(),
-            share => format!("stopped its members {} of the time", format::millionths(share)),
+            0 => "never blocked its consumers".to_owned(),
+            share => format!("blocked its consumers {} of the time", format::millionths(share)),
         },
         decided_by: |_| None,
         has_price: false,
@@ -201,12 +211,7 @@ const MEASURES: &[Measure] = &[
         guarantee: None,
         value: outage,
         differ: |best, worst| much_longer(worst, best),
-        says: |variant| {
-            format!(
-                "kept writes waiting for {} at most without any answer",
-                format::duration(outage(variant))
-            )
-        },
+        says: |variant| format!("had a longest write outage of {}", format::duration(outage(variant))),
         decided_by: |_| None,
         has_price: true,
         names_failed: false,
@@ -219,7 +224,7 @@ const MEASURES: &[Measure] = &[
         says: |variant| {
             let is_cut = readers::wait(variant).is_some_and(|wait| wait.ends_with_the_load);
             let when = if is_cut { " during the load" } else { "" };
-            format!("kept readers waiting for {} at most{when}", format::duration(read_wait(variant)))
+            format!("kept consumers waiting for up to {}{when}", format::duration(read_wait(variant)))
         },
         decided_by: |variant| readers::wait(variant)?.setting,
         has_price: false,
@@ -332,7 +337,7 @@ impl<'a> Decision<'a> {
         let as_much =
             |one: &&Variant| failed_share(&one.figures) + FAILED_MIN / 2 >= failed_share(&best.figures);
         let alike = self.names_failed() && self.others.iter().all(as_much);
-        let alike = if alike { ", as many as with the others" } else { "" };
+        let alike = if alike { " (the other variants had about as many failures, or more)" } else { "" };
         format!("{take} {}{alike}.", (self.measure.says)(best))
     }
 
@@ -344,9 +349,9 @@ impl<'a> Decision<'a> {
         let named: Vec<String> = self.others.iter().take(NAMED_MAX).map(|one| self.told(one)).collect();
         let more = match self.others.len().saturating_sub(NAMED_MAX) {
             0 => String::new(),
-            more => format!("; {} did so, too", format::plural(more as u64, "more variant")),
+            more => format!("; likewise for {}", format::plural(more as u64, "more variant")),
         };
-        format!("{}{more}", named.join(", "))
+        format!("{}{more}", named.join("; "))
     }
 
     /// One that is as good by the measure, and worse for those who write: it is why the best one is the best.
@@ -360,7 +365,7 @@ impl<'a> Decision<'a> {
         dearer.map_or_else(String::new, |one| format!("; {}", self.told(one)))
     }
 
-    /// ` But acks=all stored 3 records again.` What weighs more than the measure is always told, what weighs less if it is a price.
+    /// ` But acks=all fell 30 records behind.` What weighs more than the measure is always told, what weighs less if it is a price.
     fn but(&self) -> String {
         let best = self.best;
         let told =
@@ -370,9 +375,9 @@ impl<'a> Decision<'a> {
             told.filter(|(_, says)| !self.names_failed() || *says != failed(best)).map(|(harm, says)| {
                 let is_least =
                     self.artifact.variants.iter().all(|one| (harm.value)(one) >= (harm.value)(best));
-                if is_least { format!("{says} (no other did better)") } else { says }
+                if is_least { format!("{says} (no other variant did better)") } else { says }
             });
-        let stands = readers::stands_still(best).then(|| "had a group that got no further".to_owned());
+        let stands = readers::stands_still(best).then(|| "had a stalled consumer group".to_owned());
         let harm: Vec<String> = told.chain(stands).collect();
         if harm.is_empty() { String::new() } else { format!(" But {} {}.", choice(best), harm.join(" and ")) }
     }
@@ -381,7 +386,7 @@ impl<'a> Decision<'a> {
         let Decision { artifact, measure, best, .. } = self;
         let neighbour = self.others.first();
         let sentences = [
-            self.gamble().map(|setting| format!("With {setting} it is not promised that no record is lost.")),
+            self.gamble().map(|setting| format!("With {setting}, acknowledged records can still be lost.")),
             neighbour.filter(|_| measure.has_price).and_then(|other| price(best, other)),
             chooses(artifact, best, "min.insync.replicas").then(|| ELIGIBLE_REPLICAS.to_owned()),
             neighbour
@@ -470,18 +475,18 @@ fn price_for_groups(best: &Variant, other: &Variant) -> String {
     let (longer, than) = (waits(best), waits(other));
     if much_longer(longer, than) {
         let (longer, than) = (format::duration(longer), format::duration(than));
-        price.push_str(&format!(" Records wait up to {longer} for their group, not {than}."));
+        price.push_str(&format!(" Consumer lag reaches {longer} instead of {than}."));
     }
     let (longer, than) = (read_wait(best), read_wait(other));
     if price.is_empty() && much_longer(longer, than) {
         let (longer, than) = (format::duration(longer), format::duration(than));
-        price.push_str(&format!(" Readers are kept waiting for up to {longer}, not {than}."));
+        price.push_str(&format!(" Consumers wait for up to {longer} instead of {than}."));
     }
     let again = repeated(best);
     // Where results are counted, a record that is processed again is no matter.
     if again > repeated(other) && best.verdict(EXACTLY_ONCE).is_none() {
         let (records, with) = (format::plural(again, "record"), choice(best));
-        price.push_str(&format!(" With {with} groups processed {records} again."));
+        price.push_str(&format!(" With {with}, consumer groups reprocessed {records}."));
     }
     price
 }
@@ -507,8 +512,9 @@ fn choices<'a>(artifact: &'a RunArtifact, measure: &Measure) -> Vec<&'a Variant>
 }
 
 /// What `min.insync.replicas` rests on when the last replicas in sync lose their power.
-pub const ELIGIBLE_REPLICAS: &str = "Against power losses min.insync.replicas needs eligible leader replicas \
-    (eligible.leader.replicas.version=1), which only clusters made with Kafka 4.1 or later have by default.";
+pub const ELIGIBLE_REPLICAS: &str = "To protect against power failures, min.insync.replicas needs eligible \
+    leader replicas (eligible.leader.replicas.version=1), which only clusters created with Kafka 4.1 or \
+    later have by default.";
 
 /// Settings that a recommendation names besides the label.
 const SETTINGS_MAX: usize = 2;
@@ -603,10 +609,10 @@ fn copies(artifact: &RunArtifact, variant: &Variant) -> u64 {
     copies.filter_map(|setting| setting.value.parse().ok()).min().unwrap_or(0)
 }
 
-/// `, which acks=1 does not promise`, if it was luck that a guarantee held.
+/// `, although acks=1 does not guarantee this`, if it was luck that a guarantee held.
 fn unpromised(variant: &Variant, guarantee: &str) -> String {
     let luck = variant.verdict(guarantee).and_then(|verdict| verdict.luck.as_ref());
-    luck.map_or_else(String::new, |setting| format!(", which {setting} does not promise"))
+    luck.map_or_else(String::new, |setting| format!(", although {setting} does not guarantee this"))
 }
 
 /// Acknowledged records that are gone and should not be: what retention deletes is not lost.
@@ -632,21 +638,25 @@ fn cases(variant: &Variant, guarantee: &str) -> u64 {
     variant.verdict(guarantee).map_or(0, |verdict| verdict.occurrences)
 }
 
-/// `skipped nothing in 4 seeds`, or `skipped 12 records in 2 of 4`: what is said if a guarantee held, and around the number of records
-/// if not.
-fn tells(variant: &Variant, guarantee: &str, held: &str, (did, what): (&str, &str)) -> String {
+/// `skipped nothing in 4 runs`, or `skipped records in 2 of 4 runs, 12 in total`: what is said if a guarantee held, and if not.
+/// `total` prints the number of records.
+fn tells(variant: &Variant, guarantee: &str, held: &str, did: &str, total: fn(u64) -> String) -> String {
     match variant.verdict(guarantee).filter(|verdict| verdict.occurrences > 0) {
         None => {
             let luck = unpromised(variant, guarantee);
-            format!("{held} in {}{luck}", format::plural(variant.seeds, "seed"))
+            format!("{held} in {}{luck}", format::plural(variant.seeds, "run"))
         }
         Some(verdict) => format!(
-            "{did} {}{what} in {} of {}",
-            format::plural(verdict.occurrences, "record"),
+            "{did} in {} of {}, {} in total",
             format::count(verdict.seeds_affected),
-            format::count(variant.seeds)
+            format::plural(variant.seeds, "run"),
+            total(verdict.occurrences)
         ),
     }
+}
+
+fn for_records(count: u64) -> String {
+    format!("for {}", format::plural(count, "record"))
 }
 
 fn p50(variant: &Variant) -> u64 {
@@ -668,13 +678,13 @@ fn lost(variant: &Variant) -> String {
     match (lost, hit) {
         (0, _) => {
             let luck = unpromised(variant, FIRST_QUESTION);
-            format!("lost nothing in {}{unchecked}{luck}{price}", format::plural(variant.seeds, "seed"))
+            format!("lost nothing in {}{unchecked}{luck}{price}", format::plural(variant.seeds, "run"))
         }
         (lost, Some(hit)) => format!(
-            "lost {} in {} of {}{unchecked}",
-            format::plural(lost, "record"),
+            "lost records in {} of {}, {} in total{unchecked}",
             format::count(hit.seeds_affected),
-            format::count(variant.seeds)
+            format::plural(variant.seeds, "run"),
+            format::count(lost)
         ),
         (lost, None) => format!("lost {}", format::plural(lost, "record")),
     }
@@ -682,16 +692,16 @@ fn lost(variant: &Variant) -> String {
 
 fn without_success(variant: &Variant) -> String {
     let (failed, all) = failed_of(&variant.figures);
-    let why = main_refusal(&variant.figures).map_or_else(String::new, |refusal| format!(": {}", refusal.why));
-    format!("{} of the sends failed or had no known result{why}", format::share(failed, all))
+    let why = main_refusal(&variant.figures).map_or_else(String::new, because);
+    format!("{} of sends failed or had an unknown outcome{why}", format::share(failed, all))
 }
 
 fn failed(variant: &Variant) -> String {
     let figures = &variant.figures;
     let (failed, all) = failed_of(figures);
     let why = main_refusal(figures).filter(|_| failed_share(figures) >= FAILED_MIN);
-    let why = why.map_or_else(String::new, |refusal| format!(": {}", refusal.why));
-    format!("failed {} of the sends{why}", format::share(failed, all))
+    let why = why.map_or_else(String::new, because);
+    format!("failed {} of sends{why}", format::share(failed, all))
 }
 
 /// The largest share of their time that the members of a group were stopped.
@@ -716,20 +726,21 @@ fn price(dear_one: &Variant, cheap: &Variant) -> Option<String> {
     let price = price_of(latency, outages)?;
     let results = match (result_time(dear_one), result_time(cheap)) {
         (Some(dear), Some(cheap)) => format!(
-            "; results come {} at p50, {} at p99",
+            "; input-to-output latency: p50 {}, p99 {}",
             format::difference(dear.p50_ns, cheap.p50_ns),
             format::difference(dear.p99_ns, cheap.p99_ns)
         ),
         _ => later_reads(dear_one, cheap).unwrap_or_default(),
     };
-    Some(format!("Price against {}: {price}{results}.", choice(cheap)))
+    let compared = if latency.is_some() { "Produce latency compared" } else { "Compared" };
+    Some(format!("{compared} with {}: {price}{results}.", choice(cheap)))
 }
 
-/// `; end-to-end +2.40 s at p50`, if the latency of writes does not explain it: readers wait for long transactions, too.
+/// `; end-to-end latency: p50 +2.40 s`, if the latency of writes does not explain it: readers wait for long transactions, too.
 fn later_reads(dear_one: &Variant, cheap: &Variant) -> Option<String> {
     let (dear, other) = (end_to_end(dear_one, |all| all.p50_ns)?, end_to_end(cheap, |all| all.p50_ns)?);
     let explained = other.saturating_add(p50(dear_one).saturating_sub(p50(cheap)));
-    (dear / 2 > explained).then(|| format!("; end-to-end {} at p50", format::difference(dear, other)))
+    (dear / 2 > explained).then(|| format!("; end-to-end latency: p50 {}", format::difference(dear, other)))
 }
 
 /// How long it takes from a record to the result that a group writes for it; the slowest group counts.
@@ -739,21 +750,19 @@ fn result_time(variant: &Variant) -> Option<&Percentiles> {
 }
 
 /// What one choice costs against another: latency at p50 and p99, outside faults, and a partition that cannot be written for
-/// much longer. Each pair is the one and the other, in nanoseconds.
+/// much longer. Each pair is the one and the other, in nanoseconds. With `latency`, the text is meant to follow `Produce latency:`.
 #[must_use]
 pub fn price_of(latency: Option<[(u64, u64); 2]>, (outage, other): (u64, u64)) -> Option<String> {
     // The histogram's steps and the order of events make so much of a difference by themselves.
     let is_none = |(one, other): &(u64, u64)| *one <= other + other / 50;
     let latency = latency.map(|pairs| match pairs {
-        _ if pairs.iter().all(is_none) => "none in the latency of writes".to_owned(),
-        [p50, p99] => format!(
-            "{} at p50, {} at p99",
-            format::difference(p50.0, p50.1),
-            format::difference(p99.0, p99.1)
-        ),
+        _ if pairs.iter().all(is_none) => "no significant increase".to_owned(),
+        [p50, p99] => {
+            format!("p50 {}, p99 {}", format::difference(p50.0, p50.1), format::difference(p99.0, p99.1))
+        }
     });
     let outage = much_longer(outage, other).then(|| {
-        format!("the longest outage is {}, not {}", format::duration(outage), format::duration(other))
+        format!("the longest outage is {} instead of {}", format::duration(outage), format::duration(other))
     });
     let parts: Vec<String> = [latency, outage].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join("; "))

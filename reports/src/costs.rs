@@ -22,30 +22,30 @@ struct Cost {
 
 const P50: Cost = Cost {
     value: |costs| costs.p50_ns,
-    says: |one| format!("{} at p50", time(one.figures.costs.p50_ns.middle)),
+    says: |one| format!("produce p50 {}", time(one.figures.costs.p50_ns.middle)),
 };
 const P99: Cost = Cost {
     value: |costs| costs.p99_ns,
-    says: |one| format!("{} at p99", time(one.figures.costs.p99_ns.middle)),
+    says: |one| format!("produce p99 {}", time(one.figures.costs.p99_ns.middle)),
 };
 
 const END_TO_END: Cost = Cost {
     value: |costs| costs.end_to_end_ns,
-    says: |one| format!("{} to their readers at p99", time(one.figures.costs.end_to_end_ns.middle)),
+    says: |one| format!("end-to-end p99 {}", time(one.figures.costs.end_to_end_ns.middle)),
 };
 
 /// Who waits for no answer waits for nothing: the smallest step of the histogram is one nanosecond.
 fn time(nanos: u64) -> String {
-    if nanos <= 1 { "no time".to_owned() } else { format::duration(nanos) }
+    if nanos <= 1 { format::duration(0) } else { format::duration(nanos) }
 }
 
 const REQUESTS: Cost = Cost {
     value: |costs| costs.requests,
-    says: |one| format!("{} a second", format::plural(requests_a_second(one), "request")),
+    says: |one| format!("{} per second", format::plural(requests_a_second(one), "produce request")),
 };
 /// For all variants, if one has too few to count them by the second.
 const RARE_REQUESTS: Cost = Cost {
-    says: |one| format!("{} a run", format::plural(one.figures.costs.requests.middle, "request")),
+    says: |one| format!("{} per run", format::plural(one.figures.costs.requests.middle, "produce request")),
     ..REQUESTS
 };
 
@@ -82,7 +82,7 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
         let one = variants[0];
         return writers_differ(artifact).then(|| {
             format!(
-                "No variant is clearly faster: outside faults, writes with {} take {} and {}.",
+                "No variant is clearly faster: outside faults, {} has {} and {}.",
                 choice(one),
                 (P50.says)(one),
                 (P99.says)(one)
@@ -97,16 +97,16 @@ pub(crate) fn compared(artifact: &RunArtifact) -> Option<String> {
     }
     // The others lie between the two ends in the figure by which they are sorted, and maybe not in others.
     let told = if lists_all { &differing[..] } else { &differing[..1] };
-    let figures = |(place, one): (usize, &&Variant)| {
+    let figures = |one: &&Variant| {
         let figures: Vec<String> = told.iter().map(|cost| (cost.says)(one)).collect();
-        format!("with {}{} {}", choice(one), if place == 0 { " take" } else { "" }, figures.join(", "))
+        format!("{} has {}", choice(one), figures.join(", "))
     };
-    let listed: Vec<String> = sorted.iter().enumerate().map(figures).collect();
+    let listed: Vec<String> = sorted.iter().map(figures).collect();
     let rest = match lists_all {
         true => String::new(),
-        false => format!("; the other {} lie between", format::count((variants.len() - 2) as u64)),
+        false => format!("; the other {} are in between", format::count((variants.len() - 2) as u64)),
     };
-    Some(format!("Writes {}{rest} (the median of the seeds).", listed.join("; ")))
+    Some(format!("{}{rest} (median of the runs).", listed.join("; ")))
 }
 
 /// Whether more seeds would say what the variants cost.
@@ -142,7 +142,7 @@ fn differ(variants: &[&Variant], cost: &Cost) -> bool {
     })
 }
 
-/// What the fault cost that slowed writes most: `Writes during the fault took ...`. `None` if none was noticed.
+/// What the fault cost that slowed writes most: `Produce latency during fault ...`. `None` if none was noticed.
 pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     let all = artifact
         .variants
@@ -157,7 +157,7 @@ pub(crate) fn slowed(artifact: &RunArtifact) -> Option<String> {
     let (then, usual) = (fault.latency, variant.figures.latency.outside_faults);
     let with = with(variant);
     Some(format!(
-        "Writes during the fault `{}` took {} at p50 and {} at p99{with}; outside faults {} and {}.",
+        "Produce latency during fault `{}` was {} at p50 and {} at p99{with}, compared with {} and {} outside faults.",
         fault.fault,
         format::duration(then.p50_ns),
         format::duration(then.p99_ns),

@@ -20,23 +20,23 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "acknowledged",
         also: &[],
-        meaning: "The producer got the answer that the record is written. With acks=0 brokers send no \
-                  answer: a record counts as acknowledged once it is sent.",
+        meaning: "The producer received a successful response for the record. With acks=0 brokers send no \
+                  response, so a record counts as acknowledged once it is sent.",
         kafka: "producer callback",
     },
     Word {
         word: "acks",
         also: &["acks=0", "acks=1", "acks=all"],
-        meaning: "How many replicas must have a record before the producer gets the answer that it is \
-                  written: none (0), the leader (1), or every replica in the ISR (all). Fewer is faster and \
-                  promises less.",
+        meaning: "How many replicas must have a record before the write is acknowledged: none (0), the \
+                  leader (1), or every replica in the ISR (all). Fewer acknowledgements mean lower latency \
+                  and weaker durability.",
         kafka: "producer configuration `acks`",
     },
     Word {
         word: "allowed",
         also: &[],
-        meaning: "The guarantee did not hold, and a setting permits that. The report names the setting, \
-                  because changing it is the remedy.",
+        meaning: "The guarantee was violated, and a setting permits that. The report names the setting, \
+                  because changing it is the fix.",
         kafka: "",
     },
     Word {
@@ -56,21 +56,21 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "batch",
         also: &["batches", "record batch"],
-        meaning: "Records of one partition that a producer sends together. Larger batches let more records \
-                  through, but a record may wait longer before it is sent.",
+        meaning: "Records for one partition that a producer sends together. Larger batches increase \
+                  throughput, but a record may wait longer before it is sent.",
         kafka: "`batch.size`, `linger.ms`",
     },
     Word {
         word: "broken",
         also: &[],
-        meaning: "The settings promise this guarantee, but it did not hold in at least one seed.",
+        meaning: "The settings promise this guarantee, but it was violated in at least one run.",
         kafka: "",
     },
     Word {
         word: "broker",
         also: &["brokers", "cluster", "node", "server"],
-        meaning: "A Kafka server that stores records and answers producers and consumers. Brokers and \
-                  controllers together are a cluster, and each of them is a node.",
+        meaning: "A Kafka server that stores records and handles requests from producers and consumers. \
+                  Brokers and controllers together form a cluster, and each of them is a node.",
         kafka: "`process.roles`",
     },
     Word {
@@ -91,8 +91,8 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "consumer group",
         also: &["group", "group.id", "member", "members"],
-        meaning: "Consumers that share the partitions of their topics: each partition is read by one member \
-                  at a time. Committed offsets record how far the group has come.",
+        meaning: "Consumers that share the partitions of their topics: each partition is assigned to one \
+                  member at a time. Committed offsets record the group's progress.",
         kafka: "`group.id`",
     },
     Word {
@@ -106,25 +106,17 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "cooperative rebalance",
         also: &["cooperative", "eager", "cooperative-sticky"],
-        meaning: "A rebalance in which members keep the partitions that stay theirs and give up only those \
-                  that move. In an eager rebalance all members give up all partitions first, so that all \
-                  work stops. A cooperative member reads on, but cannot commit while it waits for the rebalance: \
-                  if it closes then, those records are processed again.",
+        meaning: "A rebalance that revokes only the partitions that move to another member. An eager \
+                  rebalance revokes all partitions first, so all processing stops. A cooperative member \
+                  keeps consuming, but cannot commit while it waits for the rebalance: if it closes during \
+                  that time, its uncommitted records are processed again.",
         kafka: "`partition.assignment.strategy`, KIP-429",
-    },
-    Word {
-        word: "coordinator",
-        also: &["group coordinator"],
-        meaning: "The broker that looks after a consumer group: the leader of the partition of \
-                  `__consumer_offsets` that the group's id belongs to. Another broker takes over when it dies.",
-        kafka: "group coordinator",
     },
     Word {
         word: "crash, power loss",
         also: &["crash", "power loss", "power failure"],
-        meaning: "After a crash only the process is gone: what it wrote is still in the page cache and \
-                  reaches the disk. A power loss stops the whole machine, and data that was not on the disk \
-                  yet is lost.",
+        meaning: "A crash ends only the process: what it wrote is still in the page cache and reaches the \
+                  disk. A power loss stops the whole machine, and unflushed data is lost.",
         kafka: "",
     },
     Word {
@@ -143,55 +135,56 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "end-to-end",
         also: &["end-to-end p50", "end-to-end p99"],
-        meaning: "The time from the moment a record was due at its producer until a consumer has read it, or a \
-                  group has processed it, faults included. What it never got to counts until the end of the run. \
-                  Of several consumers the table has the slowest.",
+        meaning: "The time from a record's scheduled send time until a consumer has read it, or a group has \
+                  processed it, including fault periods. A record that is never consumed counts until the \
+                  end of the run. With several consumers, the table shows the slowest.",
         kafka: "",
-    },
-    Word {
-        word: "epoch",
-        also: &["leader epoch"],
-        meaning: "The number of a leadership: every election raises it. A replica that knows a newer epoch refuses a \
-                  leader of an older one.",
-        kafka: "leader epoch, KIP-101",
     },
     Word {
         word: "exactly once",
         also: &["exactly-once", "eos"],
-        meaning: "Each record counts once in the results that a consumer group writes to Kafka, even after a \
-                  crash. For this, results and offsets are committed in one transaction, and readers of the \
-                  results use isolation.level=read_committed.",
+        meaning: "Each input record is reflected exactly once in the output that a consumer group writes to \
+                  Kafka, even after a crash. This requires committing output records and offsets in one \
+                  transaction, and reading the output with isolation.level=read_committed.",
         kafka: "processing.guarantee=exactly_once_v2",
     },
     Word {
         word: "fenced",
         also: &["fence", "fences", "fencing"],
-        meaning: "Shut out because it may be out of date. A broker: the controller has stopped hearing from it, takes \
-                  it out of every ISR, and it leads nothing until it registers again. A producer or a member of a \
-                  group: another one has its transactional.id or its place by now, and it is refused.",
+        meaning: "Excluded because it may be out of date. The controller fences a broker whose heartbeats \
+                  stop: the broker is removed from every ISR and cannot lead until it registers again. A \
+                  producer or group member is fenced when another one has taken over its transactional.id \
+                  or its membership; its requests are then rejected.",
         kafka: "`broker.session.timeout.ms`, PRODUCER_FENCED, FENCED_MEMBER_EPOCH",
     },
     Word {
         word: "final read",
         also: &[],
-        meaning: "At the end of a run a new consumer reads every partition from its start. An acknowledged \
-                  record that it does not find is lost.",
+        meaning: "At the end of a run, a new consumer reads every partition from the beginning. An \
+                  acknowledged record that it does not find is lost.",
         kafka: "",
     },
     Word {
         word: "flush (fsync)",
         also: &["flush", "fsync", "sync"],
-        meaning: "Forcing the data of a file from memory to the disk, so that it survives a power loss. By \
-                  default Kafka leaves this to the operating system and relies on replicas.",
+        meaning: "Forcing a file's data from the page cache to disk, so that it survives a power loss. By \
+                  default Kafka leaves this to the operating system and relies on replication.",
         kafka: "`flush.messages`, `flush.ms`",
     },
     Word {
         word: "generation",
         also: &["member epoch", "group epoch"],
-        meaning: "The number of a consumer group's current assignment. Every rebalance raises it, and \
-                  commits with an older number are refused. In the newer group protocol (KIP-848) each \
-                  member has an epoch instead.",
+        meaning: "The number of a consumer group's current assignment. Every rebalance increments it, and \
+                  commits from an older generation are rejected. In the new consumer protocol (KIP-848), \
+                  each member has an epoch instead.",
         kafka: "KIP-848, classic group protocol",
+    },
+    Word {
+        word: "group coordinator",
+        also: &["coordinator"],
+        meaning: "The broker that manages a consumer group: the leader of the `__consumer_offsets` \
+                  partition that the group id maps to. Another broker takes over if it fails.",
+        kafka: "group coordinator",
     },
     Word {
         word: "guarantee",
@@ -202,12 +195,24 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "hardware",
-        also: &["legal", "rare", "illegal", "legal hardware", "rare hardware", "illegal hardware"],
-        meaning: "What a fault asks of machines. Legal: sound ones do it, and a configuration has to live with it (a \
-                  crash, a power loss that takes what was not synced, a full or slow disk, a partition). Rare: sound \
-                  disks do it seldom, and report it or leave a wrong checksum (a read error, an fsync that fails, a \
-                  bit that rots). Illegal: only a disk that breaks its contract does it (it calls durable what is \
-                  not).",
+        also: &[
+            "legal",
+            "rare",
+            "illegal",
+            "legal hardware",
+            "rare hardware",
+            "illegal hardware",
+            "normal",
+            "faulty",
+            "normal hardware",
+            "faulty hardware",
+        ],
+        meaning: "The kind of hardware behavior that a fault simulates. Normal: expected of working \
+                  machines, so a configuration has to tolerate it (a crash, a power loss that discards \
+                  unflushed data, a full or slow disk, a network partition). Rare: infrequent, and \
+                  detectable by an error or a bad checksum (a read error, a failed fsync, a corrupt bit). \
+                  Faulty: the disk violates its contract, for example by reporting unflushed data as \
+                  durable. In run.json, normal is legal and faulty is illegal.",
         kafka: "",
     },
     Word {
@@ -221,9 +226,9 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "held",
         also: &[],
-        meaning: "The guarantee was tested and was not broken in any seed. This is evidence, not proof, and \
-                  more seeds make it stronger: after 30 seeds it may still break in up to 10 % of runs, \
-                  after 300 seeds in up to 1 % (see rule of three).",
+        meaning: "The guarantee was tested and was not violated in any run. This is evidence, not proof, \
+                  and more seeds make it stronger: after 30 runs the failure rate could still be up to 10 \
+                  %, after 300 runs up to 1 % (see rule of three).",
         kafka: "",
     },
     Word {
@@ -235,22 +240,27 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "idempotence",
         also: &["idempotent", "idempotent producer"],
-        meaning: "The leader recognises a batch that the producer sends again, and stores it only once. This \
-                  is on by default and needs acks=all.",
+        meaning: "The leader recognizes a batch that the producer retries, and writes it only once. This is \
+                  enabled by default and requires acks=all.",
         kafka: "`enable.idempotence`",
     },
     Word {
         word: "in-flight requests",
         also: &["in flight", "in-flight", "in-flight request"],
-        meaning: "Requests that a client has sent and that have no answer yet. Without idempotence, a retry \
-                  can change the order of records if more than one request is in flight.",
+        meaning: "Requests that a client has sent and that have no response yet. Without idempotence, a \
+                  retry can reorder records if more than one request is in flight.",
         kafka: "`max.in.flight.requests.per.connection`",
     },
     Word {
-        word: "intended start",
-        also: &[],
-        meaning: "When the load plan wanted a record to be sent, even if the client was still waiting for an earlier \
-                  one. Latency from there shows what a user waits; from the real send it hides the waiting.",
+        word: "input to output",
+        also: &[
+            "record to result",
+            "record to result p50 / p99",
+            "input to output p50 / p99",
+            "input-to-output latency",
+        ],
+        meaning: "For a group that writes output records: the time from sending an input record until a \
+                  consumer receives its output record.",
         kafka: "",
     },
     Word {
@@ -276,19 +286,19 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "lag",
-        also: &["consumer lag"],
-        meaning: "What a consumer group has still to do: the records between its committed offset and the high \
-                  watermark, over all partitions. Its age is how long the oldest of them has waited. The records with which \
-                  Tribunal tests recovery at the end do not count. A group that never commits stands behind \
-                  the last record that it has processed.",
+        also: &["consumer lag", "max lag", "max lag in time"],
+        meaning: "The number of records between a consumer group's committed offset and the high watermark, \
+                  summed over all partitions. Lag in time is the age of the oldest of these records. The \
+                  records that Tribunal sends at the end to test recovery do not count. For a group that \
+                  never commits, lag starts after the last record it processed.",
         kafka: "`records-lag`",
     },
     Word {
         word: "last known leader",
         also: &[],
-        meaning: "The broker that was the last to lead a partition which now has no leader. If no replica is \
-                  in sync or eligible any more, this broker becomes leader again when it returns. Records \
-                  that it lost, for example in a power loss, are then gone.",
+        meaning: "The most recent leader of a partition that now has none. If no replica is in sync or \
+                  eligible anymore, this broker becomes leader again when it returns. Records that it lost, \
+                  for example in a power loss, are then lost permanently.",
         kafka: "KIP-966",
     },
     Word {
@@ -299,25 +309,33 @@ pub const WORDS: &[Word] = &[
         kafka: "`isolation.level`",
     },
     Word {
+        word: "leader epoch",
+        also: &["epoch"],
+        meaning: "A number that increases with every leader election. A replica that knows a newer epoch \
+                  rejects a leader with an older one.",
+        kafka: "leader epoch, KIP-101",
+    },
+    Word {
         word: "leader, follower",
         also: &["leader", "follower", "election", "leader election", "failover"],
-        meaning: "One replica of a partition takes all writes, the others copy it. When the leader dies, the \
-                  controller elects another.",
+        meaning: "The leader is the replica that accepts all writes to a partition, and the followers \
+                  replicate its log. When the leader fails, the controller elects a new one.",
         kafka: "replication",
     },
     Word {
         word: "log end offset (LEO)",
         also: &["log end offset", "leo"],
-        meaning: "The offset the next record will get. What is between the high watermark and the log end is not \
-                  committed yet.",
+        meaning: "The offset that the next record will get. Records between the high watermark and the log \
+                  end offset are not committed yet.",
         kafka: "log end offset",
     },
     Word {
-        word: "log offline",
-        also: &["offline", "kafka_storage_error"],
-        meaning: "A log whose disk failed: the broker answers KAFKA_STORAGE_ERROR for it. Kafka goes on with its other \
-                  log directories (`log.dirs`), and its process ends when the last one has failed.",
-        kafka: "KIP-112",
+        word: "log recovery",
+        also: &["recovery"],
+        meaning: "After an unclean shutdown, a broker checks its logs from the last recovery point and \
+                  truncates them at the first corrupt record batch. It then fetches the truncated records \
+                  from the leader, if the leader has them.",
+        kafka: "log recovery",
     },
     Word {
         word: "log start offset",
@@ -329,8 +347,8 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "log, segment",
         also: &["log", "logs", "segment", "segments", "log segment"],
-        meaning: "Each replica of a partition is stored as a log: new records are added only at its end. The \
-                  log consists of several files, the segments. Old records are deleted by whole segments.",
+        meaning: "Each replica of a partition is stored as an append-only log, which is split into files \
+                  called segments. Retention deletes whole segments.",
         kafka: "`segment.bytes`, `segment.ms`",
     },
     Word {
@@ -343,71 +361,79 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "members stopped",
         also: &["stopped"],
-        meaning: "The share of their time in which members of a consumer group could not work, because of a \
-                  rebalance, or because they waited a second or more for their coordinator to take a commit. A member \
-                  that the group has no work for is not stopped. Tables show the share of all seeds together.",
+        meaning: "The share of time in which the members of a consumer group could not process records, \
+                  because of a rebalance or because they waited a second or more for the coordinator to \
+                  accept a commit. An idle member that the group has no work for does not count as stopped. \
+                  Tables show the share over all runs.",
         kafka: "",
     },
     Word {
         word: "min.insync.replicas",
         also: &["min isr", "under min isr"],
-        meaning: "With acks=all, a write is refused unless at least this many replicas are in the ISR. With \
-                  any acks, consumers get no new records while there are fewer. A value above the number of \
-                  replicas counts as that number.",
+        meaning: "With acks=all, a write is rejected unless at least this many replicas are in the ISR. \
+                  With any acks setting, consumers get no new records while the ISR is smaller. A value \
+                  above the replication factor is treated as the replication factor.",
         kafka: "`min.insync.replicas`",
     },
     Word {
         word: "network partition",
         also: &["network split"],
-        meaning: "A fault of the network: machines are running, but messages between some of them do not \
-                  arrive. It has nothing to do with the partitions of a topic.",
+        meaning: "A network fault: the machines are running, but messages between some of them do not \
+                  arrive. It is unrelated to the partitions of a topic.",
         kafka: "",
     },
     Word {
         word: "not promised",
         also: &[],
-        meaning: "The guarantee held in these runs, but with the named setting Kafka does not promise it. It \
-                  may break in other runs.",
+        meaning: "The guarantee held in these runs, but Kafka does not promise it with the named setting. \
+                  It may be violated in other runs.",
         kafka: "",
     },
     Word {
         word: "not tested",
         also: &[],
-        meaning: "Nothing happened that could have broken the guarantee, so the run says nothing about it. \
-                  The report gives the reason.",
+        meaning: "Nothing happened that could have violated the guarantee, so the run says nothing about \
+                  it. The report gives the reason.",
         kafka: "",
+    },
+    Word {
+        word: "offline log directory",
+        also: &["log offline", "offline", "kafka_storage_error"],
+        meaning: "A log directory whose disk has failed: the broker returns KAFKA_STORAGE_ERROR for its \
+                  partitions. Kafka continues with its other log directories (`log.dirs`), and the broker \
+                  shuts down when the last one fails.",
+        kafka: "KIP-112",
     },
     Word {
         word: "offset",
         also: &[],
-        meaning: "The position of a record in its partition. One offset means one record, for every reader and for \
-                  ever.",
+        meaning: "The position of a record in its partition. An offset permanently identifies the same \
+                  record for every consumer.",
         kafka: "offset",
     },
     Word {
         word: "outage",
         also: &["longest outage"],
-        meaning: "Time in which no write succeeded: from the first record that was to be sent after the last \
-                  acknowledgement until the next acknowledgement. If sends fail, and the next one comes much later and gets \
-                  through, it ends with the last failure, or when there is a leader again. \
-                  A record without a key goes to another partition \
-                  while one has no leader; that one still has an outage.",
+        meaning: "A period in which no write succeeded: from the first scheduled send after the last \
+                  acknowledgement until the next acknowledgement. If sends fail and the next one is sent \
+                  much later and succeeds, the outage ends with the last failure, or when the partition has \
+                  a leader again. A partition without a leader has an outage even if records without a key \
+                  go to other partitions in the meantime.",
         kafka: "",
     },
     Word {
         word: "outside faults",
         also: &[],
-        meaning: "Only records that were sent and acknowledged while no fault was active and the cluster had recovered \
-                  from the last one: writes went on, every replica was in sync again, and the client had caught up with \
-                  what waited for its turn or for an answer meanwhile.",
+        meaning: "Counts only records that were sent and acknowledged while no fault was active and the \
+                  cluster had recovered from the last one: writes had resumed, every replica was back in \
+                  sync, and the producer had cleared its backlog.",
         kafka: "",
     },
     Word {
         word: "page cache",
         also: &[],
-        meaning: "Memory in which the operating system keeps the data of files. What Kafka writes is there \
-                  first and reaches the disk later. A power loss in between destroys it, a crash of the \
-                  process does not.",
+        meaning: "Memory in which the operating system caches file data. Kafka's writes go there first and \
+                  reach the disk later. Unflushed data survives a process crash, but not a power loss.",
         kafka: "`flush.messages`, `flush.ms`",
     },
     Word {
@@ -427,21 +453,20 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "poll interval",
         also: &["poll"],
-        meaning: "The time between two calls with which a consumer fetches records (poll). If it exceeds \
-                  max.poll.interval.ms, usually because processing takes too long, the consumer loses its \
-                  partitions.",
+        meaning: "The time between two calls to poll() by a consumer. If it exceeds max.poll.interval.ms, \
+                  usually because processing takes too long, the consumer loses its partitions.",
         kafka: "`max.poll.interval.ms`",
     },
     Word {
         word: "preferred leader",
         also: &["preferred replica"],
-        meaning: "The first replica in a partition's list of replicas. Kafka regularly gives leadership back \
-                  to it, so that all brokers lead about equally many partitions.",
+        meaning: "The first replica in a partition's replica list. Kafka periodically moves leadership back \
+                  to it, to keep leaders evenly spread across brokers.",
         kafka: "`auto.leader.rebalance.enable`",
     },
     Word {
         word: "processed again",
-        also: &["processed twice", "repeated"],
+        also: &["processed twice", "repeated", "reprocessed"],
         meaning: "A member of a consumer group processed a record that had been processed before. Whatever \
                   the application does for each record, such as sending an e-mail, then happens twice.",
         kafka: "at least once delivery",
@@ -449,8 +474,8 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "producer id, sequence number",
         also: &["producer id", "pid", "sequence number", "sequence numbers"],
-        meaning: "Each idempotent producer gets an id and numbers its records in each partition. From both, \
-                  the leader recognises a batch that it has already stored.",
+        meaning: "Each idempotent producer gets an id and numbers its records per partition. The leader \
+                  uses both to recognize a batch that it has already written.",
         kafka: "`enable.idempotence`, KIP-98",
     },
     Word {
@@ -463,21 +488,23 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "quorum",
         also: &["majority"],
-        meaning: "The majority of the controllers, such as 2 of 3. Without it they cannot decide anything, \
-                  for example elect a new leader for a partition.",
+        meaning: "A majority of the controllers, such as 2 of 3. Without it they cannot commit metadata \
+                  changes, such as electing a new partition leader.",
         kafka: "`controller.quorum.voters`",
     },
     Word {
         word: "read_committed",
         also: &["read committed", "read_uncommitted"],
-        meaning: "Consumers with this isolation.level get the records of committed transactions only, and wait at the first open one. Others also get those that are aborted.",
+        meaning: "Consumers with this isolation.level receive transactional records only once they are \
+                  committed, and do not read past the first open transaction. With read_uncommitted they \
+                  also receive aborted records.",
         kafka: "consumer configuration `isolation.level`",
     },
     Word {
         word: "rebalance",
         also: &["rebalances", "rebalancing", "assignment"],
-        meaning: "The partitions are assigned anew to the members of a consumer group, because a member \
-                  joined, left or died, or because the topics changed.",
+        meaning: "The partitions are reassigned among the members of a consumer group, because a member \
+                  joined, left or failed, or because the topics changed.",
         kafka: "`partition.assignment.strategy`, `group.protocol`",
     },
     Word {
@@ -489,25 +516,10 @@ pub const WORDS: &[Word] = &[
         kafka: "record, message or event",
     },
     Word {
-        word: "record to result",
-        also: &["record to result p50 / p99"],
-        meaning: "For a group that writes what it has processed: the time from the send of a record until a reader gets \
-                  its result.",
-        kafka: "",
-    },
-    Word {
-        word: "recovery",
-        also: &["log recovery"],
-        meaning: "After a stop that was not clean a broker reads its logs from the last known good point and cuts the \
-                  first record batch that is damaged, with everything behind it. What it cut comes back from the \
-                  leader, if the leader has it.",
-        kafka: "log recovery",
-    },
-    Word {
         word: "redelivered",
         also: &["delivered again"],
         meaning: "A member of a consumer group received a record that a member had received before. This \
-                  happens when the first one dies, or loses the partition, before it commits.",
+                  happens when the first member fails, or loses the partition, before it commits.",
         kafka: "at least once delivery",
     },
     Word {
@@ -533,29 +545,30 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "retry",
         also: &["duplicate", "duplicates"],
-        meaning: "A producer sends a batch again because it got an error or no answer. If the first attempt \
-                  was written after all, the records are stored twice, unless idempotence is on.",
+        meaning: "A producer sends a batch again because it got an error or no response. If the first \
+                  attempt was in fact written, the records are duplicated, unless idempotence is enabled.",
         kafka: "`retries`, `delivery.timeout.ms`",
     },
     Word {
         word: "RPO",
         also: &["recovery point"],
-        meaning: "Recovery point: what was lost, as a span of time before the fault.",
+        meaning: "Recovery point: the amount of data lost, expressed as a span of time before the fault.",
         kafka: "",
     },
     Word {
         word: "RTO",
         also: &["recovery time"],
-        meaning: "Recovery time: from the start of a fault until every partition it hit has acknowledged a \
-                  record that was to be sent after that start. If writes stop later and for longer while the fault lasts, \
-                  it is that time. A record that comes when the partition is well again counts only with its own wait.",
+        meaning: "Recovery time: from the start of a fault until every affected partition has acknowledged \
+                  a record that was scheduled after that start. If a longer outage begins later while the \
+                  fault lasts, that outage counts instead. A record scheduled after the partition has \
+                  recovered counts only with its own latency.",
         kafka: "",
     },
     Word {
         word: "rule of three",
         also: &["confidence", "95 % confidence"],
-        meaning: "If something happened in none of n seeds, it happens in fewer than 3/n of all runs, with \
-                  95 % confidence. For example, none of 200 seeds means below 1.5 %, not never.",
+        meaning: "If something happened in none of n runs, its rate is below 3/n with 95 % confidence. For \
+                  example, no failure in 200 runs means a failure rate below 1.5 %, not zero.",
         kafka: "",
     },
     Word {
@@ -566,33 +579,42 @@ pub const WORDS: &[Word] = &[
         kafka: "",
     },
     Word {
-        word: "seed",
-        also: &["seeds", "deterministic"],
-        meaning: "The number from which everything random in a run follows. The same binary, scenario and seed give \
-                  the same run.",
+        word: "scheduled send time",
+        also: &["intended start", "due", "coordinated omission"],
+        meaning: "The time at which the workload was scheduled to send a record, even if the producer was \
+                  still blocked on an earlier one. Latency measured from this time includes that delay; \
+                  latency measured from the send call hides it (coordinated omission).",
         kafka: "",
     },
     Word {
-        word: "standstill",
-        also: &["longest standstill", "stands still"],
-        meaning: "Time in which a consumer group had records to read, at least one member ran, and the group made \
-                  no progress: no committed offset rose.",
+        word: "seed",
+        also: &["seeds", "deterministic"],
+        meaning: "The number that determines every random choice in a run. The same binary, scenario and \
+                  seed give the same run.",
+        kafka: "",
+    },
+    Word {
+        word: "stall",
+        also: &["standstill", "longest standstill", "stands still", "longest stall", "stalled"],
+        meaning: "A period in which a consumer group had records to read and at least one running member, \
+                  but made no progress: no committed offset advanced.",
         kafka: "",
     },
     Word {
         word: "static membership",
         also: &["group.instance.id", "static member", "static members"],
-        meaning: "A member with a name that outlives its process: when it comes back within the session timeout it \
-                  gets its partitions back without a rebalance.",
+        meaning: "A group member with an id that survives restarts. If it returns within the session \
+                  timeout, it gets its partitions back without a rebalance.",
         kafka: "`group.instance.id`, KIP-345",
     },
     Word {
         word: "takeover",
         also: &["takeover max", "takeover p50"],
-        meaning: "From the death of a process that owned a partition of its group to the moment another member \
-                  owns it. The session timeout is most of it. A static member that stops in good order counts, too: \
-                  its group waits for it. So does the time since an owner hung or was cut off, if its session ended by that, \
-                  and the time since a partition was assigned to a member that was dead already.",
+        meaning: "The time from the failure of a group member until another member owns its partition. Most \
+                  of it is the session timeout. It also counts from the graceful shutdown of a static \
+                  member, because the group waits for it; from when an owner hung or became unreachable, if \
+                  its session expired as a result; and from when a partition was assigned to a member that \
+                  had already failed.",
         kafka: "`session.timeout.ms`",
     },
     Word {
@@ -612,7 +634,8 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "transaction",
         also: &["transactions", "aborted"],
-        meaning: "Records, and offsets of a group, that count together or not at all. One that its producer does not end is aborted after transaction.timeout.ms.",
+        meaning: "Records and consumer offsets that are committed or aborted atomically. A transaction that \
+                  its producer does not end is aborted after transaction.timeout.ms.",
         kafka: "producer configuration `transactional.id`",
     },
     Word {
@@ -625,27 +648,31 @@ pub const WORDS: &[Word] = &[
     Word {
         word: "transaction.version",
         also: &["transaction version"],
-        meaning: "Which protocol of transactions brokers and clients speak. 2, from Kafka 4.0 on: each transaction has an epoch of its own, and what comes late does no harm. 1, of many clients still: a late request to end one transaction may end the next.",
+        meaning: "The version of the transaction protocol. With version 2 (Kafka 4.0 and later), each \
+                  transaction has its own producer epoch, so delayed requests do no harm. With version 1, \
+                  which many clients still use, a delayed request to end one transaction may end the next \
+                  one.",
         kafka: "`transaction.version`, KIP-890",
     },
     Word {
         word: "truncation",
         also: &[],
-        meaning: "A replica cuts the end of its log where it differs from the log of the new leader. What was only \
-                  there is gone.",
+        meaning: "A replica removes the end of its log where it diverges from the new leader's log. Records \
+                  that existed only there are lost.",
         kafka: "KIP-101, KIP-595",
     },
     Word {
-        word: "unclean election",
-        also: &["unclean leader election", "clean election", "clean elections"],
-        meaning: "A replica outside the ISR becomes leader because no other is left. The partition lives on and may \
-                  lose records.",
+        word: "unclean leader election",
+        also: &["unclean election", "clean election", "clean elections"],
+        meaning: "A replica outside the ISR becomes leader because no other is left. The partition becomes \
+                  available again but may lose records.",
         kafka: "`unclean.leader.election.enable`",
     },
     Word {
         word: "undecided",
         also: &[],
-        meaning: "The run was too short to tell, or a log could not be read at its end. The result names the key to raise, or the log.",
+        meaning: "The run was too short to decide, or a log could not be read at the end. The output names \
+                  the scenario key to increase, or the log.",
         kafka: "",
     },
     Word {
@@ -657,50 +684,55 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "unknown",
-        also: &["unknown fate", "of unknown fate"],
-        meaning: "The producer never learned whether the record was written, for example because the answer \
-                  did not arrive in time. The record may be stored once or not at all, and without \
-                  idempotence even twice.",
+        also: &["unknown fate", "of unknown fate", "unknown outcome"],
+        meaning: "The producer never learned whether the record was written, for example because the \
+                  response did not arrive in time. The record may have been written once, not at all, or, \
+                  without idempotence, more than once.",
         kafka: "",
     },
     Word {
         word: "unread at the end",
         also: &["unread at the end, without a group"],
-        meaning: "The records that a group had not processed, or a consumer without one had not read, when the run ended, in the worst seed.",
+        meaning: "The records that a group had not processed, or a consumer without a group had not read, \
+                  when the run ended. Tables show the worst run.",
         kafka: "consumer lag",
     },
     Word {
         word: "variant",
         also: &[],
-        meaning: "One combination of the values of the matrix. All variants run with the same seeds.",
+        meaning: "One combination of the values in the scenario's matrix. All variants run with the same \
+                  seeds.",
         kafka: "",
     },
     Word {
         word: "verdict",
         also: &[],
-        meaning: "What became of a guarantee: held, broken, allowed by a setting, undecided, or not tested.",
+        meaning: "The result of checking a guarantee: held, broken, allowed by a setting, undecided, or not \
+                  tested.",
         kafka: "",
     },
     Word {
         word: "virtual time",
         also: &[],
-        meaning: "The clock of the simulation. A second of it takes as long as its events need to compute.",
+        meaning: "The simulation's clock. A virtual second takes only as much real time as is needed to \
+                  compute its events.",
         kafka: "",
     },
     Word {
         word: "wait for a readable record",
         also: &["longest wait for a readable record"],
-        meaning: "Time in which a consumer without a group got nothing, although a record for it was acknowledged, \
-                  and committed if it reads only such. With acks=0 or 1 that includes the wait for the replicas: \
-                  brokers hand out only what all in sync have. It counts until the load ends.",
+        meaning: "A period in which a consumer without a group received nothing, although a record for it \
+                  had been acknowledged (and committed, if it uses read_committed). With acks=0 or acks=1 \
+                  this includes waiting for replication, because consumers read only below the high \
+                  watermark. It is measured until the load ends.",
         kafka: "",
     },
     Word {
         word: "zombie",
         also: &["zombie commit"],
-        meaning: "A member of a consumer group that the coordinator has removed but that still works, for \
-                  instance after a long pause. Other members process its records again, and its commits must \
-                  be refused.",
+        meaning: "A member of a consumer group that the coordinator has removed but that keeps processing, \
+                  for example after a long pause. Other members process its records again, and its commits \
+                  must be rejected.",
         kafka: "ILLEGAL_GENERATION, FENCED_MEMBER_EPOCH",
     },
 ];
@@ -727,6 +759,10 @@ mod tests {
             ("HW", "high watermark (HW)"),
             ("isr", "ISR"),
             ("Illegal", "hardware"),
+            ("faulty", "hardware"),
+            ("standstill", "stall"),
+            ("intended start", "scheduled send time"),
+            ("record to result", "input to output"),
             ("seed", "seed"),
             ("ELR", "eligible leader replica (ELR)"),
             ("session timeout", "heartbeat, session timeout"),

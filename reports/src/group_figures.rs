@@ -24,7 +24,7 @@ pub struct GroupFigure {
     pub print: fn(&GroupFigures) -> Option<String>,
 }
 
-const STANDSTILL: &str = "longest standstill";
+const STANDSTILL: &str = "longest stall";
 
 impl GroupFigure {
     /// The setting that decided this figure of a group.
@@ -39,32 +39,30 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     beside("rebalances", "rebalances", |group| Some(format::count(group.rebalances))),
     beside("rebalance p50", "rebalance p50", |group| time(&group.rebalance_time, |times| times.p50_ns)),
     beside("rebalance max", "rebalance max", |group| time(&group.rebalance_time, |times| times.max_ns)),
-    leading("members stopped", "time members could not work", |group| {
+    leading("members stopped", "share of time members were stopped", |group| {
         group.stopped_millionths.map(format::millionths)
     }),
     leading(STANDSTILL, STANDSTILL, |group| group.standstill_ns.map(format::duration)),
-    beside("partitions moved", "partitions moved", |group| Some(format::count(group.moved))),
-    beside("takeover p50", "loss of an owner to the next owner, p50", |group| {
+    beside("partitions reassigned", "partitions reassigned", |group| Some(format::count(group.moved))),
+    beside("takeover p50", "time until another member took over, p50", |group| {
         time(&group.takeover, |times| times.p50_ns)
     }),
-    leading("takeover max", "loss of an owner to the next owner, max", |group| {
+    leading("takeover max", "time until another member took over, max", |group| {
         time(&group.takeover, |times| times.max_ns)
     }),
-    leading("record to result p50 / p99", "from a record to its result, p50 / p99", |group| {
+    leading("input to output p50 / p99", "input-to-output latency, p50 / p99", |group| {
         let times = group.result_time.as_ref().filter(|times| times.samples > 0)?;
         Some(format!("{} / {}", format::duration(times.p50_ns), format::duration(times.p99_ns)))
     }),
     beside("processed", "records processed", |group| Some(records(group.processed))),
-    beside("delivered again", "records delivered again", |group| Some(records(group.redelivered))),
+    beside("redelivered", "records redelivered", |group| Some(records(group.redelivered))),
     leading("processed again", "records processed again", |group| group.repeated.map(records)),
-    beside("finished by zombies", "records finished by zombies", |group| Some(records(group.by_zombies))),
+    beside("processed by zombies", "records processed by zombies", |group| Some(records(group.by_zombies))),
     beside("skipped", "records skipped", |group| group.skipped.map(records)),
-    beside("largest lag", "largest lag", |group| group.max_lag.map(records)),
-    beside("oldest record that waited", "oldest record that waited", |group| {
-        group.max_lag_age_ns.map(format::duration)
-    }),
-    beside("fell behind", "fell behind because it is too slow", |group| group.fell_behind.map(records)),
-    leading("unread at the end", "unread at the end, worst seed", |group| group.unread().map(records)),
+    beside("max lag", "max lag", |group| group.max_lag.map(records)),
+    beside("max lag in time", "max lag in time", |group| group.max_lag_age_ns.map(format::duration)),
+    beside("fell behind", "lag caused by slow processing", |group| group.fell_behind.map(records)),
+    leading("unread at the end", "unread at the end, worst run", |group| group.unread().map(records)),
 ];
 
 type Print = fn(&GroupFigures) -> Option<String>;

@@ -9,7 +9,7 @@ use crate::artifact::{
     RunArtifact, TransactionFigures, Variant,
 };
 use crate::comparison::{
-    ATOMIC, FAILED_MIN, SKIPPED, by_retention, compare, failed_of, failed_share, main_refusal,
+    ATOMIC, FAILED_MIN, SKIPPED, because, by_retention, compare, failed_of, failed_share, main_refusal,
 };
 use crate::variant::{FIRST_QUESTION, OUTAGE_MIN, with};
 use crate::{backlog, costs, format, readers};
@@ -93,7 +93,7 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
 fn undecided(artifact: &RunArtifact) -> Option<String> {
     artifact.variants.iter().find_map(|variant| {
         let verdict = variant.verdicts.iter().find(|verdict| verdict.undecided > 0)?;
-        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "seed"));
+        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "run"));
         Some(format!("But {} is undecided in {some} of {all}{}.", verdict.guarantee, with(variant)))
     })
 }
@@ -104,9 +104,9 @@ fn losses_unknown(artifact: &RunArtifact) -> Option<Lead> {
         let verdict = variant
             .verdict(FIRST_QUESTION)
             .filter(|it| it.undecided > 0 && it.outcome == Outcome::NotTested)?;
-        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "seed"));
+        let (some, all) = (format::count(verdict.undecided), format::plural(variant.seeds, "run"));
         let sentence = format!(
-            "In {some} of {all}{} it is not known whether acknowledged records were lost, because {}.",
+            "In {some} of {all}{} it is unknown whether acknowledged records were lost, because {}.",
             with(variant),
             verdict.explanation
         );
@@ -193,7 +193,7 @@ fn worst(artifact: &RunArtifact, outcome: Outcome) -> Option<Lead> {
     Some(Lead { outcome, word, sentence, cause })
 }
 
-/// ` It happened with 2 other variants, too, least often with acks=all: 12 times.`, or with which it did not.
+/// ` It also happened in 2 other variants, least often with acks=all: 12 times.`, or with which it did not.
 fn elsewhere(artifact: &RunArtifact, (variant, verdict): (&Variant, &GuaranteeVerdict)) -> String {
     let alike =
         |one: &&GuaranteeVerdict| one.guarantee == verdict.guarantee && one.outcome == verdict.outcome;
@@ -218,7 +218,7 @@ fn elsewhere(artifact: &RunArtifact, (variant, verdict): (&Variant, &GuaranteeVe
         more => (format!("{} other variants", format::count(more as u64)), "least often "),
     };
     format!(
-        " It happened with {number}, too, {least_often}with {}: {}.",
+        " It also happened in {number}, {least_often}with {}: {}.",
         least.label,
         format::plural(*times, "time")
     )
@@ -244,10 +244,10 @@ fn nothing_written(artifact: &RunArtifact) -> Option<Lead> {
     let verdict = first.verdict(FIRST_QUESTION)?;
     let cause = artifact.warnings.first().map_or_else(
         || format::sentence(&verdict.explanation),
-        |warning| format!("A warning may say why: {}.", warning.text.trim_end_matches('.')),
+        |warning| format!("A warning may explain why: {}.", warning.text.trim_end_matches('.')),
     );
     let what = match artifact.variants.iter().all(|variant| variant.seeds == 0) {
-        true => "No run came to its end",
+        true => "No run finished",
         false => "Nothing was written",
     };
     let text = format!("{what}: this run says nothing about the settings.");
@@ -262,7 +262,7 @@ fn no_fault(artifact: &RunArtifact) -> Option<Lead> {
     let first = silent.find(is_asked_for).filter(|_| !fired)?;
     let sentence =
         format!("{} never fired: {}.", format::sentence(&first.what).trim_end_matches('.'), first.reason);
-    let cause = "What held, held without it.".to_owned();
+    let cause = "The guarantees were not tested against this fault.".to_owned();
     Some(Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence, cause })
 }
 
@@ -284,7 +284,7 @@ fn too_short(artifact: &RunArtifact) -> Option<Lead> {
     let verdict = variant.verdict("recovers").filter(|verdict| verdict.undecided > 0)?;
     let (failed, all) = failed_of(&variant.figures);
     let sentence = format!(
-        "The run is too short to judge: it ended when {} of the sends had no answer yet.",
+        "The run is too short to judge: it ended while {} of sends were still waiting for a response.",
         format::share(failed, all)
     );
     let cause = format::sentence(&verdict.explanation);
@@ -298,17 +298,17 @@ fn only_clients_died(variant: &Variant) -> bool {
         && figures.longest_outage.as_ref().is_none_or(|outage| length(outage) < OUTAGE_MIN)
 }
 
-/// `12 % of the sends failed with acks=all: NOT_ENOUGH_REPLICAS.`
+/// `12 % of sends failed with acks=all: NOT_ENOUGH_REPLICAS.`
 fn failures(variant: &Variant) -> String {
     let figures = &variant.figures;
     let (failed, all) = failed_of(figures);
-    let why = main_refusal(figures).map_or_else(String::new, |refusal| format!(": {}", refusal.why));
+    let why = main_refusal(figures).map_or_else(String::new, because);
     let did = if figures.failed == 0 || figures.failed < figures.unknown / 2 {
-        "had no known result"
+        "had an unknown outcome"
     } else {
         "failed"
     };
-    format!("{} of the sends {did}{}{why}.", format::share(failed, all), with(variant))
+    format!("{} of sends {did}{}{why}.", format::share(failed, all), with(variant))
 }
 
 /// Sends that failed are no success, even if every guarantee held.
@@ -339,7 +339,7 @@ fn uncommitted(artifact: &RunArtifact) -> Option<Lead> {
     if counts.failed.saturating_mul(2) < ended {
         return None;
     }
-    let cause = "Who reads committed records never sees what is in them.".to_owned();
+    let cause = "Consumers with isolation.level=read_committed never see their records.".to_owned();
     let sentence = not_committed(variant, counts);
     Some(Lead { outcome: Outcome::Allowed, word: "UNAVAILABLE", sentence, cause })
 }
@@ -375,13 +375,13 @@ fn stopped(outage: &LongestOutage) -> String {
     let setting = outage.setting.as_ref();
     // Where machines were down no setting decides; a sentence says what its setting does.
     let setting = setting.map_or_else(String::new, |what| match what.contains('=') && !what.contains(", ") {
-        true => format!(": {what} decides how long"),
+        true => format!(", determined by {what}"),
         false => format!(": {what}"),
     });
-    format!("Nobody could write to {} for {time}{fault} (seed {}){setting}.", outage.who, outage.seed)
+    format!("{} was unavailable for writes for {time}{fault} (seed {}){setting}.", outage.who, outage.seed)
 }
 
-/// `7.0 % of the sends had no known result: the client died.`
+/// `7.0 % of sends had an unknown outcome: the client died.`
 fn died_with_their_clients(artifact: &RunArtifact) -> Option<String> {
     let variants = artifact.variants.iter().filter(|variant| only_clients_died(variant));
     let worst = variants.max_by_key(|variant| failed_share(&variant.figures))?;
@@ -397,12 +397,7 @@ fn left_out(artifact: &RunArtifact) -> Option<String> {
     });
     let (variant, outage) = all.max_by_key(|(_, one)| length(one))?;
     let time = format::duration(length(outage));
-    Some(format!(
-        "The client {} could not write for {time}{} (seed {}).",
-        outage.who,
-        with(variant),
-        outage.seed
-    ))
+    Some(format!("Client {} could not write for {time}{} (seed {}).", outage.who, with(variant), outage.seed))
 }
 
 /// Replication that is too slow for the load. Nothing else need show it: with fewer copies writes and reads are faster.
@@ -414,7 +409,8 @@ fn out_of_sync(artifact: &RunArtifact) -> Option<String> {
     let (variant, time) =
         all.filter(|(_, time)| length(time) >= OUTAGE_MIN).max_by_key(|(_, time)| length(time))?;
     Some(format!(
-        "Replication was too slow{}: without any fault a follower of {} was out of the ISR for {} (seed {}), so records had fewer copies.",
+        "Replication was too slow{}: without any fault, a follower of {} was out of the ISR for {} (seed \
+         {}), so the partition was under-replicated.",
         with(variant),
         time.who,
         format::duration(length(time)),
@@ -438,14 +434,14 @@ fn waits(artifact: &RunArtifact) -> String {
         let refusal = main_refusal(&variant.figures).filter(|refusal| refusal.why.contains("retries="))?;
         let (failed, _) = failed_of(&variant.figures);
         let sends = format::plural(failed, "send");
-        let text = format!("{sends} failed or had no known result{}: {}.", with(variant), refusal.why);
+        let text = format!("{sends} failed or had an unknown outcome{}: {}.", with(variant), refusal.why);
         (failed_share(&variant.figures) < FAILED_MIN).then_some((failed, text))
     });
     let given_up = given_up.max_by_key(|(failed, _)| *failed).map(|(_, text)| text);
     let slow = artifact.variants.iter().filter_map(|variant| {
         let unsent = variant.figures.transactions.as_ref()?.unsent;
         let text = format!(
-            "Producers did not get to {}{}: one transaction after the other is slower than the load.",
+            "Producers left {} unsent{}: they run one transaction at a time, which is too slow for the load.",
             format::plural(unsent, "record"),
             with(variant)
         );
@@ -497,10 +493,10 @@ fn leading_verdict(artifact: &RunArtifact, outcome: Outcome) -> Option<(&Variant
     best
 }
 
-/// "412 acknowledged records were lost with acks=1, in 12 of 40 seeds."
+/// "412 acknowledged records were lost with acks=1, in 12 of 40 runs."
 fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdict) -> String {
     let (with, affected) = (with(variant), verdict.with_outcome());
-    let seeds = format!("in {} of {}", format::count(affected.seeds), format::plural(variant.seeds, "seed"));
+    let seeds = format!("in {} of {}", format::count(affected.seeds), format::plural(variant.seeds, "run"));
     let allowed = match (&verdict.allowed_by, verdict.outcome) {
         (Some(settings), Outcome::Allowed) => match settings.rsplit_once(", ") {
             Some((others, last)) => format!("; {others} and {last} allow it"),
@@ -547,24 +543,28 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     let seeds = format::total(artifact.variants.iter().map(|variant| variant.seeds));
     let acked = format::total(artifact.variants.iter().map(|variant| variant.figures.acked));
     let records = format::plural(acked, "acknowledged record");
-    let mut text =
-        format!("Every guarantee that was tested held for {records} in {}", format::plural(seeds, "run"));
+    let mut text = format!("Every tested guarantee held for {records} in {}", format::plural(seeds, "run"));
     if not_tested > 0 {
-        text.push_str(&format!("; {} of {} checks had nothing to judge", not_tested, held + not_tested));
+        text.push_str(&format!("; {} of {} checks were not tested", not_tested, held + not_tested));
     }
     text.push('.');
     let bound = artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0);
-    let cause = format!(
-        "After {} without a failure, up to {} of all seeds may still fail{} (95 % confidence).",
-        format::plural(bound, "seed"),
-        format::rule_of_three(bound).trim_start_matches(['<', format::THIN_SPACE]),
-        if artifact.variants.len() > 1 { " with a variant" } else { "" }
-    );
+    let each = if artifact.variants.len() > 1 { " per variant" } else { "" };
+    let cause = match bound {
+        1 => format!("One run{each} proves little. Use `--seeds 1..100` before you decide."),
+        _ => format!(
+            "After {}{each} without a failure, the failure rate could still be up to {} (95 % confidence).",
+            format::plural(bound, "run"),
+            format::rule_of_three(bound).trim_start_matches(['<', format::THIN_SPACE])
+        ),
+    };
     let luck =
         verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
     if let Some(setting) = luck {
         text.push_str(&format!(
-            " No record was lost here, but with {setting} that is not promised: it takes acks=all, min.insync.replicas=2 with as many replicas or more, and unclean.leader.election.enable=false."
+            " No record was lost here, but {setting} does not guarantee this. The guarantee requires \
+             acks=all, min.insync.replicas=2 with a replication factor of at least 2, and \
+             unclean.leader.election.enable=false."
         ));
     }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();
@@ -572,7 +572,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     if artifact.variants.iter().all(is_overloaded) {
         let who =
             if artifact.variants.len() > 1 { "No variant keeps" } else { "A consumer group does not keep" };
-        let sentence = format!("{who} up with what is written.");
+        let sentence = format!("{who} up with the producers.");
         return Lead {
             outcome: Outcome::Allowed,
             word: "TOO SLOW",
@@ -585,7 +585,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         return Lead { outcome: Outcome::Held, word: "ANSWER", sentence, cause: format!("{text} {cause}") };
     }
     let more = if costs::needs_seeds(artifact) {
-        " With 3 seeds or more the variants can be compared by what they cost."
+        " Run at least 3 seeds to compare the latency of the variants."
     } else {
         ""
     };
@@ -596,13 +596,13 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
 fn expected(artifact: &RunArtifact) -> (String, bool) {
     let all = artifact.expectations.len();
     if all == 0 {
-        return ("The scenario states no expectation of its own.".to_owned(), true);
+        return ("The scenario has no explicit expectations.".to_owned(), true);
     }
     let of = |status| artifact.expectations.iter().filter(move |expectation| expectation.status == status);
     let missed = of(ExpectationStatus::NotMet).count();
     let undecided = of(ExpectationStatus::Inconclusive).count();
     if let Some(first) = of(ExpectationStatus::NotMet).next() {
-        let rest = if undecided == 0 { String::new() } else { format!(", {undecided} inconclusive") };
+        let rest = if undecided == 0 { String::new() } else { format!(", {undecided} undecided") };
         return (
             format!("Unexpected: {missed} of {all} expectations not met{rest}. {}", first.sentence),
             false,
@@ -610,7 +610,7 @@ fn expected(artifact: &RunArtifact) -> (String, bool) {
     }
     if let Some(first) = of(ExpectationStatus::Inconclusive).next() {
         return (
-            format!("Undecided: {undecided} of {all} expectations inconclusive. {}", first.sentence),
+            format!("Undecided: {undecided} of {all} expectations could not be decided. {}", first.sentence),
             false,
         );
     }

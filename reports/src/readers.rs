@@ -37,10 +37,10 @@ pub fn price_of_shorter(setting: &str) -> Option<&'static str> {
     match setting.split('=').next()? {
         "transaction.timeout.ms" => Some("A transaction that takes longer than its timeout is aborted."),
         "session.timeout.ms" | "group.consumer.session.timeout.ms" => {
-            Some("A member that is silent for longer than its session loses its partitions.")
+            Some("A consumer that sends no heartbeat within the session timeout loses its partitions.")
         }
         "min.insync.replicas" => {
-            Some("With fewer replicas required, readers may get records that are lost later.")
+            Some("With a lower min.insync.replicas, consumers may read records that are later lost.")
         }
         _ => None,
     }
@@ -53,18 +53,17 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
     let still = groups().filter_map(|group| {
         let (nanos, setting) = (group.standstill_ns?, group.standstill_setting.as_deref());
         let why = setting.map_or_else(String::new, |setting| format!(": it waited for {setting}"));
-        let sentence =
-            format!("Group {} stood still for {}{with}{why}.", group.group, format::duration(nanos));
+        let sentence = format!("Group {} stalled for {}{with}{why}.", group.group, format::duration(nanos));
         Some(Wait { nanos, setting, ends_with_the_load: false, sentence })
     });
     let silent = variant.figures.longest_read_outage.as_ref().map(|outage| {
         // `audit: request.timeout.ms=30000`, if that decided it.
         let (name, setting) = outage.who.split_once(": ").unzip();
-        let why = setting.map_or_else(String::new, |setting| format!(": {setting} decides how long"));
+        let why = setting.map_or_else(String::new, |setting| format!(" ({setting})"));
         let nanos = outage.end_ns.saturating_sub(outage.start_ns);
         let (name, time) = (name.unwrap_or(&outage.who), format::duration(nanos));
         let sentence =
-            format!("Consumer {name} read nothing for {time}{with} although records were there{why}.");
+            format!("Consumer {name} read nothing for {time}{with} although records were available{why}.");
         Wait { nanos, setting, ends_with_the_load: true, sentence }
     });
     let orphaned = groups().filter(|group| group.takeover.samples > 0).map(|group| {
@@ -73,15 +72,21 @@ pub(crate) fn wait(variant: &Variant) -> Option<Wait<'_>> {
         let had_members = group.without_members_ns.is_none_or(|none| none < nanos / 10 * 9);
         let session = group.session.as_deref().filter(|_| had_members);
         let (setting, why) = match (session, group.takeover_sessions) {
-            (Some(one), _) if lasted(one, nanos) => (session, format!(": {one} decides when it is missed")),
+            (Some(one), _) if lasted(one, nanos) => (session, format!(" ({one})")),
             (Some(one), Some(count)) => {
                 let count = format::count(count);
-                (session, format!(": {count} members went one after the other, and each was missed only after {one}"))
+                (
+                    session,
+                    format!(
+                        ": {count} consumers failed in a row, and each failure was detected only after {one}"
+                    ),
+                )
             }
             _ => (None, String::new()),
         };
         let sentence = format!(
-            "Partitions of a member of group {} that had stopped, hung or been cut off had no other owner for up to {}{with}{why}.",
+            "After a consumer in group {} stopped or became unreachable, its partitions had no new owner \
+             for up to {}{with}{why}.",
             group.group,
             format::duration(nanos)
         );
@@ -100,8 +105,10 @@ fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
         .map(|group| (group, group.rebalance_under_load_ns.unwrap_or(group.rebalance_time.max_ns)));
     let rebalanced = rebalances.filter(|(_, nanos)| *nanos >= REBALANCE_MIN).map(|(group, nanos)| {
         let why = match &group.rebalance_setting {
-            Some(session) => format!("it waited for a member that had gone without a word, for {session}"),
-            None => "it lasts until every member has polled again".to_owned(),
+            Some(session) => {
+                format!("it waited for the session of an unresponsive member to expire ({session})")
+            }
+            None => "a rebalance lasts until every member has called poll() again".to_owned(),
         };
         let sentence =
             format!("A rebalance of group {} took {}{with}: {why}.", group.group, format::duration(nanos));
@@ -152,7 +159,7 @@ pub(crate) fn gave_up(artifact: &RunArtifact, told: &str) -> Option<String> {
     let (variant, group, (error, count)) = errors.max_by_key(|(_, _, (_, count))| **count)?;
     let (members, runs) = (format::plural(*count, "member"), format::plural(variant.seeds, "run"));
     Some(format!(
-        "{members} of group {} gave up in {runs}{}: the coordinator answered {error}.",
+        "{members} of group {} stopped with a fatal error in {runs}{}: the coordinator returned {error}.",
         group.group,
         with(variant)
     ))
@@ -187,7 +194,7 @@ pub(crate) fn most_behind(variant: &Variant) -> u64 {
     of_groups.max(behind_alone(variant).map(|(_, records)| records)).unwrap_or(0)
 }
 
-/// `Group billing is too slow for what is written: ...`, and the like of a consumer without a group.
+/// `Group billing cannot keep up with the producers: ...`, and the like of a consumer without a group.
 pub(crate) fn too_slow(artifact: &RunArtifact) -> Option<String> {
     let alone = artifact.variants.iter().filter_map(|variant| Some((variant, behind_alone(variant)?)));
     let alone = alone.max_by_key(|(_, (_, records))| *records).map(|(variant, (consumer, records))| {
@@ -217,12 +224,16 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
     let quota = group.quota.map(|quota| format!("Its quota is consumer_byte_rate={quota}."));
     let stopped = group.stopped_millionths.filter(|share| *share > 500_000).map(|share| {
         format!(
-            "Its members waited for a rebalance or their coordinator for {} of their time.",
+            "Its members spent {} of their time waiting for a rebalance or for the coordinator.",
             format::millionths(share)
         )
     });
     let why = group.overload.clone().or(quota).or(stopped).unwrap_or_default();
-    Some(format!("Group {} is too slow for what is written: {how}. {why}", group.group).trim_end().to_owned())
+    Some(
+        format!("Group {} cannot keep up with the producers: {how}. {why}", group.group)
+            .trim_end()
+            .to_owned(),
+    )
 }
 
 /// Records that were processed more than once break no guarantee, and whoever writes them elsewhere has to know.
@@ -238,10 +249,12 @@ pub(crate) fn repeated(artifact: &RunArtifact) -> Option<String> {
     let (variant, group) = groups.max_by_key(|(variant, group)| (group.repeated, never_commits(variant)))?;
     let again = group.repeated.filter(|records| *records > 0).map(|records| {
         let (records, runs) = (format::plural(records, "record"), format::plural(variant.seeds, "run"));
-        format!("Group {} processed {records} again in {runs}{}.", group.group, with(variant))
+        format!("Group {} reprocessed {records} in {runs}{}.", group.group, with(variant))
     });
     let anew = never_commits(variant).then(|| {
-        "With commit=never every new owner of a partition begins where auto.offset.reset says, not where the last one stopped.".to_owned()
+        "With commit=never, each new owner of a partition starts according to auto.offset.reset, not where \
+         the previous owner stopped."
+            .to_owned()
     });
     again.into_iter().chain(anew).reduce(|first, second| format!("{first} {second}"))
 }

@@ -130,17 +130,17 @@ impl fmt::Display for ArtifactError {
         match self {
             ArtifactError::Format(found) => write!(
                 formatter,
-                "the artifact is of format {found}, this version reads format {FORMAT}: \
-                 use the version that wrote it, or run the scenario again"
+                "the run data has format {found}, but this version reads format {FORMAT}: use the version \
+                 that wrote it, or run the scenario again"
             ),
-            ArtifactError::Json(error) => write!(formatter, "this is not a run artifact: {error}"),
+            ArtifactError::Json(error) => write!(formatter, "this is not valid run data: {error}"),
             ArtifactError::NotEmbedded => {
                 write!(
                     formatter,
-                    "this page embeds no run artifact: it was not written by tribunal, or was cut"
+                    "this page contains no run data: it was not written by tribunal, or it is truncated"
                 )
             }
-            ArtifactError::Damaged(what) => write!(formatter, "the artifact in this page is damaged: {what}"),
+            ArtifactError::Damaged(what) => write!(formatter, "the run data in this page is corrupt: {what}"),
         }
     }
 }

@@ -23,7 +23,7 @@ pub(crate) fn offset_grid(id: &str, grid: &OffsetGrid, desc: &str) -> Markup {
         y += moment_height(moment);
     }
     let content = html! { @for part in parts { (part) } };
-    let title = format!("What each replica of {} held around offset {}", grid.partition, grid.first_offset);
+    let title = format!("Log of each replica of {} around offset {}", grid.partition, grid.first_offset);
     Drawing { id, title: &title, desc, size: (WIDTH, y.max(TOP + 1)), class: "wide" }.markup(&content)
 }
 

@@ -31,7 +31,7 @@ pub(crate) fn heat_map(campaign: &Campaign) -> Markup {
         text.tick x=(num((f64::from(LEFT) + per_line.min(seeds) as f64 * cell).max(f64::from(LEFT) + 190.0)))
             y=(height - 8) text-anchor="end" {
             "seed " (campaign.seeds.get(per_line.min(seeds) - 1).copied().unwrap_or(0))
-            @if lines > 1 { ", then the next line" }
+            @if lines > 1 { ", continued on the next line" }
         }
     };
     let hit = |row: &CampaignRow| {
@@ -40,9 +40,9 @@ pub(crate) fn heat_map(campaign: &Campaign) -> Markup {
     let desc: Vec<String> = campaign
         .rows
         .iter()
-        .map(|row| format!("{}: {} of {} seeds affected.", row.variant, hit(row), row.outcomes.len()))
+        .map(|row| format!("{}: {} of {} runs affected.", row.variant, hit(row), row.outcomes.len()))
         .collect();
-    let title = "Worst outcome of every seed of every variant";
+    let title = "Worst verdict of each run, by variant and seed";
     Drawing { id: "heat-map", title, desc: &desc.join(" "), size: (WIDTH, height), class: "wide" }
         .markup(&content)
 }

@@ -52,13 +52,13 @@ pub(crate) fn load_charts(test: &LoadTest, chart: LoadChart, panels: &[Panel<'_>
     let y = scale(values().min(), values().max(), chart.print());
     let draw_one = |(index, (name, lines)): (usize, &Panel<'_>)| {
         let (kind, title) = match chart {
-            LoadChart::Carried => ("carried", "Records a second that came through"),
-            LoadChart::Latency => ("latency", "99th percentile of a write"),
+            LoadChart::Carried => ("carried", "Throughput in records per second"),
+            LoadChart::Latency => ("latency", "p99 produce latency"),
         };
         let drawing = Drawing {
             id: &format!("{kind}-{index}"),
             title: &format!("{title}, by offered load: {name}"),
-            desc: "The figures are in the table “Every load”.",
+            desc: "The figures are in the table “All load levels”.",
             size: (FRAME.width * 2, FRAME.height * 2),
             class: "double",
         };

@@ -35,14 +35,14 @@ pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
         path.failed d=(bars(
             run.scale, &windows, length, top, |window| window.acked.saturating_add(window.unknown), |window| window.failed,
         )) {}
-        (left_label("no success", strip + 10.0))
+        (left_label("outages", strip + 10.0))
         @for outage in &run.exhibit.outages {
             @let (from, to) = (run.scale.x(outage.start_ns), run.scale.x(outage.end_ns));
             rect.outage x=(num(from)) y=(num(strip)) width=(num((to - from).max(1.0))) height="12" {}
         }
         @for (x, text) in outage_labels(run) { text.halo.outage-text x=(num(x)) y=(num(strip - 4.0)) { (text) } }
     };
-    time_panel(run, "outcomes", "Results of writes over virtual time", desc, BARS + STRIP, &content)
+    time_panel(run, "outcomes", "Outcomes of sends over virtual time", desc, BARS + STRIP, &content)
 }
 
 /// Length and place of the outages, the longest first; one that would cover the label of a longer one has none.

@@ -56,10 +56,10 @@ pub(crate) fn percentiles_sentence(variants: &[Variant]) -> String {
             let all = &variant.figures.latency.all;
             let name = if variant.label.is_empty() { "The only variant" } else { &variant.label };
             format!(
-                "{name}: half of {} took at most {}, one in a hundred more than {}.",
-                format::plural(all.samples, "record"),
+                "{name}: p50 {}, p99 {} over {}.",
                 format::duration(all.p50_ns),
-                format::duration(all.p99_ns)
+                format::duration(all.p99_ns),
+                format::plural(all.samples, "record")
             )
         })
         .collect();

@@ -33,11 +33,11 @@ fn figure(campaign: &Campaign) -> Markup {
     let says: Vec<String> = campaign.rows.iter().map(|row| sentence(campaign, row)).collect();
     let says = says.join(" ");
     Figure {
-        title: "Every seed of every variant",
-        shows: "One cell per seed, in order; the worst outcome of that seed over all guarantees.",
+        title: "All runs, by variant and seed",
+        shows: "Each cell is one run, in seed order, and shows its worst verdict across all guarantees.",
         says: &says,
-        reading: "A full cell is broken, a hollow one allowed, a dot held, a dash not tested. The variants share their \
-                  seeds, so a column is the same accident under different settings.",
+        reading: "A filled cell means broken, a hollow cell allowed, a dot held, and a dash not tested. All \
+                  variants use the same seeds, so a column shows the same seed under different settings.",
         drawing: chart::heat_map(campaign),
         table: None,
     }
@@ -50,14 +50,19 @@ fn sentence(campaign: &Campaign, row: &CampaignRow) -> String {
     let tested = row.outcomes.iter().filter(|outcome| **outcome != Outcome::NotTested).count() as u64;
     let name = if row.variant.is_empty() { "The only variant" } else { &row.variant };
     match affected(row) {
-        _ if tested == 0 => format!("{name}: no seed tested anything."),
+        _ if tested == 0 => format!("{name}: no run tested anything."),
         0 => format!(
-            "{name}: 0 of {}; at 95 % confidence the rate is {} (rule of three).",
-            format::plural(tested, "seed"),
+            "{name}: 0 of {} affected; the rate is {} at 95 % confidence (rule of three).",
+            format::plural(tested, "run"),
             format::rule_of_three(tested)
         ),
         hit => {
-            format!("{name}: {} of {} ({}).", hit, format::plural(seeds, "seed"), format::share(hit, seeds))
+            format!(
+                "{name}: {} of {} affected ({}).",
+                hit,
+                format::plural(seeds, "run"),
+                format::share(hit, seeds)
+            )
         }
     }
 }
@@ -80,7 +85,7 @@ fn rows(campaign: &Campaign) -> Markup {
             }
         }
     };
-    parts::table("", "Seeds by variant", &columns, &body)
+    parts::table("", "Runs by variant", &columns, &body)
 }
 
 /// The first eight affected seeds, with their losses if any.
@@ -107,7 +112,7 @@ fn first_seeds(campaign: &Campaign, row: &CampaignRow) -> String {
 
 fn signatures(campaign: &Campaign) -> Markup {
     let columns =
-        [words("Signature"), words("Variant"), numbers("Seeds"), numbers("First"), words("Run it again")];
+        [words("Pattern"), words("Variant"), numbers("Runs"), numbers("First seed"), words("Replay")];
     let body = html! {
         tbody {
             @for signature in &campaign.signatures {
@@ -124,5 +129,5 @@ fn signatures(campaign: &Campaign) -> Markup {
             }
         }
     };
-    parts::table("", "What the affected seeds have in common", &columns, &body)
+    parts::table("", "What the affected runs have in common", &columns, &body)
 }

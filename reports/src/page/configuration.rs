@@ -14,9 +14,9 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
         section.closed aria-labelledby="configuration" {
             details {
                 summary { h2 id="configuration" { "Configuration" } }
-                @if artifact.configuration.is_empty() { p { "The run recorded no setting." } } @else {
+                @if artifact.configuration.is_empty() { p { "The run recorded no settings." } } @else {
                     @if changed.is_empty() { p { "Every setting has Kafka's default." } } @else {
-                        (table("Settings that were set", &changed, artifact))
+                        (table("Explicit settings", &changed, artifact))
                     }
                     details {
                         summary { (defaults.len()) " settings at their default" }
@@ -43,7 +43,7 @@ fn table(caption: &str, settings: &[&Setting], artifact: &RunArtifact) -> Markup
             }
         }
     };
-    let columns = ["Scope", "Setting", "Value", "Default", "From"].map(words);
+    let columns = ["Scope", "Setting", "Value", "Default", "Source"].map(words);
     parts::table("", caption, &columns, &body)
 }
 

@@ -31,14 +31,14 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     h3 { "Group " code { (name) } }
                     (table(&artifact.variants, name, "untitled", |figure| figure.leads))
                     details {
-                        summary { "More figures of this group" }
+                        summary { "More figures for this group" }
                         (table(&artifact.variants, name, "", |figure| !figure.leads))
                     }
                 }
                 p.muted {
-                    "All seeds of a variant together. A member is stopped while a rebalance leaves it nothing to work "
-                    "on, or its coordinator takes no commit. A zombie is a member that the coordinator has given up "
-                    "and that does not know it yet: what it finishes is processed again by its successor."
+                    "Figures cover all runs of a variant. A member counts as stopped while a rebalance leaves it no "
+                    "partitions to process, or while it waits for the coordinator to accept a commit. A zombie is a member "
+                    "that the coordinator has removed but that keeps processing; the new owner processes those records again."
                 }
             }
         }
@@ -79,7 +79,7 @@ fn table(variants: &[Variant], name: &str, class: &str, picked: fn(&GroupFigure)
 /// How many there were and how long they took. As in the figures, only one that came to its end has a time.
 fn rebalances(bands: &[RebalanceBand]) -> String {
     if bands.is_empty() {
-        return "No rebalance began.".to_owned();
+        return "The group did not rebalance.".to_owned();
     }
     let longest = |ended: bool| {
         let such = bands.iter().filter(|band| band.ended == ended);
@@ -88,11 +88,15 @@ fn rebalances(bands: &[RebalanceBand]) -> String {
     let all = format::plural(bands.len() as u64, "rebalance");
     let cut = format::count(bands.iter().filter(|band| !band.ended).count() as u64);
     match (longest(true), longest(false)) {
-        (Some(whole), None) => format!("{all}; the longest took {whole}."),
+        (Some(whole), None) => format!("{all}, the longest {whole}."),
         (Some(whole), Some(part)) => {
-            format!("{all}; the longest that ended took {whole}, and {cut} did not end, after up to {part}.")
+            format!(
+                "{all}, the longest completed one {whole}; {cut} did not complete (interrupted after at most {part})."
+            )
         }
-        (None, part) => format!("{all}; none ended, after up to {}.", part.unwrap_or_default()),
+        (None, part) => {
+            format!("{all}; none completed (interrupted after at most {}).", part.unwrap_or_default())
+        }
     }
 }
 
@@ -103,22 +107,25 @@ pub(super) fn panel(run: Run<'_>, number: usize, track: &GroupTrack) -> Markup {
     let mut says = rebalances(&track.rebalances);
     if zombies > 0 {
         let times = format::plural(zombies, "time");
-        says.push_str(&format!(" A member went on with a partition that was no longer its own {times}."));
+        says.push_str(&format!(" A member kept processing a partition it no longer owned ({times})."));
     }
     if track.partitions.len() > OWNER_LANES_MAX {
         let all = track.partitions.len();
-        says.push_str(&format!(" {OWNER_LANES_MAX} of {all} partitions are drawn; all are in the artifact."));
+        says.push_str(&format!(
+            " {OWNER_LANES_MAX} of {all} partitions are drawn; run.json has all of them."
+        ));
     }
     Figure {
         title: &format!("Consumer group: {}", track.group),
         shows: "When the group rebalanced, and which member owned which partition.",
         says: &says,
-        reading: "The strip on top marks rebalances: from the coordinator's word that one began until everybody has \
-                  what it should have; a dashed one was cut short by the next. Below, each lane is a partition and each \
-                  bar the time in which a member believed to own it, with the member's number. A gap is a time in \
-                  which nobody worked on the partition. A hatched bar of half the height marks a zombie: the \
-                  coordinator had given the member up, and it went on. Where it lies over the bar of another, two \
-                  members worked on the partition at once.",
+        reading: "The top strip shows each rebalance, from when the coordinator starts it until every \
+                  member has its assignment. A dashed one was interrupted by the next rebalance or by the \
+                  end of the run. Below, each lane is a partition, and each bar shows when a member \
+                  considered itself the owner. In a gap, no member consumed the partition. A hatched, \
+                  half-height bar marks a zombie: a member that kept processing after the coordinator \
+                  removed it. Where it overlaps another bar, two members processed the partition at the \
+                  same time.",
         drawing: chart::owner_lanes(run, number, track, &says),
         table: Some(owners(track)),
     }
@@ -161,8 +168,8 @@ mod tests {
         };
         assert_eq!(
             told(&[(3, true), (9, false)]),
-            "2 rebalances; the longest that ended took 3.00 s, and 1 did not end, after up to 9.00 s."
+            "2 rebalances, the longest completed one 3.00 s; 1 did not complete (interrupted after at most 9.00 s)."
         );
-        assert_eq!(told(&[(9, false)]), "1 rebalance; none ended, after up to 9.00 s.");
+        assert_eq!(told(&[(9, false)]), "1 rebalance; none completed (interrupted after at most 9.00 s).");
     }
 }

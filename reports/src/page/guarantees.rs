@@ -34,16 +34,17 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
         section aria-labelledby="guarantees" {
             h2 id="guarantees" { "Guarantees" }
             p.muted {
-                "“Allowed” means that it happened and a setting permits it; “not tested” means that nothing was "
-                "seen that could have broken it."
+                "“Allowed” means that the guarantee was violated and a setting permits that. “Not tested” \
+                 means that nothing "
+                "happened that could have violated it."
             }
-            @if rows.is_empty() && held.is_empty() { p { "The run judged no guarantee." } }
+            @if rows.is_empty() && held.is_empty() { p { "No guarantee was checked." } }
             @if !rows.is_empty() { (table(artifact, caption, &rows)) }
             @if !held.is_empty() {
                 details.together.said {
                     summary {
                         (parts::outcome(Outcome::Held))
-                        @if everywhere { " in every variant: " } @else { " wherever there was something to test: " }
+                        @if everywhere { " in every variant: " } @else { " in every variant where it applies: " }
                         (held.iter().map(|(_, guarantee)| guarantee.title.to_lowercase()).collect::<Vec<_>>().join("; "))
                     }
                     (table(artifact, "Guarantees that held", &held))
@@ -57,7 +58,7 @@ fn table(artifact: &RunArtifact, caption: &str, rows: &[(Outcome, &Guarantee)]) 
     let together = artifact.variants.len() >= VARIANTS_AS_ROWS_MIN;
     let mut columns = vec![words("Guarantee")];
     if together {
-        columns.push(words("Answer, and the variants that gave it"));
+        columns.push(words("Verdict and variants"));
     } else {
         columns.extend(artifact.variants.iter().map(|variant| words(parts::variant_name(variant))));
     }
@@ -148,7 +149,7 @@ fn behind(verdict: &GuaranteeVerdict) -> Option<&str> {
 
 /// How much was seen.
 fn number(verdict: &GuaranteeVerdict, variant: &Variant) -> String {
-    let seeds = format::plural(variant.seeds, "seed");
+    let seeds = format::plural(variant.seeds, "run");
     match verdict.outcome {
         Outcome::Broken | Outcome::Allowed => {
             let affected = verdict.with_outcome();
@@ -206,7 +207,7 @@ fn per_variant(variant: &Variant, verdict: &GuaranteeVerdict) -> Markup {
             (verdict.explanation) " "
             @if verdict.checked > 0 { (format::count(verdict.checked)) " " (verdict.checked_what) " checked." }
             @if verdict.outcome == Outcome::Held {
-                " No case in " (format::plural(variant.seeds, "seed")) ": the rate is "
+                " No violation in " (format::plural(variant.seeds, "run")) ": the failure rate is "
                 (format::rule_of_three(variant.seeds)) " (95 % confidence)."
             }
             @if let Some(seed) = verdict.first_seed {
@@ -219,7 +220,7 @@ fn per_variant(variant: &Variant, verdict: &GuaranteeVerdict) -> Markup {
             ul { @for example in &verdict.examples { li { (example) } } }
             @let shown = verdict.examples.len() as u64;
             @if verdict.occurrences > shown {
-                p.small { (shown) " of " (format::count(verdict.occurrences)) " shown; all are in the artifact's run." }
+                p.small { (shown) " of " (format::count(verdict.occurrences)) " shown." }
             }
         }
     }

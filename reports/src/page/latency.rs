@@ -21,7 +21,8 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     @for variant in &artifact.variants { (as_the_client_saw_it(variant)) }
                     (table(&artifact.variants))
                     p.muted.small {
-                        "A value marked “few” has fewer than " (SAMPLES_ABOVE_MIN) " samples above it: another seed may move it."
+                        "A value marked “few” has fewer than " (SAMPLES_ABOVE_MIN) " samples above it: it \
+                            may change with other seeds."
                     }
                 } @else { p { "No produce latency was measured." } }
             }
@@ -33,12 +34,13 @@ fn curves(artifact: &RunArtifact, drawing: Markup) -> Markup {
     let says = chart::percentiles_sentence(&artifact.variants);
     Figure {
         title: "Produce latency by percentile",
-        shows: "How long the slowest share of the records took, from the intended start, all seeds together.",
+        shows: "Latency distribution over all runs, measured from the scheduled send time.",
         says: &says,
-        reading: "The horizontal axis spreads the tail: each step to the right has ten times fewer records above it. \
-                  A flat line is an even service; a line that climbs early hurts many records. Lines end where fewer \
-                  than ten samples remain. The vertical axis is logarithmic. The thin grey line is the first \
-                  variant as its client threads saw it.",
+        reading: "The horizontal axis stretches the tail: each step to the right covers the slowest tenth \
+                  of the previous one. A flat line means consistent latency; a line that rises early means \
+                  that many records are slow. Lines end where fewer than ten samples remain. The vertical \
+                  axis is logarithmic. The thin gray line is the first variant, measured from the actual \
+                  send call.",
         drawing,
         table: None,
     }
@@ -74,9 +76,10 @@ fn as_the_client_saw_it(variant: &Variant) -> Markup {
         @if let Some((point, intended, sent)) = hidden.filter(|_| client_thread.samples > 0) {
             p.says {
                 strong { (parts::variant_name(variant)) ": " }
-                "measured from the send, " (point) " is only " (format::duration(sent))
-                "; from the intended start it is " (format::duration(intended))
-                ". A client that waits does not send what it should have sent; its own clock never sees that wait."
+                "measured from the send call, " (point) " is only " (format::duration(sent))
+                "; from the scheduled send time it is " (format::duration(intended))
+                ". A blocked producer sends its next records late, and its own measurements miss that delay \
+                 (coordinated omission)."
             }
         }
     }
@@ -92,11 +95,11 @@ fn table(variants: &[Variant]) -> Markup {
                 (row(variant, "whole load phase", &latency.all))
                 (row(variant, "outside faults", &latency.outside_faults))
                 (row(variant, "during faults", &latency.during_faults))
-                (row(variant, "as the client thread saw it", &latency.client_thread))
+                (row(variant, "from the send call", &latency.client_thread))
             }
         }
     };
-    parts::table("", "Produce latency, all seeds", &columns, &body)
+    parts::table("", "Produce latency, all runs", &columns, &body)
 }
 
 fn row(variant: &Variant, when: &str, percentiles: &Percentiles) -> Markup {

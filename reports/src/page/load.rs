@@ -22,20 +22,22 @@ pub fn render_load_test(test: &LoadTest) -> String {
         main id="main" {
             (answer(test))
             section aria-labelledby="basis" {
-                h2 id="basis" { "What the figures rest on" }
+                h2 id="basis" { "Assumptions" }
                 ul { @for sentence in &test.basis { li { (sentence) } } }
             }
             (charts(test))
             section aria-labelledby="settings" {
-                h2 id="settings" { "Setting by setting" }
+                h2 id="settings" { "Results by setting" }
                 (settings(test))
                 p.muted.small {
-                    "p50 to p99.99: a write at " (format::count(test.quiet)) " records a second, from the moment it is due to its \
-                     acknowledgement. read p99: the same until the consumer has the record. “few”: fewer than " (SAMPLES_ABOVE_MIN)
-                    " writes took longer, so another seed may move the value. “–”: so many records do not come through."
+                    "p50 to p99.99: produce latency at " (format::count(test.quiet)) " records per second, from the \
+                        scheduled send time to the acknowledgement. End-to-end p99: until the consumer \
+                        receives the record. “few”: fewer than " (SAMPLES_ABOVE_MIN)
+                    " writes took longer, so the value may change with another seed. “–”: these settings \
+                     cannot sustain that load."
                 }
                 details {
-                    summary { "Every load" }
+                    summary { "All load levels" }
                     (every_load(test))
                 }
             }
@@ -73,7 +75,7 @@ fn answer(test: &LoadTest) -> Markup {
     html! {
         section.verdict aria-labelledby="verdict" {
             h2 id="verdict" { "ANSWER" }
-            p.lead { "So many records a second reach the consumer at most:" }
+            p.lead { "Maximum throughput, in records per second that reach the consumer:" }
             ul {
                 @for (name, curves) in lines(test) {
                     @if let Some((most, others)) = best(&curves) {
@@ -125,20 +127,22 @@ fn charts(test: &LoadTest) -> Markup {
     };
     html! {
         section aria-labelledby="carried" {
-            h2 id="carried" { "How much comes through" }
+            h2 id="carried" { "Throughput" }
             p {
-                "From left to right more records a second are to be written; upwards, so many reach a consumer. On the dotted \
-                 line all of them do. Where a line leaves it, the settings carry no more. Of lines that are the same, only one is seen."
+                "The horizontal axis is the offered load and the vertical axis is the throughput at the \
+                 consumer, both in records per second. On the dotted line they are equal. Where a line \
+                 falls below it, the settings have reached their maximum throughput. Identical lines hide \
+                 each other."
             }
             (legend)
             (all(LoadChart::Carried))
         }
         section aria-labelledby="latency" {
-            h2 id="latency" { "How long a write takes" }
+            h2 id="latency" { "Produce latency" }
             p {
-                "The 99th percentile, from the moment the record was due until its acknowledgement. A line that climbs steeply \
-                 has reached what the settings carry: records wait for their turn. Where a producer waits for nothing, there \
-                 is no line."
+                "The 99th percentile, from the scheduled send time to the acknowledgement. A line rises \
+                 steeply when the settings reach their maximum throughput and records queue up. A producer \
+                 that does not wait for acknowledgements has no line."
             }
             (legend)
             (all(LoadChart::Latency))
@@ -150,7 +154,7 @@ fn columns<'a>(test: &'a LoadTest, own: &[&'a str]) -> Vec<Column<'a>> {
     let mut columns: Vec<Column<'a>> = test.settings.iter().map(|name| words(name)).collect();
     columns.extend(own.iter().copied().map(numbers));
     columns.extend(LOAD_PERCENTILES.iter().map(|(_, name)| numbers(name)));
-    columns.push(numbers("read p99"));
+    columns.push(numbers("end-to-end p99"));
     columns
 }
 
@@ -169,7 +173,7 @@ fn settings(test: &LoadTest) -> Markup {
             }
         }
     };
-    parts::table("untitled", "Setting by setting", &columns(test, &["most records/s"]), &body)
+    parts::table("untitled", "Results by setting", &columns(test, &["max records/s"]), &body)
 }
 
 fn every_load(test: &LoadTest) -> Markup {
@@ -187,7 +191,7 @@ fn every_load(test: &LoadTest) -> Markup {
             }
         }
     };
-    parts::table("untitled", "Every load", &columns(test, &["offered/s", "came through/s"]), &body)
+    parts::table("untitled", "All load levels", &columns(test, &["offered/s", "consumed/s"]), &body)
 }
 
 fn latencies(point: &LoadPoint) -> Markup {

@@ -20,14 +20,15 @@ pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
     let losses = &exhibit.losses;
     html! {
         @if losses.total == 0 {
-            p { span.outcome.held { "✔ none" } ": every acknowledged record of this run was there at the end, or made way as its topic's settings ask: for a later one of its key, or after everybody had read it." }
+            p { span.outcome.held { "✔ none" } ": every acknowledged record of this run was still there at \
+                the end, was compacted, or was deleted by retention after all consumers had read it." }
         } @else {
             p {
                 (format::plural(losses.total, "acknowledged record"))
                 @if losses.total == 1 { " was" } @else { " were" } " lost in this run. "
-                @if losses.chains.is_empty() { "No chain was kept." }
+                @if losses.chains.is_empty() { "No trace was kept." }
                 @else if (losses.chains.len() as u64) < losses.total {
-                    "The chains of the first " (losses.chains.len()) " are below."
+                    "Traces of the first " (losses.chains.len()) " are below."
                 }
             }
             @if let Some(first) = losses.chains.first() { (first_chain(index, first)) }
@@ -35,7 +36,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
             @if let Some(grid) = &losses.grid { div.printed { (offsets(index, grid)) } }
             @if losses.chains.len() > 1 {
                 details {
-                    summary { "The other chains" }
+                    summary { "Traces of the other records" }
                     (table(&losses.chains[1..]))
                 }
             }
@@ -46,12 +47,12 @@ pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
 fn first_chain(index: usize, chain: &LossChain) -> Markup {
     let says = acknowledged(chain);
     let figure = Figure {
-        title: "How the first one was lost",
-        shows: "Every step from the acknowledgement to the hole, in order.",
+        title: "Trace of the first lost record",
+        shows: "Every step from the acknowledgement to the loss, in order.",
         says: &says,
-        reading: "A column per actor, time downwards, one numbered step per row. An arrow that ends in ✖ never arrived; \
-                  ★ is an election, ✂ a truncation, ∅ the place where a reader finds nothing. Distances are not to \
-                  scale.",
+        reading: "Each column is a participant, time runs downward, and each row is a numbered step. An \
+                  arrow that ends in ✖ is a message that never arrived. ★ is a leader election, ✂ a log \
+                  truncation, and ∅ a read that does not find the record. Distances are not to scale.",
         drawing: chart::ladder(&format!("ladder-{index}"), chain),
         table: None,
     };
@@ -63,9 +64,9 @@ fn first_chain(index: usize, chain: &LossChain) -> Markup {
             }
         }
         @if chain.steps.len() > chart::RUNGS_MAX {
-            p.small { (chart::RUNGS_MAX) " of " (chain.steps.len()) " steps shown; all are in the artifact." }
+            p.small { (chart::RUNGS_MAX) " of " (chain.steps.len()) " steps shown; run.json has all of them." }
         }
-        @if !chain.rule.is_empty() { p { strong { "What let it happen: " } (chain.rule) } }
+        @if !chain.rule.is_empty() { p { strong { "Cause: " } (chain.rule) } }
         @if let Some(id) = chain.producer_id {
             p.small {
                 "Producer id " (id)
@@ -96,16 +97,17 @@ fn offsets(index: usize, grid: &OffsetGrid) -> Markup {
         Some(offset) => {
             format!("The replicas of {} first differ at offset {}.", grid.partition, format::count(offset))
         }
-        None => format!("The replicas of {} agree in these offsets.", grid.partition),
+        None => format!("The replicas of {} agree at these offsets.", grid.partition),
     };
     Figure {
-        title: "Who held what",
+        title: "Replica logs",
         shows: "The log of each replica around the loss, before, at and after the fault.",
         says: &says,
-        reading: "A row per replica, a column per offset; a cell names the record and its leader epoch. A thick blue \
-                  border is an acknowledged record, a red one with ✖ is lost in the end, an empty frame holds nothing. \
-                  The thick bar is the high watermark (HW): left of it is committed. The dashed box is the first \
-                  offset that differs.",
+        reading: "Each row is a replica and each column an offset. A cell shows the record and its leader \
+                  epoch. A thick blue border marks an acknowledged record, a red border with ✖ a record \
+                  that ends up lost, and an empty frame an offset with no record. The thick bar is the high \
+                  watermark (HW): records to its left are committed. The dashed box is the first offset at \
+                  which the logs diverge.",
         drawing: chart::offset_grid(&format!("grid-{index}"), grid, &says),
         table: None,
     }
@@ -128,7 +130,7 @@ fn acknowledged(chain: &LossChain) -> String {
             isr(&chain.isr),
         ),
         _ => format!(
-            "Record {} {place} counted as written for {} without an answer of a broker; it was on {held}.",
+            "Record {} {place} counted as written for {} without a response from a broker; it was on {held}.",
             chain.record, chain.producer
         ),
     }

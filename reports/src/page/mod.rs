@@ -211,8 +211,9 @@ fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Sho
         @if !others.is_empty() {
             section.closed aria-labelledby="other-runs" {
                 details {
-                    summary { h2 id="other-runs" { "The other variants, run by run" } }
-                    p.muted { "One run of each, chosen as its heading says. The panels are those of the run above." }
+                    summary { h2 id="other-runs" { "Runs of the other variants" } }
+                    p.muted { "One run per variant; its heading says why it was chosen. The panels are the \
+                        same as for the run above." }
                     @for (index, variant, exhibit) in others {
                         details.run id=(format!("run-{index}")) {
                             summary { (parts::variant_name(variant)) ", seed " (exhibit.seed) ": " (exhibit.why) }
@@ -238,9 +239,9 @@ fn contents(artifact: &RunArtifact) -> Markup {
                 li { a href="#variants" { "Variants" } }
                 @if groups::any(artifact) { li { a href="#groups" { "Groups" } } }
                 @if has_run {
-                    li { a href="#story" { "Story" } }
+                    li { a href="#story" { "Key events" } }
                     li { a href="#timeline" { "Timeline" } }
-                    li { a href="#loss" { "Loss" } }
+                    li { a href="#loss" { "Lost records" } }
                 }
                 li { a href="#latency" { "Latency" } }
                 li { a href="#campaign" { "Seeds" } }
@@ -262,10 +263,10 @@ fn footer(artifact: &RunArtifact) -> Markup {
             @if !run.event_hash.is_empty() { " · event hash " code { (run.event_hash) } }
         }
         p.muted {
-            "All times are virtual. This page holds its whole run: "
+            "All times are virtual. This page embeds the scenario and the results: "
             code { "tribunal replay report.html" } " runs it again."
         }
-        p.muted.on-paper { "Closed parts of the page are not printed; open them first to have them on paper." }
+        p.muted.on-paper { "Collapsed sections are not printed. Expand them before printing." }
     }
 }
 

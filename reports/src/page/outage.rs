@@ -51,8 +51,8 @@ fn over_seeds(variants: &[Variant]) -> Markup {
         }
     };
     let mut columns = vec![words("Fault"), words("Variant")];
-    columns.extend(["Recovered", "Never", "Median", "Worst"].map(numbers));
-    parts::table("", "Recovery time per fault, over all seeds", &columns, &body)
+    columns.extend(["Recovered", "Not recovered", "Median", "Worst"].map(numbers));
+    parts::table("", "Recovery time per fault, over all runs", &columns, &body)
 }
 
 fn longest(variants: &[Variant]) -> Markup {
@@ -77,9 +77,9 @@ fn longest(variants: &[Variant]) -> Markup {
     let columns = [
         words("Variant"),
         numbers("Longest outage"),
-        words("Who"),
+        words("Affected"),
         numbers("Seed"),
-        numbers("Lost (worst seed)"),
+        numbers("Lost (worst run)"),
     ];
     parts::table("", "Longest time without a successful write, and records lost", &columns, &body)
 }
@@ -108,8 +108,8 @@ fn steps(recoveries: &[(&Variant, u64, &Recovery)]) -> Markup {
     };
     let mut columns = vec![words("Fault"), words("Variant")];
     columns.extend(
-        ["Seed", "Began", "Detected", "New leader", "Writes work", "ISR full", "Lag zero"].map(numbers),
+        ["Seed", "Began", "Detected", "New leader", "Writes resume", "ISR full", "Lag zero"].map(numbers),
     );
-    let caption = "Step by step in the shown runs; times since the fault began, – did not happen";
+    let caption = "Recovery steps in the runs shown, as time since the fault began; – means that the step did not happen";
     parts::table("", caption, &columns, &body)
 }

@@ -166,8 +166,8 @@ impl Figure<'_> {
 pub(super) fn patterns() -> Markup {
     html! {
         svg.patterns width="0" height="0" aria-hidden="true" focusable="false" {
-            title { "Hatchings" }
-            desc { "Definitions of the hatchings that the drawings use. Nothing to see." }
+            title { "Fill patterns" }
+            desc { "Fill patterns that the charts use. Not visible." }
             defs {
                 (pattern("hatch-crash", "M-2 2l4-4M0 8l8-8M6 10l4-4"))
                 (pattern("hatch-network", "M0 0l8 8M0 8l8-8"))

@@ -66,7 +66,7 @@ fn coverage(artifact: &RunArtifact) -> Markup {
             }
         }
     };
-    let caption = "Did the interesting things happen? Over all variants and seeds";
-    let columns = [words("What"), numbers("Times"), numbers("Seeds")];
+    let caption = "Coverage: how often each event happened, over all runs";
+    let columns = [words("Event"), numbers("Times"), numbers("Runs")];
     html! { @if !artifact.coverage.is_empty() { (parts::table("", caption, &columns, &body)) } }
 }

@@ -9,7 +9,7 @@ use maud::{Markup, html};
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: &Markup) -> Markup {
     html! {
         section aria-labelledby="story" {
-            h2 id="story" { "What happened: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
+            h2 id="story" { "Key events: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
             (runs)
             p.muted { "Shown because it is " (exhibit.why) "." }
             (body(index, exhibit))
@@ -23,9 +23,9 @@ const SEARCHED_MIN: usize = 12;
 /// The sentences.
 pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
     html! {
-        @if exhibit.story.is_empty() { p { "Nothing worth telling happened in this run." } } @else {
+        @if exhibit.story.is_empty() { p { "This run has no key events." } } @else {
             @if exhibit.story.len() >= SEARCHED_MIN {
-                label.search hidden { "Find in the story " input type="search" data-finds=(index); }
+                label.search hidden { "Filter events " input type="search" data-finds=(index); }
             }
             ol.story data-story=(index) {
                 @for (number, step) in exhibit.story.iter().enumerate() {

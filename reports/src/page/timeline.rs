@@ -22,8 +22,8 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Mar
         section aria-labelledby="timeline" {
             h2 id="timeline" { "Timeline: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
             p.muted {
-                "All panels share one axis of virtual time; the tinted bands are faults, the numbers on top are those "
-                "of the story."
+                "All panels share one virtual time axis. Tinted bands are faults, and the numbers at the top refer to "
+                "the key events."
             }
             (body(index, exhibit))
         }
@@ -64,7 +64,8 @@ fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Markup {
                 summary { "The ISR of " (format::plural(shown.len() as u64 - 1, "more partition")) }
                 @for (number, track) in &shown[1..] { (isr(run, *number, track, end)) }
                 @if exhibit.isr.len() > shown.len() {
-                    p.axisnote.small { (shown.len()) " of " (exhibit.isr.len()) " partitions shown; all are in the artifact." }
+                    p.axisnote.small { (shown.len()) " of " (exhibit.isr.len()) " partitions shown; \
+                        run.json has all of them." }
                 }
             }
         }
@@ -111,7 +112,7 @@ fn faults(run: Run<'_>, exhibit: &Exhibit) -> Markup {
                 tr {
                     th scope="row" { code { (fault.name) } } td { (fault.action) } td { (fault.target) }
                     td.number { (format::moment(fault.start_ns)) } td.number { (format::moment(fault.end_ns)) }
-                    td { (fault.hardware) } td.number { (fault.struck.map_or_else(|| "–".to_owned(), format::count)) }
+                    td { (hardware(&fault.hardware)) } td.number { (fault.struck.map_or_else(|| "–".to_owned(), format::count)) }
                 }
             }
         }
@@ -123,21 +124,30 @@ fn faults(run: Run<'_>, exhibit: &Exhibit) -> Markup {
         numbers("From"),
         numbers("To"),
         words("Hardware"),
-        numbers("Disk operations changed"),
+        numbers("Disk operations affected"),
     ];
     let table = parts::table("untitled", "Faults of this run", &columns, &body);
     Figure {
         title: "Faults",
-        shows: "Phases of the run, the steps of the story, and what was broken when.",
+        shows: "The phases of the run, its key events, and when each fault was active.",
         says: &says,
-        reading: "Each fault has a lane; its hatching tells the family: diagonal a crash, crossed the network, dashes a \
-                  disk, upright a pause. The target is the one that was chosen when the fault fired. Hardware says \
-                  what the fault asks for: legal (sound machines do it), rare (they do it seldom and report it), or \
-                  illegal (only a device that breaks its contract does it).",
+        reading: "Each fault has a lane. The hatching shows its type: diagonal for a crash, crossed for the \
+                  network, dashed for a disk, vertical for a pause. The target is resolved when the fault \
+                  fires. Hardware is normal (expected of working machines), rare (an infrequent but \
+                  detectable error), or faulty (the device violates its contract).",
         drawing: chart::fault_band(run, &says),
         table: (!exhibit.faults.is_empty()).then_some(table),
     }
     .panel()
+}
+
+/// Artifacts store the classes of hardware under their first names.
+fn hardware(stored: &str) -> &str {
+    match stored {
+        "legal" => "normal",
+        "illegal" => "faulty",
+        other => other,
+    }
 }
 
 fn brokers(run: Run<'_>, exhibit: &Exhibit) -> Markup {
@@ -166,14 +176,15 @@ fn brokers(run: Run<'_>, exhibit: &Exhibit) -> Markup {
         } else {
             format!("A broker was down {}", format::plural(downs, "time"))
         },
-        format::plural(changes, "change") + " of leader"
+        format::plural(changes, "leader change")
     );
     let figure = Figure {
         title: "Brokers",
-        shows: "Who led, who followed in the ISR, and who was gone.",
+        shows: "Which brokers were leaders, which were in-sync followers, and which were down.",
         says: &says,
-        reading: "Solid is the leader, light a follower in the ISR, a dashed outline a follower that has fallen out of \
-                  it, hatched a broker that is down. The epoch counts leaderships: it grows with every election.",
+        reading: "A solid bar is the leader, a light bar an in-sync follower, a dashed outline an \
+                  out-of-sync follower, and a hatched bar a broker that is down. The leader epoch increases \
+                  with every election.",
         drawing: chart::broker_lanes(run, &says),
         table: None,
     };
@@ -192,7 +203,7 @@ fn isr(run: Run<'_>, number: usize, track: &IsrTrack, end: u64) -> Markup {
         });
     let below = format::total(below);
     let says = format!(
-        "At its smallest the ISR of {} had {least} of {} replicas; it was below min.insync.replicas={} for {}.",
+        "At its smallest, the ISR of {} had {least} of {} replicas; it was below min.insync.replicas={} for {}.",
         track.partition,
         track.replicas,
         track.min_insync_replicas,
@@ -205,14 +216,15 @@ fn isr(run: Run<'_>, number: usize, track: &IsrTrack, end: u64) -> Markup {
             }
         }
     };
-    let name = format!("Changes of the ISR of {}", track.partition);
+    let name = format!("ISR changes of {}", track.partition);
     let table = parts::table("untitled", &name, &[numbers("At"), words("ISR")], &body);
     Figure {
         title: &format!("ISR of {}", track.partition),
         shows: "How many replicas are close enough to the leader to take over without loss.",
         says: &says,
-        reading: "The line is the size of the ISR, the dashed line min.insync.replicas. Where it is below, the area is \
-                  shaded: writes with acks=all are refused there, others go on at their own risk.",
+        reading: "The solid line is the size of the ISR, and the dashed line is min.insync.replicas. In the \
+                  shaded areas the partition is under min ISR: writes with acks=all are rejected, and other \
+                  writes are accepted with less durability.",
         drawing: chart::isr(run, number, track, &says),
         table: Some(table),
     }
@@ -230,21 +242,22 @@ fn outcomes(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     let (acked, failed, unknown) = (sum(|w| w.acked), sum(|w| w.failed), sum(|w| w.unknown));
     let longest = exhibit.outages.iter().map(|outage| outage.end_ns.saturating_sub(outage.start_ns)).max();
     let outage = match longest {
-        Some(longest) => format!("the longest time without a success was {}", format::duration(longest)),
-        None => "there was no time without a success".to_owned(),
+        Some(longest) => format!("the longest outage lasted {}", format::duration(longest)),
+        None => "there was no outage".to_owned(),
     };
     let says = format!(
-        "{} acknowledged, {} failed, {} of unknown fate; {outage}.",
+        "{} acknowledged, {} failed, {} with unknown outcome; {outage}.",
         format::count(acked),
         format::count(failed),
         format::count(unknown)
     );
     Figure {
         title: "Writes",
-        shows: "Records per window by result, and the times in which nothing succeeded.",
+        shows: "Records per time window by outcome, and the periods in which no write succeeded.",
         says: &says,
-        reading: "Stacked from below: acknowledged, of unknown fate, failed. A gap is a window in which nothing came \
-                  back. The strip below marks outages with their length and who could not write.",
+        reading: "From bottom to top: acknowledged, unknown outcome, failed. A gap is a window in which no \
+                  send completed. The strip below shows each outage with its duration and the affected \
+                  partition or client.",
         drawing: chart::outcomes(run, &says),
         table: None,
     }
@@ -255,10 +268,10 @@ fn latency(exhibit: &Exhibit, drawing: Markup) -> Markup {
     let says = chart::latency_sentence(exhibit);
     Figure {
         title: "Latency",
-        shows: "Median, 99th percentile and maximum of each window, from the intended start; logarithmic.",
+        shows: "Median, 99th percentile and maximum of each window, from the scheduled send time, on a logarithmic scale.",
         says: &says,
-        reading: "Each step on the vertical axis is a factor of ten. A gap means that nothing completed in that window: \
-                  the wait is in the records that complete after it.",
+        reading: "Each step on the vertical axis is a factor of ten. A gap means that nothing completed in \
+                  that window: the delay shows up in the records that complete later.",
         drawing,
         table: None,
     }
@@ -270,21 +283,21 @@ fn lag(run: Run<'_>, number: usize, track: &LagTrack) -> Markup {
     let last = track.windows.last().map_or(0, |window| window.records);
     let says = match worst {
         Some(worst) if worst.records > 0 => format!(
-            "{} was at most {} behind, at {}; at the end {}.",
+            "The lag of {} peaked at {} at {} and was {} at the end.",
             track.group,
             format::plural(worst.records, "record"),
             format::moment(worst.start_ns),
             format::plural(last, "record")
         ),
-        _ => format!("{} was never behind.", track.group),
+        _ => format!("{} had no lag.", track.group),
     };
     let aged = track.windows.iter().any(|window| window.age_ns > 0);
     Figure {
         title: &format!("Consumer lag: {}", track.group),
         shows: "How far the group is behind, in records and in time.",
         says: &says,
-        reading: "The first line counts committed records the group has not read, the second is the age of the oldest \
-                  of them. Both should reach zero by the end of the drain.",
+        reading: "The first line counts committed records the group has not read, the second is the age of \
+                  the oldest of them. Both should reach zero by the end of the drain phase.",
         drawing: html! {
             (chart::lag_records(run, number, track, &says))
             @if aged { (chart::lag_age(run, number, track, &says)) }

@@ -36,7 +36,7 @@ const ROWS: &[Row] = &[
         best: Best::Lowest,
     },
     Row {
-        name: "records of unknown fate",
+        name: "records with unknown outcome",
         value: |Variant { figures, .. }| Some(figures.unknown),
         print: format::count,
         best: Best::Lowest,
@@ -49,7 +49,7 @@ const ROWS: &[Row] = &[
         best: Best::None,
     },
     Row {
-        name: "transactions that could not be committed",
+        name: "transactions that failed to commit",
         value: |Variant { figures, .. }| figures.transactions.as_ref().map(|counts| counts.failed),
         print: format::count,
         best: Best::Lowest,
@@ -120,7 +120,8 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
             h2 id="variants" { "Variants side by side" }
             @if artifact.variants.is_empty() { p { "The run has no variant." } } @else {
                 p.muted {
-                    "All seeds of a variant together. Latency counts from the moment a record was due: that of writes outside faults, end-to-end with them; "
+                    "Figures cover all runs of a variant. Latency is measured from the scheduled send time. Produce latency "
+                    "excludes fault periods; end-to-end latency includes them. "
                     a href="#latency" { "Latency" } " has more percentiles."
                 }
                 (table(&artifact.variants))
@@ -154,7 +155,7 @@ fn variants_as_rows(variants: &[Variant]) -> Markup {
             }
         }
     };
-    let mut names = vec![words("Variant"), numbers("seeds")];
+    let mut names = vec![words("Variant"), numbers("runs")];
     names.extend(rows.iter().map(|row| numbers(row.name)));
     parts::table("figures many untitled", "Figures by variant", &names, &body)
 }
@@ -163,7 +164,7 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
     let body = html! {
         tbody {
             tr {
-                th scope="row" { "seeds" }
+                th scope="row" { "runs" }
                 @for variant in variants { td.number { (format::count(variant.seeds)) } }
             }
             @for row in ROWS.iter().filter(|row| says_something(row, variants)) { (figure_row(row, variants)) }
@@ -176,7 +177,7 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
 
 /// Records that failed nowhere need no row, nor does what no variant has, as transactions; that none was lost is news.
 fn says_something(row: &Row, variants: &[Variant]) -> bool {
-    let is_count = ["failed records", "records of unknown fate"].contains(&row.name);
+    let is_count = ["failed records", "records with unknown outcome"].contains(&row.name);
     let mut values = variants.iter().filter_map(row.value);
     values.any(|value| !is_count || value > 0)
 }

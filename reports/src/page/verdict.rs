@@ -12,7 +12,7 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
         section.verdict.(parts::class(headline.outcome)) aria-labelledby="verdict" {
             h2 id="verdict" { span.glyph aria-hidden="true" { (headline.glyph) } " " (headline.word) }
             @for refused in artifact.refused_by_kafka() {
-                p.refused { strong { "Not with Kafka: " } (refused.text) @if let Some(line) = refused.line {
+                p.refused { strong { "Does not work in Kafka: " } (refused.text) @if let Some(line) = refused.line {
                     ", line " (parts::line_link(artifact, line)) } }
             }
             p.lead { (headline.sentence) }
@@ -23,7 +23,7 @@ pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
             }
             p.expected { (headline.expected) }
             @if artifact.run.partial {
-                p.partial { strong { "Partial: " } "the run was interrupted and covers only part of the seeds." }
+                p.partial { strong { "Partial: " } "the run was interrupted and covers only some of the seeds." }
             }
         }
     }
@@ -41,16 +41,16 @@ pub(super) fn next_steps(artifact: &RunArtifact, shown: Option<(&Variant, &Exhib
     let can_shrink = went_wrong && first_unmet(artifact).is_none_or(|(_, violated)| violated.is_some());
     html! {
         section.next aria-labelledby="next" {
-            h2 id="next" { "Do this next" }
+            h2 id="next" { "Next steps" }
             @if let Some(failed) = failed {
-                p { "Run the case that does not meet the expectation:" }
+                p { "Replay the run that failed the expectation:" }
                 (parts::command(failed))
             }
             @if !again.is_empty() {
-                p { "Run the case on this page again:" }
+                p { "Replay the run shown on this page:" }
                 (parts::command(again))
                 @if can_shrink {
-                    p { "Find out which faults and settings it needs:" }
+                    p { "Reduce it to the faults and settings that cause the problem:" }
                     (parts::command("tribunal shrink report.html"))
                 }
             }
@@ -81,8 +81,10 @@ fn expectations(artifact: &RunArtifact) -> Markup {
             }
         }
     };
-    let columns = [words("Result"), words("Expectation"), words("On"), numbers("Measured"), numbers("Line")];
-    let table = parts::table("", "What the scenario expected; decides the exit code", &columns, &body);
+    let columns =
+        [words("Result"), words("Expectation"), words("Variants"), numbers("Measured"), numbers("Line")];
+    let table =
+        parts::table("", "The scenario's expectations, which determine the exit code", &columns, &body);
     let count = artifact.expectations.len() as u64;
     let all_met =
         artifact.expectations.iter().all(|expectation| expectation.status == ExpectationStatus::Met);
@@ -100,7 +102,7 @@ fn status(status: ExpectationStatus) -> Markup {
     let (class, glyph, word) = match status {
         ExpectationStatus::Met => ("held", "✔", "met"),
         ExpectationStatus::NotMet => ("broken", "✖", "not met"),
-        ExpectationStatus::Inconclusive => ("not-tested", "?", "inconclusive"),
+        ExpectationStatus::Inconclusive => ("not-tested", "?", "undecided"),
     };
     html! { span class=(format!("outcome {class}")) { span.glyph aria-hidden="true" { (glyph) } " " (word) } }
 }
@@ -122,7 +124,7 @@ fn not_tested(artifact: &RunArtifact) -> Markup {
                     li {
                         span.outcome.not-tested { span.glyph aria-hidden="true" { "?" } " " (what[0]) } ": " (reason)
                         @if what.len() > 1 {
-                            details { summary { "The same for " (what.len() - 1) " more" } ul { @for what in &what[1..] { li { (what) } } } }
+                            details { summary { "Also applies to " (what.len() - 1) " more" } ul { @for what in &what[1..] { li { (what) } } } }
                         }
                     }
                 }
@@ -134,7 +136,7 @@ fn not_tested(artifact: &RunArtifact) -> Markup {
 fn warnings(artifact: &RunArtifact) -> Markup {
     html! {
         @if !artifact.warnings.is_empty() {
-            h3 { "Advice" }
+            h3 { "Warnings" }
             ul.plain {
                 @for warning in &artifact.warnings {
                     li {

@@ -87,7 +87,7 @@ await open({ ...wide, colorScheme: "light" }, async (page) => {
     check("the crosshair says the time", /\d s$/.test(await page.textContent(".timeline .readout")));
     await page.focus(".timeline");
     await page.keyboard.press("ArrowRight");
-    check("arrow keys step through the story", /^1: /.test(await page.textContent(".timeline .readout")));
+    check("arrow keys step through the key events", /^1: /.test(await page.textContent(".timeline .readout")));
     await page.keyboard.press("Escape");
     check("escape clears it", (await page.textContent(".timeline .readout")) === "");
   }
@@ -96,9 +96,9 @@ await open({ ...wide, colorScheme: "light" }, async (page) => {
     const steps = () => page.$$eval("[data-story] li:not(.away)", (found) => found.length);
     const before = await steps();
     await search.fill("fault");
-    check("the story can be searched", await steps() < before && await steps() > 0);
+    check("the key events can be filtered", await steps() < before && await steps() > 0);
     await search.fill("");
-    check("and is whole again", await steps() === before);
+    check("and all come back", await steps() === before);
   }
   const pdf = await page.pdf({ format: "A4", preferCSSPageSize: true });
   const pages = pdf.toString("latin1").match(/\/Type\s*\/Page[^s]/g)?.length ?? 0;

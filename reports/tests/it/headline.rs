@@ -46,12 +46,12 @@ fn of_several_variants_the_one_to_take_is_named_with_its_price() {
     assert!(
         headline
             .sentence
-            .starts_with(&format!("Use {safe} (with min.insync.replicas=2): it lost nothing in 40 seeds.")),
+            .starts_with(&format!("Use {safe} (with min.insync.replicas=2): it lost nothing in 40 runs.")),
         "{}",
         headline.sentence
     );
-    assert!(headline.cause.contains("lost 18 records in 12 of 40"), "{}", headline.cause);
-    assert!(headline.cause.contains(". Price against"), "{}", headline.cause);
+    assert!(headline.cause.contains("lost records in 12 of 40 runs, 18 in total"), "{}", headline.cause);
+    assert!(headline.cause.contains(". Produce latency compared with"), "{}", headline.cause);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn the_price_has_what_readers_wait_longer_only_if_the_writes_do_not_explain_it()
         }
         headline(&artifact).cause
     };
-    assert!(price(2_400_000_000).contains("; end-to-end +2.40"), "{}", price(2_400_000_000));
+    assert!(price(2_400_000_000).contains("; end-to-end latency: p50 +2.40"), "{}", price(2_400_000_000));
     assert!(!price(0).contains("end-to-end"), "{}", price(0));
 }
 
@@ -144,10 +144,10 @@ fn variants_that_all_hold_are_compared_by_what_they_cost() {
     let plain = said.sentence.replace(format::THIN_SPACE, " ");
     assert_eq!(
         plain,
-        "Writes with acks=0 take 20.0 ms at p50, 40.0 ms at p99; with acks=1 30.0 ms at p50, 60.0 ms at p99; with acks=all 80.0 ms at \
-         p50, 160 ms at p99 (the median of the seeds)."
+        "acks=0 has produce p50 20.0 ms, produce p99 40.0 ms; acks=1 has produce p50 30.0 ms, produce p99 \
+         60.0 ms; acks=all has produce p50 80.0 ms, produce p99 160 ms (median of the runs)."
     );
-    assert!(said.cause.starts_with("Every guarantee that was tested held"), "{}", said.cause);
+    assert!(said.cause.starts_with("Every tested guarantee held"), "{}", said.cause);
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn what_lies_within_the_spread_of_the_seeds_is_no_difference() {
     assert!(said.sentence.starts_with("No variant is clearly faster: "), "{}", said.sentence);
     let said = headline(&equally_good([(20, 1), (21, 1), (80, 1)], 2));
     assert_eq!(said.word, "HELD", "two seeds may differ by chance");
-    assert!(said.cause.ends_with("With 3 seeds or more the variants can be compared by what they cost."));
+    assert!(said.cause.ends_with("Run at least 3 seeds to compare the latency of the variants."));
 }
 
 #[test]
@@ -175,10 +175,11 @@ fn what_a_slow_disk_costs_is_told() {
     figures.latency.outside_faults = times(2, 4);
     figures.costs.slowed = vec![Slowed { fault: "slow".to_owned(), latency: times(104, 190) }];
     let cause = headline(&artifact).cause.replace(format::THIN_SPACE, " ");
-    let told = "Writes during the fault `slow` took 104 ms at p50 and 190 ms at p99 with acks=0; outside faults 2.00 ms and 4.00 ms.";
+    let told = "Produce latency during fault `slow` was 104 ms at p50 and 190 ms at p99 with acks=0, \
+                compared with 2.00 ms and 4.00 ms outside faults.";
     assert!(cause.contains(told), "{cause}");
     artifact.variants[0].figures.costs.slowed[0].latency = times(2, 4);
-    assert!(!headline(&artifact).cause.contains("Writes during the fault"));
+    assert!(!headline(&artifact).cause.contains("Produce latency during fault"));
 }
 
 #[test]
@@ -201,7 +202,7 @@ fn nobody_is_told_to_choose_what_breaks() {
         .collect();
     let said = headline(&artifact);
     assert!(said.sentence.contains("acks=1") && said.sentence.contains("lost nothing"), "{}", said.sentence);
-    assert!(said.cause.contains("acks=all lost 9 records"), "{}", said.cause);
+    assert!(said.cause.contains("acks=all lost records in 1 of 40 runs, 9 in total"), "{}", said.cause);
     assert!(
         !format!("{} {}", said.sentence, said.cause).contains("event="),
         "{} {}",
@@ -247,7 +248,7 @@ fn transactions_that_are_not_committed_are_never_held() {
     assert_eq!(headline(&artifact).word, "HELD");
     artifact.variants[0].figures.transactions.as_mut().expect("they are there").unsent = 700;
     let said = headline(&artifact).cause;
-    assert!(said.contains("did not get to 700 records"), "{said}");
+    assert!(said.contains("left 700 records unsent"), "{said}");
 }
 
 #[test]
@@ -260,7 +261,7 @@ fn that_nothing_was_lost_without_a_promise_is_called_luck() {
     variant.verdicts[0].luck = Some("acks=1".to_owned());
     let headline = headline(&artifact);
     assert_eq!(headline.word, "HELD");
-    assert!(headline.sentence.contains("with acks=1 that is not promised"), "{}", headline.sentence);
+    assert!(headline.sentence.contains("acks=1 does not guarantee this"), "{}", headline.sentence);
 }
 
 #[test]
@@ -277,7 +278,8 @@ fn what_everybody_waited_for_is_told_although_everything_held() {
     let headline = headline(&artifact);
     let time = format::duration(12_200_000_000);
     let told = format!(
-        "Nobody could write to orders/0 for {time} after fault kill (seed 3): broker.session.timeout.ms=9000 decides how long."
+        "orders/0 was unavailable for writes for {time} after fault kill (seed 3), determined by \
+         broker.session.timeout.ms=9000."
     );
     assert_eq!(headline.word, "HELD");
     assert!(headline.cause.starts_with(&told), "{}", headline.cause);
@@ -286,7 +288,10 @@ fn what_everybody_waited_for_is_told_although_everything_held() {
     artifact.variants[0].figures.groups = vec![group];
     let cause = self::headline(&artifact).cause;
     assert!(
-        cause.contains("Partitions of a member of group billing that had stopped, hung or been cut off had no other owner for up to"),
+        cause.contains(
+            "After a consumer in group billing stopped or became unreachable, its partitions had \
+                        no new owner for up to"
+        ),
         "{cause}"
     );
 }
@@ -304,7 +309,7 @@ fn who_recommends_a_gamble_says_so() {
     artifact.variants[0].verdicts[0].luck = Some("min.insync.replicas=1".to_owned());
     let headline = headline(&artifact);
     assert_eq!((headline.word, headline.outcome), ("ANSWER", Outcome::Allowed));
-    let warning = "With min.insync.replicas=1 it is not promised that no record is lost.";
+    let warning = "With min.insync.replicas=1, acknowledged records can still be lost.";
     assert!(headline.cause.contains(warning), "{}", headline.cause);
 }
 
@@ -323,6 +328,25 @@ fn a_run_that_ended_before_its_sends_is_too_short_and_not_unavailable() {
     let headline = headline(&artifact);
     assert_eq!((headline.word, headline.outcome), ("UNDECIDED", Outcome::NotTested));
     assert_eq!(headline.cause, "Raise `settle`.");
+}
+
+#[test]
+fn the_stored_reason_of_sends_that_never_ended_is_shown_in_kafkas_words() {
+    let mut artifact = calm();
+    artifact.variants.truncate(1);
+    loses(&mut artifact.variants[0], 0, 0);
+    let figures = &mut artifact.variants[0].figures;
+    (figures.acked, figures.failed, figures.unknown) = (400, 0, 600);
+    figures.refusals = vec![Refusal { why: "no answer until the run ended".to_owned(), sends: 600 }];
+    let sentence = headline(&artifact).sentence;
+    assert!(sentence.ends_with(": no response before the run ended."), "{sentence}");
+}
+
+#[test]
+fn one_run_without_a_failure_asks_for_more_seeds() {
+    let cause = |seeds| headline(&equally_good([(20, 1), (21, 1), (22, 1)], seeds)).cause;
+    assert!(cause(1).contains("One run per variant proves little. Use `--seeds 1..100`"), "{}", cause(1));
+    assert!(cause(2).contains("After 2 runs per variant without a failure"), "{}", cause(2));
 }
 
 #[test]
@@ -352,10 +376,10 @@ fn variants_that_lose_nothing_are_told_apart_by_what_groups_skip() {
     }
     let headline = headline(&artifact);
     let [first, second] = [0, 1].map(|index| artifact.variants[index].label.as_str());
-    let wanted = format!("Use {second} (with min.insync.replicas=2): it skipped nothing in 40 seeds.");
+    let wanted = format!("Use {second} (with min.insync.replicas=2): it skipped nothing in 40 runs.");
     assert_eq!(headline.sentence, wanted);
     assert!(
-        headline.cause.starts_with(&format!("{first} skipped 7 records in 7 of 40.")),
+        headline.cause.starts_with(&format!("{first} skipped records in 7 of 40 runs, 7 in total.")),
         "{}",
         headline.cause
     );
@@ -391,7 +415,7 @@ fn who_fails_more_sends_is_not_recommended_for_waiting_less() {
     assert_eq!(failing([0, 0]).word, "ANSWER");
     assert_eq!(failing([10_000, 20_000]).word, "UNAVAILABLE");
     let alike = failing([10_000, 10_000]);
-    let told = format!("failed {} of the sends", format::share(1, 5));
+    let told = format!("failed {} of sends", format::share(1, 5));
     assert!(alike.word == "ANSWER" && alike.cause.contains(&told), "{alike:?}");
 }
 
@@ -409,7 +433,10 @@ fn who_skips_many_more_records_is_not_recommended_for_waiting_less() {
     };
     assert_eq!(skipping([100, 900]).word, "ALLOWED");
     let alike = skipping([100, 110]);
-    assert!(alike.word == "ANSWER" && alike.cause.contains("skipped 110 records"), "{alike:?}");
+    assert!(
+        alike.word == "ANSWER" && alike.cause.contains("skipped records in 40 of 40 runs, 110 in total"),
+        "{alike:?}"
+    );
 }
 
 #[test]
@@ -447,7 +474,7 @@ fn a_consumer_without_a_group_that_falls_behind_is_told() {
     let mut artifact = two_that_differ_in_their_outage();
     artifact.variants[1].figures.unread = [("audit".to_owned(), 900)].into();
     let answer = headline(&artifact);
-    assert!(answer.sentence.ends_with("kept up with what is written."), "{answer:?}");
+    assert!(answer.sentence.ends_with("kept up with the producers."), "{answer:?}");
     assert!(answer.cause.contains("fell 900 records behind"), "{answer:?}");
     artifact.variants.remove(0);
     let alone = headline(&artifact);
@@ -467,7 +494,8 @@ fn a_group_that_retention_overtakes_has_not_kept_up() {
     }
     let answer = headline(&artifact);
     assert!(
-        !answer.sentence.contains("kept up") && answer.cause.contains("skipped 400 records"),
+        !answer.sentence.contains("kept up")
+            && answer.cause.contains("skipped records in 40 of 40 runs, 400 in total"),
         "{answer:?}"
     );
 }
@@ -498,7 +526,7 @@ fn the_variant_that_broke_most_leads_whatever_a_setting_allowed_in_other_seeds()
         variant.verdicts[0].broken = Some(Affected { seeds: broken, occurrences: 10 * broken });
     }
     let said = headline(&artifact);
-    assert_eq!(said.sentence, "40 acknowledged records were lost with acks=1, in 4 of 40 seeds.");
+    assert_eq!(said.sentence, "40 acknowledged records were lost with acks=1, in 4 of 40 runs.");
     assert!(said.cause.ends_with("with acks=0: 10 times."), "{}", said.cause);
 }
 

@@ -288,6 +288,16 @@ fn of_many_partitions_the_smallest_isr_is_open() {
 }
 
 #[test]
+fn stored_classes_of_hardware_are_shown_as_normal_rare_and_faulty() {
+    for (stored, shown) in [("legal", "normal"), ("rare", "rare"), ("illegal", "faulty")] {
+        let mut artifact = sample::artifact();
+        let exhibits = artifact.variants.iter_mut().filter_map(|variant| variant.exhibit.as_mut());
+        exhibits.flat_map(|exhibit| &mut exhibit.faults).for_each(|fault| fault.hardware = stored.to_owned());
+        assert!(render(&artifact).contains(&format!("<td>{shown}</td>")), "{stored}");
+    }
+}
+
+#[test]
 fn labels_of_outages_do_not_cover_each_other() {
     let mut artifact = sample::artifact();
     for variant in &mut artifact.variants {

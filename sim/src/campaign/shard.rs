@@ -72,8 +72,8 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Shard, String> {
         let numbers =
             text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
-        let (number, of) =
-            numbers.ok_or_else(|| format!("`{text}` is no shard; write 3/8 for the third of eight"))?;
+        let (number, of) = numbers
+            .ok_or_else(|| format!("`{text}` is not a valid shard; write 3/8 for the third of eight"))?;
         Shard::new(number, of)
     }
 }

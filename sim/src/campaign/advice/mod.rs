@@ -73,7 +73,8 @@ pub fn advise(
         let hit: Vec<&RunSummary> =
             result.summaries().filter(|summary| (problem.is_there)(&Case { summary })).collect();
         if let Some(remedy) = without_trial(problem, plan, result, &hit) {
-            let sentence = format!("Against {}{}: {remedy}", problem.name, super::verdict::with(&plan.label));
+            let with = super::verdict::with(&plan.label);
+            let sentence = format!("Advice for {}{with}: {remedy}", problem.name);
             let (variant, solved) = (plan.label.clone(), problem.solved.to_owned());
             return Some(Advice { variant, solved, changes: Vec::new(), sentence });
         }
@@ -105,7 +106,7 @@ pub fn advise(
         // One change may solve two problems: it is said once.
         let same = |known: &Advice| known.variant == one.variant && known.changes == one.changes;
         match advice.iter_mut().find(|known| !one.changes.is_empty() && same(known)) {
-            Some(known) => known.sentence.push_str(&format!(" With it {}, too.", one.solved)),
+            Some(known) => known.sentence.push_str(&format!(" With the same change, {}.", one.solved)),
             None => advice.push(one),
         }
         if advice.len() == ADVICE_MAX {
@@ -134,12 +135,13 @@ fn without_trial(
         )
     };
     if hit.iter().all(too_soon) {
-        return Some("wait until every partition has all its replicas in sync before the next disk is replaced. No setting was tried.".to_owned());
+        return Some("wait until no partition is under-replicated before you replace the next disk. No setting was tried.".to_owned());
     }
     // The records did not fit, and what fits may be more than a machine has.
     let wrote_little = hit.iter().all(|summary| summary.acked < summary.sent / 2);
-    (wrote_little && bytes_to_write(plan) > BYTES_MAX)
-        .then(|| "nothing was tried, because runs that write all records need very much memory.".to_owned())
+    (wrote_little && bytes_to_write(plan) > BYTES_MAX).then(|| {
+        "nothing was tried, because a run that writes all the records would need too much memory.".to_owned()
+    })
 }
 
 /// The variant a problem is looked into: of those that have it the one whose sends fail most, as the headline names it; of
@@ -237,7 +239,7 @@ mod tests {
 
     #[test]
     fn no_change_keeps_an_internal_topic_on_one_broker_of_three() {
-        let problem = PROBLEMS.iter().find(|problem| problem.name == "groups that stand still");
+        let problem = PROBLEMS.iter().find(|problem| problem.name == "stalled consumer groups");
         let plan = &scenario("").variants[0];
         let tried = |brokers: u16| {
             let mut plan = plan.clone();
@@ -253,7 +255,7 @@ mod tests {
         let advice = advice(1, flushes);
         assert_eq!(advice[0].changes, ["flush.messages=1"]);
         assert!(
-            advice[0].sentence.contains("4 runs in which that happened were repeated with it, and no record"),
+            advice[0].sentence.contains("4 affected runs were repeated with this change, and no record"),
             "{}",
             advice[0].sentence
         );
@@ -287,7 +289,7 @@ mod tests {
 
     #[test]
     fn a_third_replica_needs_a_third_broker() {
-        let problem = PROBLEMS.iter().find(|problem| problem.name == "sends that fail").expect("it is known");
+        let problem = PROBLEMS.iter().find(|problem| problem.name == "failed sends").expect("it is known");
         let mut plan = scenario("").variants[0].clone();
         plan.topics[0].replication = 2;
         let mut labels = |brokers: u16| -> Vec<String> {
@@ -327,7 +329,7 @@ mod tests {
         let advice = advice(2, |_| false);
         assert_eq!(advice[0].changes, Vec::<String>::new());
         let told = &advice[0].sentence;
-        assert!(told.starts_with("Against lost records with acks"), "{told}");
+        assert!(told.starts_with("No fix found for lost records with acks"), "{told}");
         assert!(told.contains("flush.messages=1 ("), "{told}");
     }
 

@@ -38,13 +38,14 @@ fn against_forgotten_ids(plan: &Plan) -> &'static str {
     let may_expire = config.id_expiration < plan.run.duration;
     match (may_expire, config.state_log_replication_factor) {
         (true, _) => {
-            "raise transactional.id.expiration.ms: the brokers forget ids that nobody has used for so long"
+            "raise transactional.id.expiration.ms: the coordinator expires transactional ids that are \
+             unused for that long"
         }
         (false, ..3) => {
-            "keep the log of transactions on three brokers (transaction.state.log.replication.factor=3): the brokers have forgotten these ids"
+            "set transaction.state.log.replication.factor=3: the coordinator has lost these transactional ids"
         }
         (false, 3..) => {
-            "make a new producer after this error: the brokers have lost these ids with the log of transactions"
+            "create a new producer after this error: these transactional ids were lost from the transaction log"
         }
     }
 }
@@ -185,11 +186,11 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "results that count twice or not at all",
+        name: "duplicate or missing output records",
         about: &[Guarantee::ExactlyOnceProcessing],
         kind: Kind::Happens,
         remedies: &[],
-        solved: "each record had one result that counts",
+        solved: "each input record had exactly one output record",
         costs_during_faults: false,
         may_be_normal: false,
         is_there: |case| violated(case, &[Guarantee::ExactlyOnceProcessing]),
@@ -228,18 +229,18 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "records that a reader missed",
+        name: "records that a consumer missed",
         about: &[Guarantee::NoSkippedRecords],
         kind: Kind::Happens,
         remedies: &[],
-        solved: "no reader skipped a record",
+        solved: "no consumer skipped a record",
         costs_during_faults: false,
         may_be_normal: false,
         is_there: |case| !lost(case) && violated(case, &[Guarantee::NoSkippedRecords]),
         changes: RETENTION,
     },
     Problem {
-        name: "reads of what was aborted",
+        name: "reads of aborted records",
         about: &[Guarantee::NoAbortedRead],
         kind: Kind::Happens,
         remedies: &[],
@@ -255,11 +256,11 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "lost commits",
+        name: "lost offset commits",
         about: &[Guarantee::CommitsNeverRegress, Guarantee::AcknowledgedCommitSurvives],
         kind: Kind::Happens,
         remedies: &[],
-        solved: "no commit was lost",
+        solved: "no offset commit was lost",
         costs_during_faults: false,
         may_be_normal: false,
         is_there: |case| {
@@ -269,11 +270,11 @@ pub(super) const PROBLEMS: &[Problem] = &[
         changes: &[OFFSETS_ON_THREE, OFFSETS_ON_TWO, FLUSHED_BY_BROKERS, THREE_REPLICAS_AND_TWO_IN_SYNC],
     },
     Problem {
-        name: "groups that stand still",
+        name: "stalled consumer groups",
         about: &[Guarantee::GroupsProgress],
         kind: Kind::Happens,
         remedies: &[],
-        solved: "every group got further",
+        solved: "every group made progress",
         costs_during_faults: false,
         may_be_normal: false,
         is_there: |case| violated(case, &[Guarantee::GroupsProgress]),
@@ -298,7 +299,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "transactions that are not committed",
+        name: "transactions that fail to commit",
         about: &[],
         kind: Kind::Happens,
         remedies: &[],
@@ -314,16 +315,16 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "sends that fail",
+        name: "failed sends",
         about: &[],
         kind: Kind::Happens,
         remedies: &[
-            ("share transactional.id", |_| "give each client a transactional.id of its own"),
+            ("share transactional.id", |_| "give each client its own transactional.id"),
             ("INVALID_PRODUCER_ID_MAPPING", against_forgotten_ids),
             ("quota", |_| "raise the quota of these clients, or send less"),
-            ("INVALID_RECORD", |_| "give the records keys: a compacted topic takes none without"),
+            ("INVALID_RECORD", |_| "give the records keys: a compacted topic rejects records without a key"),
         ],
-        solved: "fewer than 1 % of the sends failed",
+        solved: "fewer than 1 % of sends failed",
         costs_during_faults: true,
         may_be_normal: false,
         is_there: |case| {
@@ -364,7 +365,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "duplicates or a wrong order",
+        name: "duplicate or reordered records",
         about: &[Guarantee::NoDuplicates, Guarantee::OrderPerPartition],
         kind: Kind::Happens,
         remedies: &[],
@@ -383,7 +384,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "groups that are too slow",
+        name: "slow consumer groups",
         about: &[],
         kind: Kind::Overload,
         remedies: &[],
@@ -394,11 +395,11 @@ pub(super) const PROBLEMS: &[Problem] = &[
         changes: &[],
     },
     Problem {
-        name: "writes that stop for long",
+        name: "long write outages",
         about: &[],
         kind: Kind::WritersWait,
         remedies: &[],
-        solved: "no partition stood still for 11 s",
+        solved: "no partition was unavailable for 11 s",
         costs_during_faults: true,
         may_be_normal: true,
         is_there: |case| !is_too_short(case) && case.summary.outage >= OUTAGE_MIN,
@@ -416,11 +417,11 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "readers that wait for long",
+        name: "long consumer waits",
         about: &[],
         kind: Kind::ReadersWait,
         remedies: &[],
-        solved: "no reader waited for 20 s",
+        solved: "no consumer waited for 20 s",
         costs_during_faults: false,
         may_be_normal: true,
         is_there: |case| case.summary.read_wait.as_ref().is_some_and(|(time, _)| *time >= READ_WAIT_MIN),

@@ -30,13 +30,14 @@ impl Trial<'_> {
             false => (
                 "",
                 format!(
-                    "was {}; as it is, not all can be read at the end, so they may be gone all the same",
+                    "was {}; without the change, not all records can be read at the end, so they may be lost anyway",
                     format::count(lost)
                 ),
             ),
         };
         let sentence = format!(
-            "Against {}{}: nothing helped without losing{more} records. With {} {} in {}, but the number of acknowledged records that were lost {losses} ({} tried).",
+            "No safe fix found for {}{}: nothing helped without losing{more} records. With {}, {} in {}, \
+             but the number of lost acknowledged records {losses} ({} tried).",
             self.problem.name,
             verdict::with(&self.plan().label),
             changes.join(" and "),
@@ -59,18 +60,18 @@ impl Trial<'_> {
         others: &[usize],
         tried: u64,
     ) -> Advice {
-        let runs = format::plural(self.seeds.len() as u64, "run");
+        let runs = format::plural(self.seeds.len() as u64, "affected run");
         let budget = format!("{} tried", format::plural(tried, "change"));
         let label = self.plan().label.clone();
-        let against = format!("Against {}{}", self.problem.name, verdict::with(&label));
+        let against = format!("for {}{}", self.problem.name, verdict::with(&label));
         let solved = match &helped {
             Some((_, after)) if self.problem.kind == Kind::ReadersWait => format!(
-                "records waited for a reader for {} at most, not for {}",
+                "the longest consumer wait was {} instead of {}",
                 format::duration(after.read_wait),
                 format::duration(before.read_wait)
             ),
             Some((_, after)) if self.problem.kind == Kind::WritersWait => format!(
-                "writes to a partition stopped for {} at most, not for {}",
+                "the longest write outage was {} instead of {}",
                 format::duration(after.outage),
                 format::duration(before.outage)
             ),
@@ -89,14 +90,15 @@ impl Trial<'_> {
                     .last()
                     .map_or_else(String::new, |one| format!(" {} did not help ({budget}).", one.label));
                 format!(
-                    "{against}: do less work for each record, or spread the records over more keys.{largest}"
+                    "Advice {against}: reduce the processing time per record, or spread the records over \
+                     more keys.{largest}"
                 )
             } else if tried == 0 {
-                format!("{against}: no setting that could help is left to change.")
+                format!("No fix found {against}: there is no setting left to try.")
             } else {
                 let names: Vec<&str> = self.candidates.iter().map(|one| one.label.as_str()).collect();
                 format!(
-                    "{against}: none of these helped, alone or together: {} ({budget}).",
+                    "No fix found {against}: none of these helped, alone or together: {} ({budget}).",
                     names.join(", ")
                 )
             };
@@ -114,20 +116,21 @@ impl Trial<'_> {
         let sets = |name: &str| topics_get(name, |value| value != "1");
         let mut notes = String::new();
         for other in others {
-            notes.push_str(&format!(" {} alone did it, too.", self.candidates[*other].label));
+            notes.push_str(&format!(" {} alone also worked.", self.candidates[*other].label));
         }
         if self.problem.about.contains(&Guarantee::NoAckedRecordLost) {
             notes.extend(self.plan().with(&settings).as_ref().and_then(risks_left));
         }
         if topics_get("min.insync.replicas", |value| value == "1") {
             notes.push_str(
-                " It gives up durability: an acknowledged record may be on one broker only, and is lost with it.",
+                " This reduces durability: an acknowledged record may exist on only one broker, and is lost \
+                 if that broker loses its data.",
             );
         }
         if topics_get("min.insync.replicas", |value| value == "2")
             && self.plan().topics.iter().any(|topic| topic.config.min_insync_replicas > 2)
         {
-            notes.push_str(" It gives up a copy: an acknowledged record may be on two brokers only.");
+            notes.push_str(" This reduces durability: an acknowledged record may exist on only two brokers.");
         }
         let resets = |index: &usize| {
             let changes = self.candidates[*index].changes.iter();
@@ -138,23 +141,25 @@ impl Trial<'_> {
         if settings.contains(&Change::Consumer("auto.offset.reset", "earliest")) || others.iter().any(resets)
         {
             notes.push_str(
-                " With auto.offset.reset=earliest a group without a committed offset begins with the oldest record that is kept: what it had processed before it processes again.",
+                " With auto.offset.reset=earliest, a group without a committed offset starts at the oldest \
+                 retained record and reprocesses what it had already processed.",
             );
         }
         if settings.iter().any(|change| matches!(change, Change::Producer("request.timeout.ms", _))) {
             notes.push_str(
-                " With enable.idempotence=true (the default with acks=all) what is sent again because its answer is late is stored once.",
+                " With enable.idempotence=true (the default with acks=all), retries after a request timeout \
+                 do not create duplicates.",
             );
         }
         if settings.iter().any(|change| matches!(change, Change::Broker("replica.lag.time.max.ms", "10000")))
         {
-            notes.push_str(" A follower that is slower than that leaves the ISR.");
+            notes.push_str(" A follower that lags for longer than that is removed from the ISR.");
         }
         if sets("min.insync.replicas") && !self.is_a_variant(&settings) {
             notes.push_str(&format!(" {}", tribunal_reports::ELIGIBLE_REPLICAS));
         }
         if sets("retention.ms") || sets("retention.bytes") {
-            notes.push_str(" It takes disk space for all that is kept longer.");
+            notes.push_str(" Longer retention needs more disk space.");
         }
         for change in &settings {
             if let Change::Producer(name, "10000")
@@ -167,12 +172,13 @@ impl Trial<'_> {
         if self.problem.kind == Kind::Overload
             && self.plan().with(&settings).is_some_and(|plan| plan.topics != self.plan().topics)
         {
-            notes.push_str(" More partitions for an existing topic move keys to other partitions.");
+            notes.push_str(" Adding partitions to an existing topic changes which partition a key maps to.");
         }
         let (late, acked) = after.late;
         if tribunal_reports::heaped_up(late, acked) {
             notes.push_str(&format!(
-                " With it {} of the records were still waiting for their answer when the load ended: try a longer load before you rely on it.",
+                " With this change, {} of the records were still waiting for an acknowledgement when the \
+                 load ended: try a longer load before you rely on it.",
                 format::share(late, acked)
             ));
         }
@@ -181,12 +187,16 @@ impl Trial<'_> {
                 self.plan().consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
             let quota = if is_limited { "a higher quota, " } else { "" };
             notes.push_str(&format!(
-                " A group is still too slow for what is written: it fell {} behind. It needs {quota}more members (and partitions for them), or less work for each record.",
+                " A group still cannot keep up with the producers: it fell {} behind. It needs {quota}more \
+                 members (and partitions for them), or less processing time per record.",
                 format::plural(after.unread.0, "record")
             ));
         }
+        // Not every change is a setting: `4 members for billing`.
+        let is_setting = |label: &String| label.split(' ').next().is_some_and(|word| word.contains('='));
         let sentence = format!(
-            "{against}: {}{default}. Checked: {runs} in which that happened {} repeated with it, and {}{} ({budget}).{notes}",
+            "Fix {against}: {} {}{default}. {runs} {} repeated with this change, and {} ({budget}).{}{notes}",
+            if changes.iter().all(is_setting) { "set" } else { "use" },
             changes.join(" and "),
             if self.seeds.len() == 1 { "was" } else { "were" },
             solved,
@@ -221,9 +231,13 @@ impl Trial<'_> {
         let known = then.samples() > 0 && now.samples() > 0;
         let at = |hundredths| (now.nanos_at(hundredths), then.nanos_at(hundredths));
         let latency = known.then(|| [at(5_000), at(9_900)]);
-        let during = if self.problem.costs_during_faults { ", faults included" } else { "" };
+        let what = match (known, self.problem.costs_during_faults) {
+            (true, true) => "Effect on produce latency, including fault periods",
+            (true, false) => "Effect on produce latency",
+            (false, _) => "Side effect",
+        };
         tribunal_reports::price_of(latency, (after.outage, before.outage))
-            .map_or_else(String::new, |price| format!("; price: {price}{during}"))
+            .map_or_else(String::new, |price| format!(" {what}: {price}."))
     }
 }
 
@@ -233,7 +247,7 @@ fn risks_left(changed: &Plan) -> Option<String> {
         risks(changed).into_iter().map(|risk| (risk.setting, risk.safe)).unzip();
     (!safe.is_empty()).then(|| {
         format!(
-            " With {} other faults can still lose records: also set {}.",
+            " With {}, other faults can still lose records: also set {}.",
             settings.join(" and "),
             safe.join(" and ")
         )

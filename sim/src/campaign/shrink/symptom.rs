@@ -106,7 +106,9 @@ impl fmt::Display for Symptom {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.kind {
             Kind::Panic(message) => write!(formatter, "a bug in tribunal ends the run ({message})"),
-            Kind::Broken(guarantee) => write!(formatter, "{guarantee} is promised and breaks"),
+            Kind::Broken(guarantee) => {
+                write!(formatter, "{guarantee} is broken although the settings promise it")
+            }
             Kind::Allowed { guarantee, settings } => {
                 let settings: Vec<&str> = settings.iter().map(String::as_str).collect();
                 write!(formatter, "{guarantee} does not hold (allowed by {})", settings.join(", "))

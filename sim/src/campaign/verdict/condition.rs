@@ -24,15 +24,17 @@ fn answers(index: usize, result: &VariantResult) -> Vec<(u64, &ClaimAnswer)> {
 fn in_doubt(label: &str, condition: &Expr, answers: &[(u64, &ClaimAnswer)]) -> Option<Answer> {
     let doubts = || answers.iter().filter_map(|(seed, answer)| Some((seed, answer.doubt.as_ref()?)));
     let (seed, why) = doubts().next()?;
-    let (some, all) = (format::count(doubts().count() as u64), format::plural(answers.len() as u64, "seed"));
-    let sentence =
-        format!("`{condition}` is not known{} in {some} of {all}. In seed {seed} {why}.", with(label));
+    let (some, all) = (format::count(doubts().count() as u64), format::plural(answers.len() as u64, "run"));
+    let sentence = format!(
+        "`{condition}` could not be evaluated{} in {some} of {all}. In seed {seed}, {why}.",
+        with(label)
+    );
     Some(Answer::new(ExpectationStatus::Inconclusive, sentence, None))
 }
 
 pub(super) fn happens(label: &str, index: usize, condition: &Expr, result: &VariantResult) -> Answer {
     let answers = answers(index, result);
-    let seeds = format::plural(answers.len() as u64, "seed");
+    let seeds = format::plural(answers.len() as u64, "run");
     let happened: Vec<u64> =
         answers.iter().filter(|(_, answer)| answer.holds == Some(true)).map(|(seed, _)| *seed).collect();
     if let Some(answer) = in_doubt(label, condition, &answers).filter(|_| happened.is_empty()) {
@@ -51,12 +53,15 @@ pub(super) fn happens(label: &str, index: usize, condition: &Expr, result: &Vari
         ),
         None if unknown => (
             ExpectationStatus::Inconclusive,
-            format!("Whether `{condition}` happened{} is not known in any of {seeds}.", with(label)),
+            format!(
+                "Whether `{condition}` happened{} could not be determined in any of {seeds}.",
+                with(label)
+            ),
         ),
         None => (
             ExpectationStatus::NotMet,
             format!(
-                "`{condition}` happened{} in none of {seeds}: what it guards was not tested.",
+                "`{condition}` happened{} in none of {seeds}: this situation was not tested.",
                 with(label)
             ),
         ),
@@ -74,24 +79,26 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     }
     let Some((seed, decisive)) = decisive(condition, &known) else {
         let why = match condition.quantities().as_slice() {
-            [(Quantity::Rto(_), _)] => "the fault did not fire, or nobody wrote to its partitions afterwards",
+            [(Quantity::Rto(_), _)] => {
+                "the fault did not fire, or nothing was produced to its partitions afterward"
+            }
             [(Quantity::Lost | Quantity::LostWindow, _)] => {
                 "no record was acknowledged, or the partitions could not be read at the end"
             }
-            [(Quantity::Unavailable(_), _)] => "nobody wrote to that partition",
+            [(Quantity::Unavailable(_), _)] => "nothing was produced to that partition",
             [(quantity, None)] if quantity.metric() == Some(Metric::Produce) => {
-                "nothing was written after a client's first answer, and its start does not count"
+                "nothing was produced after a client's first response, and client startup is not measured"
             }
             [(quantity, _)] if quantity.metric() == Some(Metric::EndToEnd) => {
-                "nothing was sent to the topics of such a consumer"
+                "nothing was sent to the topics of a matching consumer"
             }
-            _ => "nothing of the kind happened",
+            _ => "there was nothing to measure",
         };
-        let sentence = format!("`{condition}` is not known{}: {why}.", with(label));
+        let sentence = format!("`{condition}` could not be evaluated{}: {why}.", with(label));
         return Answer::new(ExpectationStatus::Inconclusive, sentence, None);
     };
     let status = if failed > 0 { ExpectationStatus::NotMet } else { ExpectationStatus::Met };
-    let seeds = format::plural(known.len() as u64, "seed");
+    let seeds = format::plural(known.len() as u64, "run");
     let quantities = condition.quantities();
     let first = decisive.values.first().copied().flatten();
     let look_alike =
@@ -100,7 +107,7 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
         if failed > 0 && first.zip(bound(condition)).is_some_and(look_alike) { in_full } else { shown };
     let named = quantities.iter().zip(&decisive.values).map(|((quantity, window), value)| {
         let window = window.map_or_else(String::new, |window| format!(" {window}"));
-        let value = value.map_or_else(|| "not known".to_owned(), show);
+        let value = value.map_or_else(|| "unknown".to_owned(), show);
         (format!("{quantity}{window}"), value)
     });
     let named: Vec<(String, String)> = named.collect();
@@ -108,7 +115,7 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
     let values = values.join(" and ");
     let others = match (answers.len() - known.len()) as u64 {
         0 => String::new(),
-        others if failed > 0 => format!(", and not known in {} more", format::count(others)),
+        others if failed > 0 => format!(", and unknown in {} more", format::count(others)),
         others => format!("; {} more had nothing to measure", format::count(others)),
     };
     let sentence = if failed > 0 {
@@ -181,7 +188,7 @@ fn shown(value: Value) -> String {
     match value {
         Value::Count(count) => format::count(count),
         Value::Share(millionths) => percent(millionths),
-        Value::Duration(std::time::Duration::MAX) => "without end".to_owned(),
+        Value::Duration(std::time::Duration::MAX) => "unbounded".to_owned(),
         Value::Duration(duration) => format::time(duration),
     }
 }

@@ -32,7 +32,7 @@ impl Exit {
     pub const MEANINGS: &'static [(Exit, &'static str)] = &[
         (Exit::Met, "every expectation met"),
         (Exit::NotMet, "an expectation not met"),
-        (Exit::Usage, "wrong command line or scenario"),
+        (Exit::Usage, "invalid command line or scenario"),
         (Exit::Inconclusive, "an expectation undecided"),
         (Exit::NothingTested, "nothing tested, or a fault never fired"),
         (Exit::NotDeterministic, "two runs of one seed differ"),

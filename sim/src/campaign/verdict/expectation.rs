@@ -156,7 +156,7 @@ fn answer(label: &str, index: usize, expectation: &Expectation, result: &Variant
             let tally = tally(*guarantee, result);
             let status = ExpectationStatus::Met;
             let sentence =
-                format!("{} broke{} in {}.", guarantee, with(label), tally.in_seeds(tally.violated));
+                format!("{} was violated{} in {}.", guarantee, with(label), tally.in_seeds(tally.violated));
             Answer::new(status, sentence, Some(tally.share()))
         }
         Claim::Happens(condition) => happens(label, index, condition, result),
@@ -178,7 +178,7 @@ struct Tally {
 
 impl Tally {
     fn in_seeds(&self, count: u64) -> String {
-        format!("{} of {}", format::count(count), format::plural(self.seeds, "seed"))
+        format!("{} of {}", format::count(count), format::plural(self.seeds, "run"))
     }
 
     fn undecided(&self, label: &str, guarantee: Guarantee) -> Answer {
@@ -261,13 +261,17 @@ fn breaks(label: &str, guarantee: Guarantee, seeds: Seeds, result: &VariantResul
     let status = if enough { ExpectationStatus::Met } else { ExpectationStatus::NotMet };
     let sentence = match (tally.first, tally.tested) {
         (Some(first), _) => {
-            format!("{guarantee} broke{} in {}, first in seed {first}.", with(label), tally.share())
+            format!("{guarantee} was violated{} in {}, first in seed {first}.", with(label), tally.share())
         }
         (None, 0) => {
             format!("{guarantee} was not tested{}: {}.", with(label), why(guarantee, result, &tally.reason))
         }
         (None, tested) => {
-            format!("{guarantee} held{} in {}, expected to break.", with(label), tally.in_seeds(tested))
+            format!(
+                "{guarantee} held{} in {}, but a violation was expected.",
+                with(label),
+                tally.in_seeds(tested)
+            )
         }
     };
     Answer { seed: tally.first_held, ..Answer::new(status, sentence, Some(tally.share())) }
@@ -300,7 +304,10 @@ fn unspoken(scenario: &Scenario, result: &VariantResult) -> Vec<Judgement> {
                 case: failed_run(label, result, verdict.first_seed),
                 on: if label.is_empty() { Vec::new() } else { vec![label.clone()] },
                 status: ExpectationStatus::NotMet,
-                sentence: format!("{guarantee} is promised and broke{} in {share}{first}.", with(label)),
+                sentence: format!(
+                    "{guarantee} was broken{} in {share}{first}, although the settings promise it.",
+                    with(label)
+                ),
                 measured: Some(share),
                 cause: None,
             })

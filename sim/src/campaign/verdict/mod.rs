@@ -132,16 +132,16 @@ fn explanation(outcome: Outcome, checked: u64, judged: &[(u64, &Judged)]) -> Str
         Verdict::Held => {
             let tested = judged.iter().filter(|(_, judged)| judged.verdict == Verdict::Held).count() as u64;
             format!(
-                "Checked on {} {} in {}: not once broken, so the rate of seeds that break it is {} (95 % confidence).",
+                "Checked {} {} in {} and found no violation, so the failure rate is {} (95 % confidence).",
                 format::count(checked),
                 first.unit,
-                format::plural(tested, "seed"),
+                format::plural(tested, "run"),
                 format::rule_of_three(tested),
             )
         }
         Verdict::Broken => match first.examples.first() {
-            Some(example) => format!("The settings promise it. Seed {seed}: {example}"),
-            None => format!("The settings promise it, and seed {seed} broke it."),
+            Some(example) => format!("The settings promise this guarantee. Seed {seed}: {example}"),
+            None => format!("The settings promise this guarantee, but it was violated in seed {seed}."),
         },
     }
 }

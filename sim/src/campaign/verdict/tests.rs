@@ -52,7 +52,7 @@ fn unseen(_: &Plan, seed: u64) -> RunOutcome {
 fn holds_is_met_when_no_seed_breaks_it() {
     let (status, sentence) = status("holds single-leader-per-epoch", &calm);
     assert_eq!(status, ExpectationStatus::Met);
-    assert_eq!(sentence, "single-leader-per-epoch held with acks=1 in 4 of 4 seeds. Also met with acks=all.");
+    assert_eq!(sentence, "single-leader-per-epoch held with acks=1 in 4 of 4 runs. Also met with acks=all.");
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn holds_names_the_variant_and_the_first_seed_that_breaks_it() {
     assert_eq!(status, ExpectationStatus::NotMet);
     assert_eq!(
         sentence,
-        "single-leader-per-epoch did not hold with acks=all in 2 of 4 seeds, first in seed 2."
+        "single-leader-per-epoch did not hold with acks=all in 2 of 4 runs, first in seed 2."
     );
 }
 
@@ -98,7 +98,8 @@ fn a_condition_names_the_worst_seed_and_its_value() {
     assert_eq!(not_met, ExpectationStatus::NotMet);
     assert_eq!(
         sentence.replace('\u{202f}', " "),
-        "rto(kill) was 6.90 s with acks=1 in seed 3, expected < 6.50 s; not met in 1 of 4 seeds. Also not met with acks=all."
+        "rto(kill) was 6.90 s with acks=1 in seed 3, expected < 6.50 s; not met in 1 of 4 runs. Also not \
+         met with acks=all."
     );
     let (met, sentence) = status("rto(kill) < 7s", &slower);
     assert_eq!(met, ExpectationStatus::Met);
@@ -114,7 +115,7 @@ fn a_condition_nobody_can_answer_is_inconclusive() {
     };
     let (unknown, why) = status("rto(kill) < 7s", &silent);
     assert_eq!(unknown, ExpectationStatus::Inconclusive);
-    assert!(why.contains("nobody wrote to its partitions"), "{why}");
+    assert!(why.contains("nothing was produced to its partitions"), "{why}");
     assert_eq!(status("rto(kill) < 7s", &calm).0, ExpectationStatus::Met);
 }
 
@@ -154,7 +155,8 @@ fn seeds_in_which_a_setting_allows_it_do_not_count_as_broken() {
     let said = expectations(&scenario, &campaign).pop().expect("a broken promise").sentence;
     assert_eq!(
         said,
-        "single-leader-per-epoch is promised and broke with acks=all in 1 of 4 seeds, first in seed 4."
+        "single-leader-per-epoch was broken with acks=all in 1 of 4 runs, first in seed 4, although the \
+         settings promise it."
     );
     let verdict = of_guarantee(CHECKED, &campaign.variants[1]);
     assert_eq!((verdict.seeds_affected, verdict.occurrences), (4, 4));

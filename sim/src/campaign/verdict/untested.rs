@@ -42,14 +42,14 @@ pub fn silent_faults<'a>(
                 optional: fault.optional,
                 reason: match &fault.trigger {
                     _ if fired => {
-                        let seeds = format::plural(seeds, "seed");
-                        format!("it fired and changed no operation of a disk in any of {seeds}")
+                        let seeds = format::plural(seeds, "run");
+                        format!("it fired but affected no disk operation in any of {seeds}")
                     }
                     Trigger::When(condition) => {
-                        format!("`{condition}` was true in none of {}", format::plural(seeds, "seed"))
+                        format!("`{condition}` was true in none of {}", format::plural(seeds, "run"))
                     }
                     Trigger::At(_) | Trigger::After { .. } | Trigger::Every { .. } => {
-                        format!("it fired in none of {}", format::plural(seeds, "seed"))
+                        format!("it fired in none of {}", format::plural(seeds, "run"))
                     }
                 },
             })
@@ -95,7 +95,7 @@ pub fn not_tested(scenario: &Scenario, campaign: &Campaign) -> Vec<NotTested> {
                 let doubt = answers().find_map(|answer| answer.doubt.clone());
                 note(
                     format!("happens {condition}"),
-                    doubt.unwrap_or_else(|| "it happened in no seed".to_owned()),
+                    doubt.unwrap_or_else(|| "it did not happen in any run".to_owned()),
                     &plan.label,
                 );
             }
