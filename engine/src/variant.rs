@@ -354,31 +354,37 @@ impl ProtocolVariant {
 
     /// Every variant that has a name, with the sentence that explains it; the first is the safe one.
     pub const NAMED: &'static [(&'static str, ProtocolVariant, &'static str)] = &[
-        ("safe", Self::SAFE, "the protocol as Kafka runs it today"),
+        ("safe", Self::SAFE, "the protocol as Kafka implements it today"),
         (
             "longest-log-leads",
             Self::SERVED,
-            "no bug, but what `tribunal serve` runs: after unclean stops the longest log leads, where Kafka takes the last leader with what is left of its log; new leaders answer their followers at once, where Kafka's sync a file first, and they do not wait for a silent controller; small batches share their writes, an idempotent producer has several requests served at once, and with `flush.messages` batches share their syncs",
+            "not a bug, but what `tribunal serve` runs. After unclean shutdowns the replica with the longest log becomes \
+             leader, whereas Kafka elects the last leader with what is left of its log. New leaders respond to followers \
+             immediately, whereas Kafka's fsync a file first, and they do not wait for an unresponsive controller. Small \
+             batches share writes, several requests of an idempotent producer are served at once, and with `flush.messages` \
+             batches share fsyncs",
         ),
         (
             "transactions-without-epochs",
             ProtocolVariant { transactions: TransactionProtocol::EpochOfProducer, ..Self::SAFE },
-            "no bug, but what many clients still speak: transactions of one producer share an epoch (`transaction.version=1`)",
+            "not a bug, but the protocol that many clients still use: a producer's transactions share an epoch \
+             (`transaction.version=1`)",
         ),
         (
             "high-watermark-ignores-one-member",
             ProtocolVariant { high_watermark_quorum: HighWatermarkQuorum::IgnoreOneMember, ..Self::SAFE },
-            "the leader does not wait for one in-sync replica before it commits",
+            "the leader advances the high watermark without waiting for one of the in-sync replicas",
         ),
         (
             "truncate-to-high-watermark",
             ProtocolVariant { truncation: Truncation::ToHighWatermark, ..Self::SAFE },
-            "a follower of a new epoch cuts its log to its own, lagging, high watermark (KIP-101, KAFKA-1211)",
+            "in a new leader epoch, a follower truncates its log to its own lagging high watermark (KIP-101, KAFKA-1211)",
         ),
         (
             "high-watermark-over-committed-isr",
             ProtocolVariant { high_watermark_quorum: HighWatermarkQuorum::CommittedIsr, ..Self::SAFE },
-            "the leader commits without the replica it has just proposed for the ISR (KIP-497, KIP-966 6.5.2)",
+            "the leader advances the high watermark without the replica it has just proposed for the ISR (KIP-497, KIP-966 \
+             6.5.2)",
         ),
         (
             "truncate-to-offset-only",
@@ -387,12 +393,13 @@ impl ProtocolVariant {
                 reconciliation: Reconciliation::EveryEpoch,
                 ..Self::SAFE
             },
-            "a follower cuts to the offset the leader names without asking which epoch it ends (KIP-279, KAFKA-6361)",
+            "a follower truncates to the offset that the leader returns without checking which epoch ends there (KIP-279, \
+             KAFKA-6361)",
         ),
         (
             "reconcile-on-leader-change-only",
             ProtocolVariant { reconciliation: Reconciliation::LeaderChange, ..Self::SAFE },
-            "a follower that missed epochs does not look for divergence if the leader is the same broker (KAFKA-7164)",
+            "a follower that missed epochs does not check for divergence if the leader is the same broker (KAFKA-7164)",
         ),
         (
             "unfenced-fetches",
@@ -401,12 +408,12 @@ impl ProtocolVariant {
                 reconciliation: Reconciliation::EveryEpoch,
                 ..Self::SAFE
             },
-            "a leader counts the fetches of a follower that knows nothing of its epoch (KIP-320, KAFKA-6880)",
+            "a leader counts fetches from a follower that does not know the current leader epoch (KIP-320, KAFKA-6880)",
         ),
         (
             "late-responses-truncate",
             ProtocolVariant { late_response_check: Guard::Off, ..Self::SAFE },
-            "a broker that leads by now obeys a diverging epoch it asked for as a follower (KAFKA-13207)",
+            "a broker that has become leader truncates on a late response to a fetch that it sent as a follower (KAFKA-13207)",
         ),
         (
             "isr-join-below-epoch-start",
@@ -416,47 +423,50 @@ impl ProtocolVariant {
         (
             "isr-rollback-on-any-error",
             ProtocolVariant { isr_rollback: IsrRollback::AnyError, ..Self::SAFE },
-            "a leader forgets an ISR it proposed when the answer is lost, though it may be committed (KIP-497)",
+            "a leader rolls back a proposed ISR when the response is lost, although the controller may have committed it \
+             (KIP-497)",
         ),
         (
             "no-partition-epoch-check",
             ProtocolVariant { partition_epoch_check: Guard::Off, ..Self::SAFE },
-            "the controller takes an ISR from a leader that does not know the current state (KIP-497)",
+            "the controller accepts an ISR change from a leader with stale partition state (KIP-497)",
         ),
         (
             "no-broker-epoch-check",
             ProtocolVariant { broker_epoch_check: Guard::Off, ..Self::SAFE },
-            "a broker that came back without its disk joins the ISR for what it had before (KIP-903, KAFKA-14139)",
+            "a broker that restarted with an empty disk joins the ISR based on the data it had before (KIP-903, KAFKA-14139)",
         ),
         (
             "quorum-leader-restarts-in-its-epoch",
             ProtocolVariant { quorum_memory: QuorumMemory::LeaderRestartsInItsEpoch, ..Self::SAFE },
-            "a controller that restarts leads its old epoch on and gives its offsets out again (KAFKA-10527)",
+            "a restarted controller remains leader in its old epoch and reuses offsets (KAFKA-10527)",
         ),
         (
             "quorum-vote-forgotten",
             ProtocolVariant { quorum_memory: QuorumMemory::VoteForgotten, ..Self::SAFE },
-            "a controller does not write down its vote and can vote twice in one epoch",
+            "a controller does not persist its vote and can vote twice in one epoch",
         ),
         (
             "zombie-ends-transaction",
             ProtocolVariant { transaction_owner_check: Guard::Off, ..Self::SAFE },
-            "a producer that has lost its transactional.id ends the transaction of its successor (KAFKA-9600)",
+            "a fenced producer ends the transaction of its successor (KAFKA-9600)",
         ),
         (
             "timed-out-producer-goes-on",
             ProtocolVariant { transaction_timeout_fencing: Guard::Off, ..Self::SAFE },
-            "a producer whose transaction was aborted for taking too long writes on, and commits the rest (KAFKA-6119)",
+            "a producer whose transaction timed out and was aborted keeps writing, and commits the remaining records \
+             (KAFKA-6119)",
         ),
         (
             "late-marker-ends-transaction",
             ProtocolVariant { transaction_marker_check: Guard::Off, ..Self::SAFE },
-            "a marker that was sent twice and comes late ends the producer's next transaction (KAFKA-19446)",
+            "a delayed duplicate of a transaction marker ends the producer's next transaction (KAFKA-19446)",
         ),
         (
             "marker-refused-when-repeated",
             ProtocolVariant { transaction_marker_retry: Guard::Off, ..Self::SAFE },
-            "a leader refuses the end of a transaction that it has already, and the coordinator never finishes (KAFKA-19999)",
+            "a leader rejects a transaction marker that it already has, so the coordinator never completes the transaction \
+             (KAFKA-19999)",
         ),
         (
             "outdated-answer-opens-transaction",
@@ -465,7 +475,8 @@ impl ProtocolVariant {
                 transactions: TransactionProtocol::EpochOfProducer,
                 ..Self::SAFE
             },
-            "under `transaction.version=1`, a leader that has asked for a transaction takes its records although it has ended meanwhile (KAFKA-14884)",
+            "with `transaction.version=1`, a leader accepts records of a transaction that has ended since the leader asked to \
+             verify it (KAFKA-14884)",
         ),
         (
             "old-coordinator-ends-transaction",
@@ -474,17 +485,18 @@ impl ProtocolVariant {
                 transactions: TransactionProtocol::EpochOfProducer,
                 ..Self::SAFE
             },
-            "under `transaction.version=1`, a coordinator that was replaced ends the producer's next transaction (KAFKA-9144)",
+            "with `transaction.version=1`, a former coordinator ends the producer's next transaction (KAFKA-9144)",
         ),
         (
             "failed-write-blocks-producer",
             ProtocolVariant { transaction_write_failure: Guard::Off, ..Self::SAFE },
-            "a coordinator that could not write once answers CONCURRENT_TRANSACTIONS for ever (KAFKA-5351, KAFKA-16352)",
+            "after one failed write, a coordinator returns CONCURRENT_TRANSACTIONS forever (KAFKA-5351, KAFKA-16352)",
         ),
         (
             "epochs-nearly-used-up",
             ProtocolVariant { first_epoch: FirstEpoch::NearTheLast, ..Self::SAFE },
-            "no bug, but what comes after 32 000 transactions: the epochs of a producer run out, and it gets a new id",
+            "not a bug, but what happens after 32 000 transactions: a producer's epoch is exhausted, and it gets a new \
+             producer id",
         ),
         (
             "failed-writes-use-up-epochs",
@@ -493,82 +505,85 @@ impl ProtocolVariant {
                 epoch_write_failure: Guard::Off,
                 ..Self::SAFE
             },
-            "each attempt to write a new epoch uses one up, until there is none left (KAFKA-9666)",
+            "every attempt to write a new producer epoch bumps it, until the epochs are exhausted (KAFKA-9666)",
         ),
         (
             "committed-read-to-high-watermark",
             ProtocolVariant { last_stable_offset: Guard::Off, ..Self::SAFE },
-            "whoever reads committed records gets those of open transactions, too",
+            "read_committed consumers also receive records of open transactions",
         ),
         (
             "stable-offset-read-twice",
             ProtocolVariant { stable_offset_race: Guard::Off, ..Self::SAFE },
-            "whoever reads committed records while the high watermark moves gets those of a transaction that has just begun (KAFKA-9807)",
+            "a read_committed consumer that fetches while the high watermark advances receives records of a transaction that \
+             has just begun (KAFKA-9807)",
         ),
         (
             "marker-compacted-before-records",
             ProtocolVariant { marker_compaction: Guard::Off, ..Self::SAFE },
-            "compaction removes the end of a transaction and leaves its records (KAFKA-14055)",
+            "compaction removes a transaction marker but keeps the transaction's records (KAFKA-14055)",
         ),
         (
             "offsets-count-before-commit",
             ProtocolVariant { pending_offsets: Guard::Off, ..Self::SAFE },
-            "the offsets of a transaction count before it is committed, and if it is aborted",
+            "offsets sent in a transaction take effect before it commits, and even if it aborts",
         ),
         (
             "offsets-settled-late",
             ProtocolVariant { offsets_settled: Guard::Off, ..Self::SAFE },
-            "a transaction has ended for its producer before its offsets are settled, and takes those of the next one along (KAFKA-17507)",
+            "the producer sees a transaction end before its offsets are applied, and the next transaction's offsets are \
+             applied with them (KAFKA-17507)",
         ),
         (
             "no-eligible-leader-replicas",
             ProtocolVariant { eligible_leaders: EligibleLeaders::Off, ..Self::SAFE },
-            "the last replica standing keeps the leadership even if it lost what was not on its disk (KIP-966)",
+            "the last replica standing remains leader even after losing unflushed records (KIP-966)",
         ),
         (
             "producer-state-not-rebuilt",
             ProtocolVariant { producer_state: Guard::Off, ..Self::SAFE },
-            "a new leader knows nothing of idempotent producers and takes a retry for a new batch",
+            "a new leader has no producer state and accepts an idempotent producer's retry as a new batch",
         ),
         (
             "stale-owned-partitions",
             ProtocolVariant { assignor_generation_check: Guard::Off, ..Self::SAFE },
-            "who drops out while it joins claims what it owned, and the sticky assignor believes it (KAFKA-12984)",
+            "a consumer that drops out while rejoining claims its old partitions, and the sticky assignor accepts the claim \
+             (KAFKA-12984)",
         ),
         (
             "offsets-expire-while-rebalancing",
             ProtocolVariant { offset_expiry: OffsetExpiry::GroupEmpty, ..Self::SAFE },
-            "a coordinator forgets old offsets of a group that is just forming again (KAFKA-13636)",
+            "a coordinator expires old offsets of a group that is rebalancing (KAFKA-13636)",
         ),
         (
             "offsets-expire-by-commit-age",
             ProtocolVariant { offset_expiry: OffsetExpiry::CommitAge, ..Self::SAFE },
-            "a coordinator forgets the offsets of a living group that commits rarely (KIP-211, KAFKA-4682)",
+            "a coordinator expires the offsets of an active group that rarely commits (KIP-211, KAFKA-4682)",
         ),
         (
             "no-commit-generation-check",
             ProtocolVariant { commit_generation_check: Guard::Off, ..Self::SAFE },
-            "a consumer that was taken for dead wakes up and commits over its successor",
+            "a consumer that was removed from its group resumes and overwrites the offsets of its successor",
         ),
         (
             "static-member-not-stored",
             ProtocolVariant { static_persist: Guard::Off, ..Self::SAFE },
-            "the next coordinator knows a static member by its old id and fences the living one (KAFKA-10284)",
+            "a new coordinator loads a static member's old member id and fences the active instance (KAFKA-10284)",
         ),
         (
             "no-sync-timer",
             ProtocolVariant { sync_timer: Guard::Off, ..Self::SAFE },
-            "a member that never asks for its assignment holds up the group for ever (KAFKA-12890)",
+            "a member that never sends SyncGroup blocks the group forever (KAFKA-12890)",
         ),
         (
             "owner-forgotten-on-reassignment",
             ProtocolVariant { epoch_on_reassign: Guard::Off, ..Self::SAFE },
-            "a partition that its owner was to give up and got back is given to another as well (KAFKA-16147)",
+            "a partition that was being revoked and is assigned back to its owner is also given to another member (KAFKA-16147)",
         ),
         (
             "no-directory-id",
             ProtocolVariant { directory_id: Guard::Off, ..Self::SAFE },
-            "a controller that came back without its disk votes as if it still had it (KIP-853)",
+            "a controller that restarted with an empty disk votes as if it still had its data (KIP-853)",
         ),
     ];
 

@@ -34,7 +34,10 @@ impl AddressLimits {
         }
         let most = lookup.count(PER_ADDRESS);
         if most == 0 && overrides.is_empty() {
-            return Err(invalid(PER_ADDRESS, format!("nobody could connect; {OVERRIDES} says who may")));
+            return Err(invalid(
+                PER_ADDRESS,
+                format!("no client could connect; list the allowed hosts in {OVERRIDES}"),
+            ));
         }
         Ok(AddressLimits { most, overrides })
     }

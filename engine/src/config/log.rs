@@ -150,28 +150,33 @@ const LONG: Kind = integer(0, LONG_MAX);
 const LONG_OR_NONE: Kind = integer(-1, LONG_MAX);
 /// Any negative number is none.
 const BYTES_OR_NONE: Kind = integer(i64::MIN, LONG_MAX);
-const CLEANUP_DOC: &str = "Old segments are deleted, or of each key the last record is kept, or both.";
-const SEGMENT_MS_DOC: &str = "A record so much younger than its segment's first one begins a new segment.";
-const INDEX_DOC: &str = "A segment's indexes get an entry for every so many bytes.";
+const CLEANUP_DOC: &str = "With `delete`, old segments are discarded; with `compact`, each key keeps its latest record. Both can be combined.";
+const SEGMENT_MS_DOC: &str = "Time after which the log rolls a new segment, measured by record timestamps.";
+const INDEX_DOC: &str = "Number of bytes between two entries of a segment's indexes.";
 const FLUSH_MESSAGES_DOC: &str =
-    "So many records are synced to disk together; 1 acknowledges nothing unsynced.";
+    "Number of records between fsyncs. With 1, every record is on disk before it is acknowledged.";
 const FLUSH_MS_DOC: &str =
-    "A log is synced so long after its last sync, if `log.flush.scheduler.interval.ms` lets the broker look.";
+    "Time between fsyncs of a log. It is only checked every `log.flush.scheduler.interval.ms`.";
 const JITTER_DOC: &str =
-    "A segment begins up to so much earlier than `segment.ms` says, so that not all logs roll at once.";
-const DELETE_DELAY_DOC: &str =
-    "How long Kafka keeps the files of deleted segments. Here they go at once: whoever reads them still can.";
-const RETENTION_MS_DOC: &str = "A segment whose newest record is older is deleted; -1 keeps it for ever.";
-const RETENTION_BYTES_DOC: &str =
-    "The oldest segments are deleted while the rest still has so many bytes; -1: never.";
-const DIRTY_DOC: &str = "A log is compacted when more than this part of it was not yet.";
-const MIN_LAG_DOC: &str = "A record is not compacted before it is so old.";
-const MAX_LAG_DOC: &str = "A record so old is compacted whatever part of the log was not yet.";
+    "Maximum random jitter subtracted from `segment.ms`, so that logs do not all roll at once.";
+const DELETE_DELAY_DOC: &str = "Time Kafka waits before removing the files of a deleted segment. Tribunal removes them \
+     immediately; reads in progress still succeed.";
+const RETENTION_MS_DOC: &str =
+    "Time after which a segment is deleted, measured from its newest record. -1 means no time limit.";
+const RETENTION_BYTES_DOC: &str = "Size limit of a partition: the oldest segments are deleted as long as at least this many \
+     bytes remain. -1 means no size limit.";
+const DIRTY_DOC: &str = "A log is compacted when its uncompacted share exceeds this ratio.";
+const MIN_LAG_DOC: &str = "Minimum time a record remains uncompacted.";
+const MAX_LAG_DOC: &str =
+    "Age at which a record becomes eligible for compaction regardless of the dirty ratio.";
 const DELETE_RETENTION_DOC: &str =
-    "A tombstone stays so long after it was first compacted; a reader slower than that may miss it.";
-const TYPE_DOC: &str = "Whether timestamps are the producer's or those of the append.";
-const BEFORE_DOC: &str = "A record whose timestamp lies further before the broker's clock is refused.";
-const AFTER_DOC: &str = "A record whose timestamp lies further after the broker's clock is refused.";
+    "Time a tombstone is retained after it is first compacted. A consumer that takes longer may miss it.";
+const TYPE_DOC: &str =
+    "Whether a record's timestamp is the producer's create time or the broker's log append time.";
+const BEFORE_DOC: &str =
+    "Maximum time a record's timestamp may be earlier than the broker's clock. Older records are rejected.";
+const AFTER_DOC: &str =
+    "Maximum time a record's timestamp may be later than the broker's clock. Later records are rejected.";
 
 /// The settings of logs.
 pub(super) const KEYS: &[Key] = &[
@@ -180,7 +185,7 @@ pub(super) const KEYS: &[Key] = &[
         "log.segment.bytes",
         integer(1_048_576, INT_MAX),
         "1073741824",
-        "A log starts a new segment file beyond this size. A topic may set `segment.bytes`.",
+        "Size at which a log rolls a new segment. Can be overridden per topic with `segment.bytes`.",
     )),
     dynamic(key(Broker, "log.roll.ms", integer(1, LONG_MAX), "604800000", SEGMENT_MS_DOC)),
     dynamic(key(Broker, "log.roll.jitter.ms", LONG, "0", JITTER_DOC)),
@@ -199,14 +204,14 @@ pub(super) const KEYS: &[Key] = &[
         "log.flush.scheduler.interval.ms",
         LONG,
         "9223372036854775807",
-        "How often a broker looks for logs that `flush.ms` wants synced; by default never, as in Kafka.",
+        "How often a broker checks whether `flush.ms` requires an fsync. By default it never does, as in Kafka.",
     ),
     key(
         Broker,
         "log.flush.offset.checkpoint.interval.ms",
         integer(1, INT_MAX),
         "60000",
-        "How often a broker notes up to where its logs are on disk; recovery reads on from there.",
+        "How often a broker checkpoints the recovery point of each log: the flushed offset at which log recovery starts.",
     ),
     dynamic(key(Broker, "log.cleanup.policy", CLEANUP, "delete", CLEANUP_DOC)),
     dynamic(key(Broker, "log.retention.ms", LONG_OR_NONE, "604800000", RETENTION_MS_DOC)),
@@ -216,42 +221,42 @@ pub(super) const KEYS: &[Key] = &[
         "log.initial.task.delay.ms",
         LONG,
         "30000",
-        "How long after its start a broker looks for segments to delete for the first time.",
+        "Time between the start of a broker and its first retention check.",
     ),
     key(
         Broker,
         "log.retention.check.interval.ms",
         integer(1, LONG_MAX),
         "300000",
-        "How often a broker looks for segments to delete.",
+        "How often a broker checks for segments that retention allows it to delete.",
     ),
     key(
         Broker,
         "log.cleaner.enable",
         Kind::Boolean,
         "true",
-        "Compact the logs whose `cleanup.policy` says so.",
+        "Enables the log cleaner, which compacts topics whose `cleanup.policy` includes `compact`.",
     ),
     dynamic(key(
         Broker,
         "log.cleaner.backoff.ms",
         LONG,
         "15000",
-        "How long the cleaner waits when no log is to be compacted before it looks again.",
+        "Time the log cleaner sleeps when there is nothing to compact.",
     )),
     dynamic(key(
         Broker,
         "log.cleaner.dedupe.buffer.size",
         integer(1, LONG_MAX),
         "134217728",
-        "Bytes for the keys of a compaction; a log with more is compacted in several goes.",
+        "Memory for deduplicating keys during compaction. A log with more keys is compacted in several passes.",
     )),
     dynamic(key(
         Broker,
         "log.cleaner.io.buffer.size",
         integer(1, INT_MAX),
         "524288",
-        "Bytes that a compaction reads at a time.",
+        "Number of bytes the log cleaner reads at a time.",
     )),
     dynamic(key(Broker, "log.cleaner.min.cleanable.ratio", Kind::Ratio, "0.5", DIRTY_DOC)),
     dynamic(key(Broker, "log.cleaner.min.compaction.lag.ms", LONG, "0", MIN_LAG_DOC)),
@@ -271,7 +276,7 @@ pub(super) const KEYS: &[Key] = &[
         "segment.bytes",
         integer(1_048_576, INT_MAX),
         "1073741824",
-        "The log starts a new segment file beyond this size.",
+        "Size at which the log rolls a new segment.",
     ),
     key(Topic, "segment.ms", integer(1, LONG_MAX), "604800000", SEGMENT_MS_DOC),
     key(Topic, "segment.jitter.ms", LONG, "0", JITTER_DOC),

@@ -113,11 +113,11 @@ impl MembershipConfig {
                 Some(assignor) if !partition_assignment_strategy.contains(&assignor) => {
                     partition_assignment_strategy.push(assignor);
                 }
-                Some(_) => refuse("partition.assignment.strategy", &format!("`{name}` is named twice")),
+                Some(_) => refuse("partition.assignment.strategy", &format!("`{name}` is listed twice")),
                 None => refuse(
                     "partition.assignment.strategy",
                     &format!(
-                        "`{name}` is not built: only range, roundrobin, sticky and cooperative-sticky are"
+                        "`{name}` is not supported: use range, roundrobin, sticky or cooperative-sticky"
                     ),
                 ),
             }
@@ -128,7 +128,7 @@ impl MembershipConfig {
         let group_id = lookup.word("group.id");
         let enable_auto_commit = lookup.boolean("enable.auto.commit");
         if group_id.is_empty() && enable_auto_commit && given.contains_key("enable.auto.commit") {
-            refuse("enable.auto.commit", "offsets are committed for a group: set group.id");
+            refuse("enable.auto.commit", "committing offsets requires a group: set group.id");
         }
         let session_timeout = lookup.millis("session.timeout.ms");
         let heartbeat_interval = lookup.millis("heartbeat.interval.ms");
@@ -161,70 +161,73 @@ pub(super) const KEYS: &[Key] = &[
         "group.id",
         Kind::Text,
         "",
-        "The group the consumer belongs to when it subscribes. Empty: none.",
+        "The consumer group that the consumer joins when it subscribes. Empty means no group.",
     ),
     key(
         Consumer,
         "group.instance.id",
         Kind::Text,
         "",
-        "A name that stays when the member restarts: it gets its partitions back without a rebalance.",
+        "Makes the consumer a static member: after a restart, it gets its partitions back without a rebalance.",
     ),
     key(
         Consumer,
         "group.protocol",
         Kind::Word(&["classic", "consumer"]),
         "classic",
-        "classic: members join anew at each change and their leader assigns. consumer: the coordinator assigns (KIP-848).",
+        "The rebalance protocol. With `classic`, members rejoin on every change and the group leader assigns partitions. With \
+         `consumer`, the coordinator assigns them (KIP-848).",
     ),
     key(
         Consumer,
         "group.remote.assignor",
         Kind::Text,
         "",
-        "The coordinator's assignor to use, with group.protocol = consumer. Empty: the coordinator chooses.",
+        "The server-side assignor to use with group.protocol=consumer. If empty, the coordinator chooses.",
     ),
     key(
         Consumer,
         "partition.assignment.strategy",
         Kind::Text,
         "org.apache.kafka.clients.consumer.RangeAssignor,org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-        "Assignors the member knows, the best liked first: Kafka's classes or range, roundrobin, sticky, cooperative-sticky.",
+        "Assignors that the consumer supports, in order of preference: Kafka's class names, or range, roundrobin, sticky and \
+         cooperative-sticky.",
     ),
     key(
         Consumer,
         "session.timeout.ms",
         integer(0, INT_MAX),
         "45000",
-        "A member whose heartbeats are missing for so long is taken for dead.",
+        "Time without heartbeats after which the coordinator removes a consumer from its group.",
     ),
     key(
         Consumer,
         "heartbeat.interval.ms",
         integer(0, INT_MAX),
         "3000",
-        "How often a member tells the coordinator that it is alive.",
+        "Time between heartbeats to the group coordinator.",
     ),
     key(
         Consumer,
         "max.poll.interval.ms",
         integer(1, INT_MAX),
         "300000",
-        "A member that does not poll for so long leaves the group and loses its partitions.",
+        "Maximum time between polls. A consumer that exceeds it leaves the group and loses its partitions.",
     ),
     key(
         Consumer,
         "enable.auto.commit",
         Kind::Boolean,
         "true",
-        "Commit the positions of records returned by earlier polls from time to time, and before a rebalance. A cooperative member reads on during a rebalance, and the next owner may repeat those records.",
+        "Commits the offsets of records returned by earlier polls, periodically and before a rebalance. A cooperative \
+         consumer keeps reading during a rebalance, so the next owner may process those records again.",
     ),
     key(
         Consumer,
         "auto.commit.interval.ms",
         integer(0, INT_MAX),
         "5000",
-        "How often positions are committed with enable.auto.commit.",
+        "How often offsets are committed when enable.auto.commit is true.",
     ),
 ];
 

@@ -221,7 +221,7 @@ fn unescape(text: &str) -> Result<String, String> {
                 let unit = u32::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
                 let Some(unit) = unit else {
                     return Err(format!(
-                        "`\\u{digits}` is no character; four hexadecimal digits follow `\\u`"
+                        "`\\u{digits}` is not a valid escape; `\\u` needs four hexadecimal digits"
                     ));
                 };
                 plain.push(char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER));

@@ -87,7 +87,7 @@ fn of_broker(broker: &mut Given<'_>) {
     }
     for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
         if broker.given.get(name).is_some_and(|value| value.trim().parse() == Ok(0)) {
-            broker.refuse(name, format!("{name}=0 keeps nothing; -1 keeps everything, 1 is the least"));
+            broker.refuse(name, format!("{name}=0 would retain nothing; use at least 1, or -1 for no limit"));
         }
     }
     if broker.text("log.cleaner.threads") == Some("0") {
@@ -102,7 +102,7 @@ fn of_broker(broker: &mut Given<'_>) {
     }
     let protocols = broker.text("group.coordinator.rebalance.protocols").unwrap_or_default();
     if !protocols.split(',').any(|protocol| protocol.trim() == "classic") {
-        broker.refuse("group.coordinator.rebalance.protocols", "`classic` cannot be left out".to_owned());
+        broker.refuse("group.coordinator.rebalance.protocols", "`classic` must be included".to_owned());
     }
 }
 
@@ -111,8 +111,8 @@ fn of_producer(producer: &mut Given<'_>) {
     let is_off = producer.text("enable.idempotence").is_some_and(|value| value.eq_ignore_ascii_case("false"));
     if in_flight > IDEMPOTENT_IN_FLIGHT_MAX && !is_off {
         let (kind, way_out) = match producer.text("transactional.id").is_some_and(|id| !id.is_empty()) {
-            true => ("a producer of transactions", ""),
-            false => ("an idempotent producer", "; say enable.idempotence=false for more"),
+            true => ("a transactional producer", ""),
+            false => ("an idempotent producer", "; set enable.idempotence=false to allow more"),
         };
         let why = format!(
             "{kind} has at most {IDEMPOTENT_IN_FLIGHT_MAX} requests in flight, not {in_flight}{way_out}"
@@ -124,20 +124,21 @@ fn of_producer(producer: &mut Given<'_>) {
         let at = if producer.given.contains_key("buffer.memory") { "buffer.memory" } else { "batch.size" };
         producer.refuse(
             at,
-            format!("every send fails: a batch takes batch.size={batch} bytes, and buffer.memory={buffer}"),
+            format!("every send would fail: batch.size={batch} does not fit in buffer.memory={buffer}"),
         );
     }
 }
 
 fn of_consumer(consumer: &mut Given<'_>) {
     if consumer.given.get("group.id").is_some_and(|id| id.trim().is_empty()) {
-        consumer.refuse("group.id", "group.id must not be empty; leave it out for no group".to_owned());
+        consumer
+            .refuse("group.id", "group.id must not be empty; omit it to consume without a group".to_owned());
     }
     let is_legal = |id: &str| {
         (1..=249).contains(&id.len()) && id.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c))
     };
     if consumer.given.get("group.instance.id").is_some_and(|id| !is_legal(id.trim())) {
-        let why = "group.instance.id has 1 to 249 letters, digits, `.`, `_` and `-`; leave it out for none";
+        let why = "group.instance.id must be 1 to 249 letters, digits, `.`, `_` and `-`; omit it for a dynamic member";
         consumer.refuse("group.instance.id", why.to_owned());
     }
     let strategy =
@@ -147,7 +148,7 @@ fn of_consumer(consumer: &mut Given<'_>) {
         .filter_map(|name| Assignor::named(name.trim()).filter(|one| one.class() != name.trim()));
     let classes: Vec<&str> = short.map(Assignor::class).collect();
     if !classes.is_empty() {
-        let why = format!("Kafka's consumers take names of classes here: {}", classes.join(","));
+        let why = format!("Kafka's consumer requires class names here: {}", classes.join(","));
         consumer.refuse("partition.assignment.strategy", why);
     }
 }

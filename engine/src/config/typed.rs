@@ -470,7 +470,7 @@ impl ProducerConfig {
 impl ProducerConfig {
     fn check_transactions(&self) -> Result<(), Vec<ConfigError>> {
         let refused = |name: &str, value: String, problem: &str| {
-            let (name, problem) = (name.to_owned(), format!("a producer of transactions needs {problem}"));
+            let (name, problem) = (name.to_owned(), format!("a transactional producer needs {problem}"));
             Err(vec![ConfigError::Invalid { name, value, problem }])
         };
         let in_flight = self.max_in_flight_requests_per_connection;
