@@ -14,13 +14,13 @@ use crate::scenario::seeds::SeedSet;
 /// Which case.
 #[derive(Args, Debug)]
 pub(super) struct Which {
-    /// A report (html), an artifact (json), a scenario (toml), the file of a shard, or a name of the library
+    /// A report (report.html or run.json), a scenario file, a shard file, or the name of a built-in scenario
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,
-    /// The variant
+    /// Variant to run, such as acks=1
     #[arg(long, value_name = "LABEL")]
     pub(super) variant: Option<String>,
-    /// The seed
+    /// Seed to run
     #[arg(long, value_name = "N")]
     pub(super) seed: Option<u64>,
 }
@@ -61,7 +61,7 @@ impl Which {
             }
         };
         let loaded = scenario::parse(&name, &source).map_err(|problems| {
-            io::Error::other(format!("the scenario in {file} does not load:\n{problems}"))
+            io::Error::other(format!("cannot load the scenario in {file}:\n{problems}"))
         })?;
         Ok(Some(Opened { file, loaded, seeds, artifact }))
     }

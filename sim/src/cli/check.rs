@@ -24,7 +24,7 @@ Examples:
   tribunal check my-scenario.toml
   tribunal check scenarios/*.toml --quiet
 
-Every problem of a file is listed at once, with line, column and what would be right. Nothing is run.")]
+Lists all problems in a file, each with its line, column and a suggested fix. Nothing is run.")]
 pub(super) struct Arguments {
     /// Scenario files
     #[arg(required = true, value_name = "FILE")]
@@ -68,20 +68,20 @@ fn draw(text: &mut String, scenario: &Scenario, style: Style) -> std::fmt::Resul
     let settle = settle.as_secs() + u64::from(settle.subsec_nanos() > 0);
     writeln!(
         text,
-        "runs         {} = {variants} × {seeds} (seeds {}), each {} of load and up to {} to settle, virtual time",
+        "runs         {} = {variants} × {seeds} (seeds {}), each {} of load and up to {} to settle, in virtual time",
         words::counted(variants * seeds, "run"),
         run.seeds,
         show(run.duration),
         show(Duration::from_secs(settle))
     )?;
     let options = CampaignOptions::of(scenario, outcome::cores());
-    writeln!(text, "will take    {}", Cost::of(scenario, &options))?;
+    writeln!(text, "estimate     {}", Cost::of(scenario, &options))?;
     for axis in &scenario.axes {
         writeln!(text, "matrix       {} = {}", axis.name, axis.values.join(", "))?;
     }
     let Some(plan) = scenario.variants.first() else { return Ok(()) };
     if !plan.label.is_empty() {
-        writeln!(text, "             below: the variant {}", plan.label)?;
+        writeln!(text, "             shown below: the variant {}", plan.label)?;
     }
     draw_cluster(text, plan)?;
     draw_faults(text, plan)?;
@@ -125,14 +125,18 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
         "cluster      {}, {}{}, profile {}, protocol {}",
         words::counted(usize::from(cluster.brokers), "broker"),
         words::counted(usize::from(cluster.controllers), "controller"),
-        if cluster.mode == Mode::Combined { " among them" } else { "" },
+        if cluster.mode == Mode::Combined { " (combined mode)" } else { "" },
         cluster.profile.name,
         plan.protocol_name
     )?;
     for topic in &plan.topics {
         let partitions = usize::try_from(topic.partitions).unwrap_or(0);
         let partitions = words::counted(partitions, "partition");
-        writeln!(text, "topic        {}: {partitions}, replication {}", topic.name, topic.replication)?;
+        writeln!(
+            text,
+            "topic        {}: {partitions}, replication factor {}",
+            topic.name, topic.replication
+        )?;
     }
     for producer in &plan.producers {
         let clients = words::counted(usize::try_from(producer.count).unwrap_or(usize::MAX), "client");
@@ -177,13 +181,13 @@ fn members(group: &GroupPlan) -> String {
     let members = words::counted(usize::try_from(group.members).unwrap_or(usize::MAX), "member");
     let commit =
         Commit::NAMED.iter().find(|(_, commit)| *commit == group.commit).map_or("", |(name, _)| name);
-    format!("group {} of {members}, {} a record, commit {commit}, reads", group.id, group.work)
+    format!("group {} of {members}, {} per record, commit {commit}, reads", group.id, group.work)
 }
 
 fn draw_faults(text: &mut String, plan: &Plan) -> std::fmt::Result {
     for fault in &plan.faults {
         let chance = if fault.chance < 1.0 {
-            format!(", with a chance of {} %", fault.chance * 100.0)
+            format!(", with probability {} %", fault.chance * 100.0)
         } else {
             String::new()
         };
@@ -207,11 +211,10 @@ fn draw_faults(text: &mut String, plan: &Plan) -> std::fmt::Result {
 fn strike(strike: &Strike) -> String {
     let action = strike.action.told(&strike.targets);
     let duration = strike.duration.map_or_else(String::new, |duration| format!(" for {duration}"));
-    let stagger =
-        strike.stagger.map_or_else(String::new, |gap| format!(", one after the other, {gap} apart"));
+    let stagger = strike.stagger.map_or_else(String::new, |gap| format!(", one at a time, {gap} apart"));
     let hardware = match strike.action.hardware() {
         Hardware::Legal => String::new(),
-        hardware => format!(", {hardware} hardware"),
+        hardware => format!(", {}", words::hardware(hardware)),
     };
     format!("{action}{duration}{stagger}{hardware}")
 }

@@ -21,13 +21,13 @@ use crate::scenario;
 Examples:
   tribunal compare before/report.html after/report.html
 
-Reads report.html or run.json. Variants of the same label are compared; if each run has only one, these two are. The first seed
-that both ran is run again to find the first event that differs; this needs reports of this build of tribunal.")]
+Reads report.html or run.json. Variants are matched by label; if each report has only one, those two are compared.
+The first common seed is run again to find the first event that differs, which requires reports from this build.")]
 pub(super) struct Arguments {
-    /// The first run
+    /// The report before the change
     #[arg(value_name = "REPORT")]
     before: PathBuf,
-    /// The second run
+    /// The report after the change
     #[arg(value_name = "REPORT")]
     after: PathBuf,
 }
@@ -42,7 +42,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             None => {
                 return super::refuse(
                     streams,
-                    &format!("{} is no report; give report.html or run.json", path.display()),
+                    &format!("{} is not a report; pass report.html or run.json", path.display()),
                 );
             }
         }
@@ -57,12 +57,12 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     }
     let (was, is) = (seeds(&before.variants), seeds(&after.variants));
     if was != is {
-        let _ = writeln!(text, "seeds   {was} -> {is}, so counts over all seeds are not comparable");
+        let _ = writeln!(text, "seeds   {was} -> {is}, so totals are not comparable");
     }
     let alone = [("before", alone(&before.variants, &pairs)), ("after", alone(&after.variants, &pairs))];
     if alone.iter().any(|(_, labels)| !labels.is_empty()) {
         let title = streams.style.bold("Not compared");
-        let _ = writeln!(text, "\n{title}, since the other run has no variant of the same label");
+        let _ = writeln!(text, "\n{title}, because the other run has no variant with the same label");
         for (name, labels) in alone.iter().filter(|(_, labels)| !labels.is_empty()) {
             let _ = writeln!(text, "  {name:<7} {labels}");
         }
@@ -159,14 +159,14 @@ fn settings(before: &RunArtifact, after: &RunArtifact) -> Vec<[String; 3]> {
     let mut rows = Vec::new();
     for setting in &before.configuration {
         let other = after.configuration.iter().find(|other| key(other) == key(setting));
-        let is = other.map_or("(not there)", |other| other.value.as_str());
+        let is = other.map_or("(absent)", |other| other.value.as_str());
         if is != setting.value {
             rows.push([named(setting), setting.value.clone(), is.to_owned()]);
         }
     }
     let known = |setting: &&Setting| !before.configuration.iter().any(|other| key(other) == key(setting));
     for setting in after.configuration.iter().filter(known) {
-        rows.push([named(setting), "(not there)".to_owned(), setting.value.clone()]);
+        rows.push([named(setting), "(absent)".to_owned(), setting.value.clone()]);
     }
     rows
 }
@@ -228,14 +228,14 @@ fn group_figures(before: &[GroupFigures], after: &[GroupFigures]) -> Vec<[String
     for group in before {
         let name = &group.group;
         let Some(other) = after.iter().find(|other| other.group == *name) else {
-            rows.push(only(name, "there", "(not there)"));
+            rows.push(only(name, "present", "(absent)"));
             continue;
         };
         let found = differing(GROUP_FIGURES.iter().map(|figure| (figure.name, figure.print)), group, other);
         rows.extend(found.into_iter().map(|[figure, was, is]| [format!("{name}: {figure}"), was, is]));
     }
     let is_new = |group: &&GroupFigures| before.iter().all(|other| other.group != group.group);
-    rows.extend(after.iter().filter(is_new).map(|group| only(&group.group, "(not there)", "there")));
+    rows.extend(after.iter().filter(is_new).map(|group| only(&group.group, "(absent)", "present")));
     rows
 }
 
@@ -248,7 +248,7 @@ fn first_event(
 ) -> io::Result<Exit> {
     let title = streams.style.bold("First event");
     let Some((one, other)) = pair else {
-        writeln!(streams.out, "\n{title}: not looked for, since there are no variants to compare")?;
+        writeln!(streams.out, "\n{title}: skipped, because there are no variants to compare")?;
         return Ok(Exit::Met);
     };
     let labels = [&one.label, &other.label];
@@ -256,18 +256,18 @@ fn first_event(
         [before, after].into_iter().find(|artifact| artifact.run.engine_version != report::ENGINE_VERSION);
     if let Some(other) = other {
         let version = &other.run.engine_version;
-        writeln!(streams.out, "\n{title}: not looked for, since one report was made by tribunal {version}")?;
+        writeln!(streams.out, "\n{title}: skipped, because one report was written by tribunal {version}")?;
         return Ok(Exit::Met);
     }
     let seed = before.campaign.seeds.iter().find(|seed| after.campaign.seeds.contains(seed));
     let Some(seed) = seed.copied() else {
-        writeln!(streams.out, "\n{title}: not looked for, since they have no seed in common")?;
+        writeln!(streams.out, "\n{title}: skipped, because the reports have no seed in common")?;
         return Ok(Exit::Met);
     };
     let mut cases = Vec::new();
     for (index, (artifact, label)) in [before, after].into_iter().zip(labels).enumerate() {
         let Ok((scenario, _)) = scenario::parse(&artifact.scenario.file, &artifact.scenario.source) else {
-            return super::refuse(streams, "the scenario of a report does not load any more");
+            return super::refuse(streams, "the scenario in one of the reports can no longer be loaded");
         };
         let label = Some(label.as_str()).filter(|label| !label.is_empty());
         let variant = select::variant(&scenario, label).unwrap_or(0);
@@ -282,8 +282,8 @@ fn first_event(
         let _ = std::fs::remove_file(file);
     }
     match found? {
-        None => writeln!(streams.out, "\n{title}: none differs in seed {seed}")?,
-        Some(difference) => write!(streams.out, "\n{title} that differs in seed {seed}: {difference}")?,
+        None => writeln!(streams.out, "\n{title}: no difference with seed {seed}")?,
+        Some(difference) => write!(streams.out, "\n{title} that differs with seed {seed}: {difference}")?,
     }
     Ok(Exit::Met)
 }
@@ -355,7 +355,7 @@ mod tests {
     fn a_group_that_only_one_run_has_is_named_once() {
         let named =
             |name: &str| with_group(GroupFigures { group: name.to_owned(), ..GroupFigures::default() });
-        let expected = ["group billing there -> (not there)", "group audit (not there) -> there"];
+        let expected = ["group billing present -> (absent)", "group audit (absent) -> present"];
         assert_eq!(said(&named("billing"), &named("audit")), expected);
     }
 

@@ -65,7 +65,7 @@ impl Cost {
         let (wall, bytes) = (self.wall(), self.bytes.saturating_mul(self.jobs));
         (wall > LONG || bytes > LARGE).then(|| {
             format!(
-                "this will take about {} and {} of memory; Ctrl-C ends it with what is done by then",
+                "this will take about {} and {} of memory; Ctrl-C stops it with a partial result",
                 rounded(wall),
                 size(bytes)
             )
@@ -81,10 +81,7 @@ impl fmt::Display for Cost {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let records = words::counted(usize::try_from(self.records).unwrap_or(usize::MAX), "record");
         let (time, memory) = (rounded(self.time), size(self.bytes));
-        write!(
-            formatter,
-            "about {records}, {time} of processor time, {memory} of memory for each run at a time"
-        )
+        write!(formatter, "about {records}, {time} of CPU time, {memory} of memory per parallel run")
     }
 }
 

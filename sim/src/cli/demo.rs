@@ -10,13 +10,13 @@ use crate::campaign::verdict::Exit;
 const LESSON: &str = "acks";
 
 const NEXT: &str = "
-A leader died in each of these runs. The report shows every record that was lost, and how.
-For one of them, step by step: tribunal replay acks --variant acks=1
+A leader crashed in each of these runs. The report shows which records were lost, and how.
+To follow one run step by step: tribunal replay acks --variant acks=1
 
 Next:
-  tribunal list                                    more scenarios: `tribunal run NAME` runs one
-  tribunal trial --producer producer.properties    your own settings, against what usually breaks
-  tribunal new my-scenario                         a scenario of your own to go on from";
+  tribunal list                                    list more scenarios for `tribunal run NAME`
+  tribunal trial --producer producer.properties    test your own settings against common failures
+  tribunal new my-scenario                         create a starter scenario";
 
 /// Runs the lesson.
 pub(super) fn execute(how: &run::How, streams: &mut Streams<'_>) -> io::Result<Exit> {

@@ -30,15 +30,16 @@ Examples:
   tribunal doctor scenarios/leader-crash.toml
   tribunal doctor scenarios/leader-crash.toml --seeds 1..5 --variant acks=1
 
-Without --seeds: the first seed of the file. Exit code 5 if two runs of a seed differ.")]
+Runs each seed in two processes and compares their events. Without --seeds, uses the scenario's first seed.
+The exit code is 5 if the two runs differ.")]
 pub(super) struct Arguments {
     /// Scenario file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Seeds: 1..5, or 5 for the first five
+    /// Seeds to run: 1..5, or 5 for the first five
     #[arg(long, value_name = "A..B", value_parser = select::seeds)]
     seeds: Option<SeedSet>,
-    /// Only these variants
+    /// Run only these variants
     #[arg(long, value_name = "LABEL")]
     variant: Vec<String>,
     /// Let one event depend on the process, to see that the doctor finds it
@@ -216,9 +217,7 @@ pub(super) fn first_difference(cases: [(&Path, usize); 2], seed: u64) -> io::Res
     match compare([Twin::start(before, seed, false)?, Twin::start(after, seed, false)?])? {
         Compared::Identical(_) => Ok(None),
         Compared::Different(difference) => Ok(Some(difference.to_string())),
-        Compared::Unfinished => {
-            Err(io::Error::other("a run did not come to its end; this is a bug in tribunal"))
-        }
+        Compared::Unfinished => Err(io::Error::other("a run did not finish; this is a bug in tribunal")),
     }
 }
 
@@ -237,14 +236,11 @@ fn case(
             Ok(Exit::Met)
         }
         Compared::Different(difference) => {
-            write!(streams.out, "✖ {name} differs first at {difference}")?;
+            write!(streams.out, "✖ {name} first differs at {difference}")?;
             Ok(Exit::NotDeterministic)
         }
         Compared::Unfinished => {
-            writeln!(
-                streams.err,
-                "tribunal: {name}: the run did not come to its end; this is a bug in tribunal"
-            )?;
+            writeln!(streams.err, "tribunal: {name}: the run did not finish; this is a bug in tribunal")?;
             Ok(Exit::Internal)
         }
     }

@@ -10,135 +10,137 @@ pub(super) fn meaning(error: ErrorCode) -> Option<&'static str> {
 const MEANINGS: &[(ErrorCode, &str)] = &[
     (
         ErrorCode::OffsetOutOfRange,
-        "The partition has no record at the offset that was asked for: retention has deleted it, or the log lost its end when the \
-         leader changed. A consumer goes on where auto.offset.reset says, and with `latest` skips what lies between.",
+        "The requested offset is not in the partition: retention has deleted it, or the log was truncated after a leader \
+         change. The consumer resets its position according to auto.offset.reset, and with `latest` skips the records in \
+         between.",
     ),
     (
         ErrorCode::CorruptMessage,
-        "A batch does not have the checksum that it carries. The client sends it again; if it comes back, look at the network and \
-         the disks.",
+        "A batch failed its CRC check. The client retries; if the error persists, check the network and the disks.",
     ),
     (
         ErrorCode::UnknownTopicOrPartition,
-        "The broker does not know the topic or partition. After the topic was created that lasts for a moment; otherwise the name \
-         is wrong, or the topic was deleted.",
+        "The broker does not know the topic or partition. This is transient just after topic creation; otherwise the name is \
+         wrong or the topic was deleted.",
     ),
     (
         ErrorCode::LeaderNotAvailable,
-        "The partition has no leader now: one is being elected, or no replica that may lead is alive.",
+        "The partition currently has no leader: an election is in progress, or no eligible replica is alive.",
     ),
     (
         ErrorCode::NotLeaderOrFollower,
-        "The broker no longer has the role that the client believed it had. The client asks for the new leader and tries again. \
-         Usual after a crash or a restart.",
+        "The client's metadata is stale: the broker is no longer the leader or a follower of the partition. The client \
+         refreshes its metadata and retries. This is normal after a crash or restart.",
     ),
     (
         ErrorCode::RequestTimedOut,
-        "The broker took the request and did not finish it in time, for a write mostly because replicas in sync did not copy it. \
-         The records may be stored all the same: only an idempotent producer can send them again without a duplicate.",
+        "The broker accepted the request but did not complete it in time. For a write, this usually means that in-sync \
+         replicas did not replicate it. The records may have been written anyway: only an idempotent producer can retry \
+         without duplicates.",
     ),
     (
         ErrorCode::MessageTooLarge,
-        "A batch is larger than max.message.bytes of the topic (message.max.bytes of the brokers). Raise it there, or send smaller \
+        "A batch exceeds the topic's max.message.bytes (the brokers' message.max.bytes). Raise that limit or send smaller \
          records; max.request.size is the producer's own limit.",
     ),
     (
         ErrorCode::NetworkException,
-        "The connection ended before the answer came. Whether the request had an effect is unknown.",
+        "The connection closed before the response arrived. The request may or may not have taken effect.",
     ),
     (
         ErrorCode::CoordinatorLoadInProgress,
-        "The broker has just become the coordinator and still reads the committed offsets or transactions. The client tries again.",
+        "The broker has just become the coordinator and is still loading committed offsets or transactions. The client retries.",
     ),
     (
         ErrorCode::CoordinatorNotAvailable,
-        "Nobody coordinates this group or transactional.id: the partition of __consumer_offsets or __transaction_state that keeps \
-         its state has no leader, or the topic cannot be created with so few brokers.",
+        "The group or transactional.id has no coordinator: its partition of __consumer_offsets or __transaction_state has no \
+         leader, or there are too few brokers to create the topic.",
     ),
     (
         ErrorCode::NotCoordinator,
-        "Another broker has become the coordinator. The client looks for it and tries again.",
+        "Another broker has become the coordinator. The client rediscovers the coordinator and retries.",
     ),
-    (ErrorCode::InvalidTopicException, "No topic can have this name, or it is one of Kafka's own."),
+    (ErrorCode::InvalidTopicException, "The topic name is invalid, or is that of an internal topic."),
     (
         ErrorCode::NotEnoughReplicas,
-        "Fewer replicas are in sync than min.insync.replicas wants, so nothing was written. The producer tries again until \
-         delivery.timeout.ms. Find out which replica is missing.",
+        "There are fewer in-sync replicas than min.insync.replicas, so nothing was written. The producer retries until \
+         delivery.timeout.ms. Find out which replica is out of sync.",
     ),
     (
         ErrorCode::NotEnoughReplicasAfterAppend,
-        "The leader has written the records, and then a replica left the ISR, so that fewer than min.insync.replicas have them. They \
-         are in the log and may survive or not; an idempotent producer sends them again without a duplicate.",
+        "The leader appended the records, but the ISR then shrank below min.insync.replicas. The records are in the log and \
+         may or may not survive; an idempotent producer retries without duplicates.",
     ),
     (
         ErrorCode::IllegalGeneration,
-        "The group has rebalanced since this member last heard of it. A commit with this error did nothing: the partitions may \
-         have another owner, who reads the records again.",
+        "The group has rebalanced, and this member's generation is stale. A commit with this error had no effect: the \
+         partitions may have a new owner, which reads the records again.",
     ),
     (
         ErrorCode::InconsistentGroupProtocol,
-        "The member has no assignor in common with the others, or speaks another group.protocol than the group. Change members in \
-         two rolling restarts: first add the new assignor, then remove the old one.",
+        "The member has no assignor in common with the others, or uses a different group.protocol than the group. Change \
+         assignors in two rolling restarts: first add the new one, then remove the old one.",
     ),
     (
         ErrorCode::UnknownMemberId,
-        "The group does not count this consumer as a member any more. Mostly it was silent for longer than session.timeout.ms, or took \
-         longer than max.poll.interval.ms between two polls. It joins again, and what it had not committed is read again.",
+        "The consumer is no longer a member of the group. Usually it sent no heartbeat within session.timeout.ms, or exceeded \
+         max.poll.interval.ms between two polls. It rejoins, and uncommitted records are read again.",
     ),
     (
         ErrorCode::InvalidSessionTimeout,
-        "session.timeout.ms is outside of what the brokers allow: group.min.session.timeout.ms to group.max.session.timeout.ms.",
+        "session.timeout.ms is outside the range that the brokers allow: group.min.session.timeout.ms to \
+         group.max.session.timeout.ms.",
     ),
     (
         ErrorCode::RebalanceInProgress,
-        "The group is being rebalanced, and the member has to join again before it can commit. Commit when partitions are revoked, and \
-         keep the work of one poll short.",
+        "The group is rebalancing, and the member must rejoin before it can commit. Commit when partitions are revoked, and \
+         keep the processing time per poll short.",
     ),
     (
         ErrorCode::UnsupportedVersion,
-        "The broker does not know this request, or not in this version: client and broker are too far apart, or a feature is not \
-         switched on.",
+        "The broker does not support this request or this version of it: the client and broker versions are too far apart, or \
+         a feature is not enabled.",
     ),
     (
         ErrorCode::TopicAlreadyExists,
-        "There is a topic of this name. Who creates topics at start can ignore it.",
+        "A topic with this name already exists. Applications that create their topics at startup can ignore this error.",
     ),
     (
         ErrorCode::InvalidReplicationFactor,
-        "More replicas are wanted than there are brokers that can have one.",
+        "The replication factor is larger than the number of available brokers.",
     ),
-    (ErrorCode::PolicyViolation, "The request is well formed, and a rule of this cluster forbids it."),
+    (ErrorCode::PolicyViolation, "The request is valid but violates a policy of this cluster."),
     (
         ErrorCode::OutOfOrderSequenceNumber,
-        "An idempotent producer's batch came before one that it sent earlier. If the earlier one is still on its way, the client \
-         sends both again, in order. If it does not end, records that were acknowledged have been lost.",
+        "An idempotent producer's batch arrived before one that it sent earlier. If the earlier batch is still in flight, the \
+         client retries both in order. If the error persists, acknowledged records have been lost.",
     ),
     (
         ErrorCode::DuplicateSequenceNumber,
-        "The leader already has these records, and no longer knows at which offset. Nothing was lost or stored twice.",
+        "The leader already has these records but no longer knows their offset. Nothing was lost or duplicated.",
     ),
     (
         ErrorCode::InvalidProducerEpoch,
-        "A producer with a newer epoch has taken over, or the coordinator has aborted this producer's transaction because it lasted \
-         longer than transaction.timeout.ms.",
+        "A producer with a newer epoch has taken over, or the coordinator aborted this producer's transaction because it \
+         exceeded transaction.timeout.ms.",
     ),
     (
         ErrorCode::InvalidTxnState,
-        "The request does not fit to where the transaction is, such as a commit of one that was aborted.",
+        "The request is invalid in the transaction's current state, such as a commit of an aborted transaction.",
     ),
     (
         ErrorCode::InvalidProducerIdMapping,
-        "The coordinator has given the transactional.id another producer id, or has forgotten it after \
-         transactional.id.expiration.ms without a transaction. Make a new producer.",
+        "The coordinator has assigned another producer id to the transactional.id, or has expired it after \
+         transactional.id.expiration.ms without a transaction. Create a new producer.",
     ),
     (
         ErrorCode::InvalidTransactionTimeout,
-        "transaction.timeout.ms is above transaction.max.timeout.ms of the brokers (15 minutes by default).",
+        "transaction.timeout.ms exceeds the brokers' transaction.max.timeout.ms (15 minutes by default).",
     ),
     (
         ErrorCode::ConcurrentTransactions,
-        "The last transaction of this transactional.id is still being finished. The client tries again; in between nobody else can use \
-         the id.",
+        "The previous transaction of this transactional.id is still completing. The client retries; no other producer can use \
+         the id in the meantime.",
     ),
     (
         ErrorCode::KafkaStorageError,
@@ -146,71 +148,74 @@ const MEANINGS: &[(ErrorCode, &str)] = &[
     ),
     (
         ErrorCode::UnknownProducerId,
-        "The leader knows nothing of this producer: all its records have been deleted, or producer.id.expiration.ms has passed. The \
-         client begins anew with the next epoch.",
+        "The leader has no state for this producer: all its records have been deleted, or producer.id.expiration.ms has \
+         passed. The client bumps its epoch and continues.",
     ),
     (
         ErrorCode::NonEmptyGroup,
-        "The group still has members. Stop them before you delete it or set its offsets.",
+        "The group still has members. Stop them before deleting the group or resetting its offsets.",
     ),
     (
         ErrorCode::GroupIdNotFound,
-        "There is no such group: it never committed, was deleted, or its offsets have expired.",
+        "The group does not exist: it never committed, was deleted, or its offsets have expired.",
     ),
     (
         ErrorCode::FencedLeaderEpoch,
-        "The client knows an older leader than the broker. It asks for the new one, and checks whether its position still exists.",
+        "The client's leader epoch is older than the broker's. The client refreshes its metadata and checks whether its \
+         position still exists.",
     ),
     (
         ErrorCode::UnknownLeaderEpoch,
-        "The client knows a newer leader than the broker, which has yet to hear of it.",
+        "The client's leader epoch is newer than the broker's: the broker has not yet received the latest metadata.",
     ),
     (
         ErrorCode::OffsetNotAvailable,
-        "The partition has a new leader that does not know yet up to where records are committed. The client asks again.",
+        "The partition has a new leader whose high watermark has not caught up yet. The client retries.",
     ),
     (
         ErrorCode::MemberIdRequired,
-        "The first answer to a consumer that joins: it gets an id and joins with it. No reason to worry.",
+        "The normal first response to a joining consumer: it receives a member id and rejoins with it.",
     ),
     (ErrorCode::GroupMaxSizeReached, "The group already has group.max.size members."),
     (
         ErrorCode::FencedInstanceId,
-        "Another consumer runs with the same group.instance.id and has taken the place. Give each one its own.",
+        "Another consumer with the same group.instance.id has replaced this one. Give each consumer a unique id.",
     ),
     (
         ErrorCode::InvalidRecord,
-        "The broker refuses a record: one without a key in a compacted topic, or with a time outside of what the topic allows.",
+        "The broker rejected a record: it has no key in a compacted topic, or its timestamp is outside the range that the \
+         topic allows.",
     ),
     (
         ErrorCode::UnstableOffsetCommit,
-        "The group has offsets in a transaction that has not ended. The consumer waits for it, at most transaction.timeout.ms.",
+        "The group has pending offsets in an open transaction. The consumer waits for it to end, for at most \
+         transaction.timeout.ms.",
     ),
     (
         ErrorCode::ProducerFenced,
-        "Another producer runs with the same transactional.id, and this one may not go on. After a restart that is what should happen \
-         to the old process. If both are to run, give each an id of its own.",
+        "Another producer with the same transactional.id has fenced this one. After a restart, this is what should happen to \
+         the old process. If both are meant to run, give each a unique id.",
     ),
     (
         ErrorCode::UnknownTopicId,
-        "The broker does not know the topic by its id: it was deleted, or deleted and created anew under the same name.",
+        "The broker does not know the topic id: the topic was deleted, or deleted and recreated with the same name.",
     ),
     (
         ErrorCode::FencedMemberEpoch,
-        "The coordinator has given up this member (group.protocol=consumer). It joins again, without its partitions.",
+        "The coordinator has fenced this member (group.protocol=consumer). It loses its partitions and rejoins.",
     ),
     (
         ErrorCode::UnreleasedInstanceId,
-        "A member with the same group.instance.id is still there. Stop it, or wait for its session to end.",
+        "A member with the same group.instance.id is still in the group. Stop it, or wait for its session to expire.",
     ),
     (
         ErrorCode::StaleMemberEpoch,
-        "The member commits with an epoch that is over (group.protocol=consumer). After its next heartbeat it can commit again, if it \
-         still has the partition.",
+        "The member committed with a stale member epoch (group.protocol=consumer). After its next heartbeat it can commit \
+         again, if it still owns the partition.",
     ),
     (
         ErrorCode::TransactionAbortable,
-        "The transaction cannot be committed, and the producer can go on: abort it, and do its work again.",
+        "The transaction cannot be committed, but the producer can continue: abort the transaction and retry it.",
     ),
 ];
 

@@ -11,9 +11,8 @@ use tribunal_engine::message::ConfigType;
 use tribunal_engine::variant::ProtocolVariant;
 use tribunal_reports::glossary;
 
-use super::Streams;
-use super::error_meanings;
 use super::style::{Style, hanging, pad};
+use super::{Streams, error_meanings, words};
 use crate::campaign::verdict::Exit;
 use crate::report;
 use crate::scenario::action::{ACTIONS, Hardware};
@@ -27,19 +26,19 @@ use crate::scenario::{Guarantee, codes, key_meanings};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  tribunal explain T012                     a code of `tribunal check`
+  tribunal explain T012                     a diagnostic code of `tribunal check`
   tribunal explain no-acked-record-lost     a guarantee
   tribunal explain min.insync.replicas      a Kafka setting
-  tribunal explain NOT_ENOUGH_REPLICAS      an error that brokers answer
-  tribunal explain fsync-error              an action of a fault
-  tribunal explain truncate-to-high-watermark   a planted bug of the protocol
+  tribunal explain NOT_ENOUGH_REPLICAS      a Kafka error code
+  tribunal explain fsync-error              a fault action
+  tribunal explain truncate-to-high-watermark   an injected protocol bug
   tribunal explain cloud-3az                a profile
-  tribunal explain stopped-time             a measure of expectations
-  tribunal explain high watermark           a word
-  tribunal explain faults                   everything that a fault can do
-  tribunal explain guarantees               everything that is judged
-  tribunal explain measures                 everything that an expression can ask for
-  tribunal explain exit codes               what the exit codes mean")]
+  tribunal explain stopped-time             a measure for expectations
+  tribunal explain high watermark           a term
+  tribunal explain faults                   all fault actions
+  tribunal explain guarantees               all guarantees
+  tribunal explain measures                 all measures
+  tribunal explain exit codes               all exit codes")]
 pub(super) struct Arguments {
     /// What to explain
     #[arg(required = true, value_name = "WORD")]
@@ -54,9 +53,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         let known = known();
         let help = match nearest(&word, known.iter().copied()) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => "see `tribunal explain --help` for what can be asked".to_owned(),
+            None => "see `tribunal explain --help` for examples".to_owned(),
         };
-        writeln!(streams.err, "tribunal: nothing is called `{word}`; {help}")?;
+        writeln!(streams.err, "tribunal: no entry for `{word}`; {help}")?;
         return Ok(Exit::Usage);
     }
     writeln!(streams.out, "{}", found.join("\n\n"))?;
@@ -100,15 +99,15 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         found.push(entry(word, "guarantee", &text));
     }
     for key in KEYS.iter().filter(|key| key.name.eq_ignore_ascii_case(word)) {
-        found.push(entry(key.name, &format!("Kafka setting of a {}", key.scope), &setting(key)));
+        found.push(entry(key.name, &format!("Kafka {} setting", key.scope), &setting(key)));
     }
     let is_built = KEYS.iter().any(|key| key.name == word);
     for other in kafka::SETTINGS.iter().filter(|other| other.name == word && !is_built) {
-        found.push(entry(word, &format!("Kafka setting of a {}", other.scope), &other_setting(other)));
+        found.push(entry(word, &format!("Kafka {} setting", other.scope), &other_setting(other)));
     }
     for (error, meaning) in errors().filter(|(error, _)| error.name().eq_ignore_ascii_case(word)) {
         let retries = if error.is_retriable() { "retriable" } else { "not retriable" };
-        let kind = format!("error {} of the Kafka protocol, {retries}", error.code());
+        let kind = format!("Kafka error code {}, {retries}", error.code());
         found.push(entry(error.name(), &kind, meaning));
     }
     for (name, _, meaning) in ProtocolVariant::NAMED.iter().filter(|(name, ..)| *name == word) {
@@ -121,12 +120,12 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     for (name, meaning) in ACTIONS.iter().filter(|(name, _)| *name == word) {
         let disk = DiskFaultKind::NAMED.iter().find(|(disk, _)| disk == name);
         let hardware = disk.map_or(Hardware::Legal, |(_, hardware)| *hardware);
-        found.push(entry(name, &format!("action, {hardware} hardware"), meaning));
+        found.push(entry(name, &format!("action, {}", words::hardware(hardware)), meaning));
     }
     for (table, meaning) in key_meanings(word) {
         let place = match table {
-            "top" | "any" => "key of a scenario".to_owned(),
-            table => format!("key of a scenario, in {table}"),
+            "top" | "any" => "scenario key".to_owned(),
+            table => format!("scenario key, in {table}"),
         };
         found.push(entry(word, &place, &format!("{meaning}.")));
     }
@@ -140,7 +139,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
             "" => String::new(),
             kafka => format!(" Kafka: {}.", kafka.replace('`', "")),
         };
-        found.push(entry(found_word.word, "word", &format!("{}{kafka}", found_word.meaning)));
+        found.push(entry(found_word.word, "term", &format!("{}{kafka}", found_word.meaning)));
     }
     let list = |title: &str, entries: &mut dyn Iterator<Item = (&str, &str)>| {
         let entries: Vec<(&str, &str)> = entries.collect();
@@ -152,7 +151,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         format!("{}\n{}", style.bold(title), lines.join("\n"))
     };
     if matches!(word, "faults" | "actions") {
-        found.push(list("actions of faults", &mut ACTIONS.iter().copied()));
+        found.push(list("fault actions", &mut ACTIONS.iter().copied()));
     }
     if word == "guarantees" {
         let each = Guarantee::ALL.iter().map(|guarantee| (guarantee.name(), guarantee.definition()));
@@ -162,7 +161,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         let named: Vec<(String, &str)> =
             measures().map(|(name, about, meaning)| (format!("{name}{about}"), meaning)).collect();
         let each = named.iter().map(|(name, meaning)| (name.as_str(), *meaning));
-        found.push(list("measures of expressions", &mut { each }));
+        found.push(list("measures for expressions", &mut { each }));
     }
     if matches!(word, "exit codes" | "exit code" | "exit-codes" | "exit") {
         let lines: Vec<String> =
@@ -180,7 +179,7 @@ fn first_sentence(text: &str) -> &str {
 fn other_setting(other: &kafka::KafkaSetting) -> String {
     let here = match in_millis(other.name, "") {
         Some((millis, _)) => format!("The same as {millis} in a larger unit."),
-        None if is_missed(other.name) => "It is not built.".to_owned(),
+        None if is_missed(other.name) => "It is not supported.".to_owned(),
         None => "It has no effect in a scenario. `tribunal serve` lists the settings that it does not use."
             .to_owned(),
     };
@@ -194,14 +193,14 @@ fn setting(key: &Key) -> String {
     let list = kafka::setting(key.scope, key.name).filter(|known| known.value_type == ConfigType::List);
     let values = match key.kind {
         Kind::Boolean => "true or false".to_owned(),
-        Kind::Integer { min, max } if max >= i64::from(i32::MAX) => format!("a whole number from {min}"),
-        Kind::Integer { min, max } => format!("a whole number from {min} to {max}"),
+        Kind::Integer { min, max } if max >= i64::from(i32::MAX) => format!("an integer, at least {min}"),
+        Kind::Integer { min, max } => format!("an integer from {min} to {max}"),
         Kind::Ratio => "a number from 0 to 1".to_owned(),
         Kind::Word(words) if list.is_some() => format!("a list of {}", words.join(", ")),
         Kind::Word(words) => format!("one of {}", words.join(", ")),
         Kind::Text => "any text".to_owned(),
     };
-    let only = key.only.map_or_else(String::new, |only| format!(" This engine can only do `{only}` so far."));
+    let only = key.only.map_or_else(String::new, |only| format!(" Tribunal supports only `{only}`."));
     let doc = capital(key.doc.trim_end_matches('.'));
     let default = list.and_then(|list| list.default).unwrap_or(key.default);
     let default = if default.is_empty() { "none" } else { default };

@@ -44,7 +44,7 @@ pub(super) fn stem(file: &str) -> String {
 /// Makes a folder, and sees whether files can be written there.
 pub(super) fn check_writable(folder: &Path) -> io::Result<()> {
     if folder.is_file() {
-        return Err(io::Error::other(format!("{} is a file, not a folder", folder.display())));
+        return Err(io::Error::other(format!("{} is a file, not a directory", folder.display())));
     }
     fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
     let probe = folder.join(format!(".tribunal-{}", std::process::id()));
@@ -78,7 +78,7 @@ pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
     let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => {
-            io::Error::other(format!("{} is there already; choose another name", path.display()))
+            io::Error::other(format!("{} already exists; choose another name", path.display()))
         }
         _ => named(path, &error),
     })

@@ -25,11 +25,11 @@ Examples:
   tribunal merge shards
   tribunal merge from-machine-1 from-machine-2 --out report
 
-The result is the same, byte for byte, as that of one `tribunal run` with all seeds: report, files, text and exit code. If
-something went wrong, some seeds run again here with other settings, as `tribunal run` does, unless --no-advice is given. With
---no-report, commands that repeat a case name the file of a shard if the scenario is not on this machine.")]
+The report, files, output and exit code are byte for byte those of a single `tribunal run` with all seeds. Like `run`,
+it repeats some failing seeds with other settings to suggest a fix, unless --no-advice is given. With --no-report,
+the suggested replay commands refer to a shard file if the scenario is not on this machine.")]
 pub(super) struct Arguments {
-    /// Folders with the files that `tribunal run --shard` wrote
+    /// Directories with the files written by `tribunal run --shard`
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     #[command(flatten)]
@@ -56,7 +56,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             let (one, other) = (first_path.display(), path.display());
             return super::refuse(
                 streams,
-                &format!("{one} and {other} are not of one campaign: {difference}"),
+                &format!("{one} and {other} belong to different campaigns: {difference}"),
             );
         }
     }
@@ -67,7 +67,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if options.variants.iter().any(|variant| *variant >= loaded.0.variants.len()) {
         return super::refuse(
             streams,
-            &format!("{}: its variants are not in its scenario", first_path.display()),
+            &format!("{}: its variants do not match its scenario", first_path.display()),
         );
     }
     let mut gathered = Gathered::new(&options);
@@ -120,7 +120,7 @@ fn nothing_in(folders: &[PathBuf]) -> String {
     let folders: Vec<String> = folders.iter().map(|folder| folder.display().to_string()).collect();
     let are = if folders.len() == 1 { "has" } else { "have" };
     format!(
-        "{} {are} no file of a shard; `tribunal run SCENARIO --shard 1/8 --out DIR` writes shard-1-of-8.jsonl.gz",
+        "{} {are} no shard files; `tribunal run SCENARIO --shard 1/8 --out DIR` writes shard-1-of-8.jsonl.gz",
         folders.join(", ")
     )
 }
@@ -134,7 +134,7 @@ fn missing(of: usize, options: &CampaignOptions, gathered: &Gathered, damaged: &
         match ended {
             _ if ended == asked => {}
             0 => open.push(shard.to_string()),
-            _ => open.push(format!("{shard} ({ended} of {asked} runs are there)")),
+            _ => open.push(format!("{shard} ({ended} of {asked} runs finished)")),
         }
     }
     if open.is_empty() {
@@ -151,7 +151,7 @@ fn missing(of: usize, options: &CampaignOptions, gathered: &Gathered, damaged: &
         format!("; the end of {} cannot be read", damaged.join(", "))
     };
     Some(format!(
-        "runs are missing, of the shards {}{damaged}. Start these shards again with --resume, or name the folders that have them",
+        "missing or incomplete shards: {}{damaged}. Run them again with --resume, or pass the directories that contain them",
         open.join(", ")
     ))
 }

@@ -7,6 +7,7 @@
 mod case;
 mod check;
 mod compare;
+mod completions;
 mod cost;
 mod demo;
 mod doctor;
@@ -49,9 +50,9 @@ use style::Style;
 #[command(
     name = "tribunal",
     version = crate::report::ENGINE_VERSION,
-    about = "Puts a Kafka configuration on trial",
-    long_about = "Runs a whole Kafka-protocol cluster in a deterministic simulation, breaks it as a scenario file says, \
-                  and judges what the settings promise. The same binary, scenario and seed give the same run.",
+    about = "Tests Kafka settings against failures in a simulated cluster",
+    long_about = "Simulates a Kafka cluster, injects the failures that a scenario describes, and shows whether your settings lose, \
+         duplicate or delay records. The same binary, scenario and seed always give the same run.",
     after_help = EXAMPLES,
     subcommand_required = true,
     arg_required_else_help = true
@@ -63,57 +64,59 @@ struct Cli {
 
 const EXAMPLES: &str = "\
 Start here:
-  tribunal demo                                    a lesson in some seconds
-  tribunal list                                    what there is to run
-  tribunal run leader-crash                        all variants, all seeds, a verdict and a report
-  tribunal trial --producer producer.properties    your own settings, against what usually breaks
-  tribunal new my-scenario                         the same as a file to go on from
-  tribunal check my-scenario.toml                  what is wrong with a file, and what it would do
-  tribunal replay tribunal-out/*/report.html       run the case of a report again
-  tribunal serve                                   a cluster for real Kafka clients on 127.0.0.1:9092
-  tribunal explain acks                            what a word, a code or a setting means
+  tribunal demo                                    run a short example
+  tribunal list                                    list the built-in scenarios
+  tribunal run leader-crash                        run a scenario and write a report
+  tribunal trial --producer producer.properties    test your own settings against common failures
+  tribunal new my-scenario                         create a starter scenario
+  tribunal check my-scenario.toml                  validate a scenario and show its plan
+  tribunal replay tribunal-out/*/report.html       reproduce the run that a report shows
+  tribunal serve                                   start a cluster for real clients on 127.0.0.1:9092
+  tribunal explain acks                            look up a setting, an error code or a term
 
-Exit codes: 0 expectations met, 1 not met, 2 usage or bad scenario, 3 undecided, 4 nothing tested,
+Exit codes: 0 expectations met, 1 not met, 2 invalid input, 3 undecided, 4 nothing tested,
             5 not deterministic, 70 a bug in tribunal, 130 interrupted";
 
 const SCHEMA: &str = "\
 Example:
   tribunal schema > tribunal.schema.json
 
-With `#:schema ./tribunal.schema.json` as the first line of a scenario, editors that know TOML (Taplo, Even Better TOML)
-complete its keys and Kafka's settings, and underline what is unknown.";
+With `#:schema ./tribunal.schema.json` as the first line of a scenario, TOML editors (Taplo, Even Better TOML)
+complete scenario keys and Kafka settings, and underline unknown ones.";
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// See a lesson in some seconds: what acks is worth when a leader dies
+    /// Run a short example: acks=1 and acks=all when a leader crashes
     Demo(run::How),
-    /// Run scenarios and judge them
+    /// Run scenarios and check their guarantees
     Run(run::Arguments),
-    /// Put together what several machines ran: the result of one `tribunal run`
+    /// Merge the shards from several machines into one result
     Merge(merge::Arguments),
-    /// Put your own settings on trial: the files of your brokers, producers and consumers
+    /// Test your broker, producer and consumer properties against common failures
     Trial(new::TrialArguments),
-    /// Write a scenario to go on from
+    /// Create a starter scenario
     New(new::NewArguments),
-    /// Say what is wrong with scenario files, or what they would do
+    /// Validate scenario files and show what they would run
     Check(check::Arguments),
-    /// Run one case again, from a report or a scenario
+    /// Reproduce one run from a report or a scenario
     Replay(replay::Arguments),
-    /// Make a case that fails smaller, until only what it needs is left
+    /// Reduce a failing run to a minimal scenario
     Shrink(shrink::Arguments),
-    /// Say what is different between two runs
+    /// Compare two reports
     Compare(compare::Arguments),
-    /// Prove that runs are deterministic, or name the first event that differs
+    /// Verify that runs are deterministic, or show the first event that differs
     Doctor(doctor::Arguments),
-    /// Serve a cluster to real Kafka clients
+    /// Start a cluster for real Kafka clients
     Serve(serve::Arguments),
-    /// List scenarios
+    /// List scenarios: lessons and known bugs
     List(list::Arguments),
     /// Print the JSON schema of scenario files, for editors
     #[command(after_help = SCHEMA)]
     Schema,
-    /// Explain a code, a guarantee, a Kafka setting or a word
+    /// Explain a Kafka setting, an error code, a guarantee or a term
     Explain(explain::Arguments),
+    /// Print a completion script for a shell
+    Completions(completions::Arguments),
     /// Print every event of one run
     #[command(hide = true)]
     Trace(doctor::TraceArguments),
@@ -148,7 +151,7 @@ pub fn main() -> ExitCode {
             Exit::Usage
         }
         Err(_) => {
-            let _ = writeln!(io::stderr(), "tribunal: this is a bug in tribunal; the lines above say where.");
+            let _ = writeln!(io::stderr(), "tribunal: this is a bug in tribunal; see the messages above.");
             Exit::Internal
         }
     };
@@ -171,6 +174,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::List(arguments) => list::execute(&arguments, streams),
         Command::Schema => schema(streams),
         Command::Explain(arguments) => explain::execute(&arguments, streams),
+        Command::Completions(arguments) => completions::execute(&arguments, streams),
         Command::Trace(arguments) => doctor::trace(&arguments, streams),
     }?;
     streams.out.flush()?;

@@ -24,13 +24,13 @@ pub(super) const TRIAL: &str = "trial";
 /// Files that Kafka and its clients are started with.
 #[derive(Args, Clone, Default, Debug)]
 struct Settings {
-    /// The brokers' settings: server.properties
+    /// Broker settings (server.properties)
     #[arg(long, value_name = "FILE")]
     broker: Option<PathBuf>,
-    /// The producers' settings: producer.properties
+    /// Producer settings (producer.properties)
     #[arg(long, value_name = "FILE")]
     producer: Option<PathBuf>,
-    /// The consumers' settings: consumer.properties
+    /// Consumer settings (consumer.properties)
     #[arg(long, value_name = "FILE")]
     consumer: Option<PathBuf>,
 }
@@ -42,7 +42,7 @@ Examples:
   tribunal new my-trial
   tribunal new payments --broker server.properties --producer producer.properties
 
-Writes NAME.toml here, with a comment on every part, and replaces no file.")]
+Creates a commented NAME.toml in the current directory. An existing file is never overwritten.")]
 pub(super) struct NewArguments {
     /// Name of the scenario
     #[arg(value_name = "NAME")]
@@ -58,8 +58,9 @@ Examples:
   tribunal trial --broker server.properties --producer producer.properties --consumer consumer.properties
   tribunal trial --producer producer.properties --seeds 1..100
 
-What is not given has Kafka's defaults. The cluster has three brokers; a leader crashes, every broker is restarted, a leader
-loses its power, a leader is cut off, and a consumer crashes. `tribunal new` writes the same as a file to change.")]
+Other settings have Kafka's defaults. The cluster has three brokers, or more if a replication factor needs them. It goes
+through a leader crash, a rolling restart, a power failure of a leader, a network partition and a consumer crash.
+`tribunal new` writes the same scenario to a file that you can edit.")]
 pub(super) struct TrialArguments {
     #[command(flatten)]
     settings: Settings,
@@ -79,7 +80,7 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
     let file = crate::report::quoted(&path.to_string_lossy());
     writeln!(
         streams.out,
-        "{file} is written.\n\nNext:\n  tribunal check {file}   what it will do\n  tribunal run {file}     run it and judge it"
+        "Created {file}.\n\nNext:\n  tribunal check {file}   validate it and show its plan\n  tribunal run {file}     run it"
     )?;
     // What is wrong with the settings is better known now.
     Ok(if super::load(&path, streams)?.is_some() { Exit::Met } else { Exit::Usage })
@@ -156,7 +157,7 @@ fn text(name: &str, settings: &Settings, folder: Option<&Path>) -> Result<String
     Ok(text.replace(
         "#commit\n",
         if commits_itself(settings)? {
-            "commit = \"auto\"    # Kafka's default: the consumer commits by itself\n"
+            "commit = \"auto\"    # Kafka's default: enable.auto.commit=true\n"
         } else {
             ""
         },
@@ -219,7 +220,7 @@ fn check_not_swapped(settings: &Settings) -> Result<(), String> {
     });
     match swapped {
         Some((file, given_as, likely)) => Err(format!(
-            "the files of --{given_as} and --{likely} have changed places: {} has a {likely}'s settings. Swap them",
+            "the files for --{given_as} and --{likely} appear to be swapped: {} contains {likely} settings",
             file.display()
         )),
         None => Ok(()),

@@ -21,22 +21,22 @@ use crate::scenario::Scenario;
 /// What somebody wants to have of a campaign.
 #[derive(Args, Clone, Default, Debug)]
 pub(super) struct Output {
-    /// Runs at the same time; all cores unless given
+    /// Number of parallel runs. Default: one per core
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
-    /// Folder for the files, instead of tribunal-out/<scenario>-<run id>; of several scenarios each gets one in it
+    /// Output directory. Default: tribunal-out/<scenario>-<run id>. With several scenarios, each gets a subdirectory
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
-    /// Print the run artifact as one JSON document instead of text
+    /// Print the result as one JSON document (run.json) instead of text
     #[arg(long)]
     pub(super) json: bool,
-    /// Write a JUnit file here, too
+    /// Also write a JUnit XML file to this path
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Write no report and no folder
+    /// Do not write a report or create an output directory
     #[arg(long)]
     no_report: bool,
-    /// Do not run seeds again with other settings to find out what would have prevented a problem
+    /// Do not repeat failing seeds with other settings to suggest a fix
     #[arg(long)]
     no_advice: bool,
     /// Open the report in a browser afterwards
@@ -50,7 +50,7 @@ enum Open {
     /// Never.
     #[default]
     No,
-    /// When the run is over.
+    /// When the run has finished.
     Yes,
 }
 
@@ -132,11 +132,11 @@ pub(super) fn judge(
     } else {
         let meaning = match exit {
             Exit::Interrupted if is_cut_short => {
-                Some("interrupted; the verdict is whole, but there is no advice")
+                Some("interrupted; the verdict is complete, but no fixes are suggested")
             }
             // Nobody wrote the expectations of a trial.
             Exit::Met if scenario.file_name == new::TRIAL => {
-                Some("the cluster did what its settings promise")
+                Some("the cluster kept the guarantees of its settings")
             }
             _ => None,
         };
@@ -178,7 +178,7 @@ fn advice(
     stop: &AtomicBool,
     terminal: bool,
 ) -> Vec<Advice> {
-    let shown = Trying::new("trying what would have prevented it", terminal);
+    let shown = Trying::new("looking for a fix", terminal);
     let runner = crate::run::run_for_campaign;
     let advice = campaign::advise(scenario, campaign, jobs, &runner, &|runs| shown.show(runs), stop);
     shown.finish();
@@ -211,11 +211,11 @@ fn report_failures(
         if let Some(file) = replayed {
             writeln!(
                 streams.err,
-                "          to see it again: {}",
+                "          to reproduce it: {}",
                 report::replay_command(file, label, *seed)
             )?;
             let shrink = report::command("shrink", file, label, *seed);
-            writeln!(streams.err, "          to make it smaller: {shrink}")?;
+            writeln!(streams.err, "          to shrink it:    {shrink}")?;
         }
     }
     Ok(())

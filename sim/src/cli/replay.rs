@@ -32,12 +32,13 @@ Examples:
   tribunal replay scenarios/leader-crash.toml --variant acks=1 --seed 7 --log short
   tribunal replay report.html --log full > trace.txt
 
-From a report, without --variant and --seed: the case it leads with. The answer says whether the run was identical.")]
+Given a report without --variant and --seed, replays the run that the report shows first. The last line says whether
+the replay was identical.")]
 pub(super) struct Arguments {
     #[command(flatten)]
     which: Which,
-    /// Print what happens: state changes (short) or every event (full)
-    #[arg(long, value_enum, default_value = "off", value_name = "HOW MUCH")]
+    /// Print an event log: state changes (short) or every event (full)
+    #[arg(long, value_enum, default_value = "off", value_name = "LEVEL")]
     log: Log,
 }
 
@@ -48,7 +49,7 @@ enum Log {
     Off,
     /// State changes: elections, ISR changes, truncations, faults.
     Short,
-    /// Every event, as it enters the hash.
+    /// Every event that goes into the event hash.
     Full,
 }
 
@@ -122,7 +123,7 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
             writeln!(streams.out, "{}  {}", format::moment(step.at_ns), step.text)?;
         }
         if let Some(chain) = exhibit.losses.chains.first() {
-            writeln!(streams.out, "\nHow the record {} was lost:", chain.record)?;
+            writeln!(streams.out, "\nHow record {} was lost:", chain.record)?;
             for step in &chain.steps {
                 writeln!(streams.out, "{}  {}", format::moment(step.at_ns), step.text)?;
             }
@@ -142,15 +143,15 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
         ),
         (None, Some((version, said))) => (
             format!(
-                "not compared: the report was made by tribunal {version}, this is {}, which may run differently (hash {})\n\
-                 then     {said}",
+                "not compared: the report was written by tribunal {version}; this is {}, which may run differently (hash \
+                 {})\nbefore   {said}",
                 report::ENGINE_VERSION,
                 artifact.run.event_hash
             ),
             exit,
         ),
         (None, None) if case.from_report => (
-            format!("not compared: the report keeps no hash of this case (hash {})", artifact.run.event_hash),
+            format!("not compared: the report has no hash for this run (hash {})", artifact.run.event_hash),
             exit,
         ),
         (None, None) => (format!("event hash {}", artifact.run.event_hash), exit),
@@ -213,8 +214,8 @@ fn line(happening: &Happening) -> String {
         What::Event(event) => event.to_string(),
         What::Started => "! started".to_owned(),
         What::Crashed => "! crashed".to_owned(),
-        What::DiskFailed => "! ends because its disk failed".to_owned(),
-        What::Stopped => "! stopped in good order".to_owned(),
+        What::DiskFailed => "! exited after a disk failure".to_owned(),
+        What::Stopped => "! shut down gracefully".to_owned(),
         What::PowerLost => "! lost power".to_owned(),
         What::Paused => "! paused".to_owned(),
         What::Resumed => "! resumed".to_owned(),

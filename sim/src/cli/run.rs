@@ -27,18 +27,18 @@ Examples:
   tribunal run steady --json > run.json
   tribunal run steady --seeds 1..1000 --shard 3/8 --out shards
 
-Every variant runs with the same seeds, so that variants differ by their settings only. The files of a run go to
-tribunal-out/<scenario>-<run id>/: report.html, run.json, junit.xml. Ctrl-C ends with a partial result.")]
+Every variant runs with the same seeds, so variants differ only in their settings. report.html, run.json and junit.xml
+are written to tribunal-out/<scenario>-<run id>/. Ctrl-C stops with a partial result.")]
 pub(super) struct Arguments {
-    /// Scenario files, or names of the library
+    /// Scenario files, or names of built-in scenarios
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     #[command(flatten)]
     how: How,
-    /// Run only one share of the seeds, for `tribunal merge`: 3/8, or auto in a job array (auto/8 on Kubernetes)
+    /// Run only one shard of the seeds, for `tribunal merge`: 3/8, or auto in a job array (auto/8 on Kubernetes)
     #[arg(long, value_name = "I/N", requires = "out", conflicts_with_all = ["json", "junit", "no_report", "open"])]
     shard: Option<Asked>,
-    /// Go on with a shard that was stopped: what its file in DIR has is not run again
+    /// Resume an interrupted shard, skipping the runs that are already in its file
     #[arg(long, requires = "shard")]
     resume: bool,
 }
@@ -46,13 +46,13 @@ pub(super) struct Arguments {
 /// How scenarios run, and what is made of the result: the same for every command that runs some.
 #[derive(Args, Clone, Default, Debug)]
 pub(super) struct How {
-    /// Seeds instead of the file's: 1..200, or 50 for the first fifty
+    /// Seeds to run instead of the scenario's: 1..200, or 50 for the first fifty
     #[arg(long, value_name = "A..B", value_parser = select::seeds)]
     seeds: Option<SeedSet>,
-    /// One seed only
+    /// Run only this seed
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Only these variants: a label, or parts of it like acks=1. Can be given again
+    /// Run only these variants: a label, or part of one such as acks=1. Can be repeated
     #[arg(long, value_name = "LABEL")]
     variant: Vec<String>,
     #[command(flatten)]
@@ -63,7 +63,7 @@ pub(super) struct How {
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let (how, output) = (&arguments.how, &arguments.how.output);
     if output.json && arguments.files.len() > 1 {
-        return super::refuse(streams, "--json prints one document, so it takes one file");
+        return super::refuse(streams, "--json prints one document, so it accepts only one scenario");
     }
     if let (Some(asked), Some(out)) = (arguments.shard, &output.out) {
         return share(arguments, asked, out, streams);
@@ -99,7 +99,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
 /// Runs one share of a campaign.
 fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let [file] = arguments.files.as_slice() else {
-        return super::refuse(streams, "--shard divides one campaign, so it takes one file");
+        return super::refuse(
+            streams,
+            "--shard splits the runs of one scenario, so it accepts only one file",
+        );
     };
     let shard = match asked.shard(&|name| std::env::var(name).ok()) {
         Ok(shard) => shard,

@@ -50,7 +50,8 @@ impl FromStr for Asked {
             return Ok(Asked::Auto(None));
         }
         let count = rest.strip_prefix('/').and_then(|count| count.parse().ok());
-        let count = count.ok_or_else(|| format!("`{text}` is no shard; write auto, auto/8 or 3/8"))?;
+        let count =
+            count.ok_or_else(|| format!("`{text}` is not a valid shard; write auto, auto/8 or 3/8"))?;
         Shard::new(1, count).map(|_| Asked::Auto(Some(count)))
     }
 }
@@ -66,13 +67,14 @@ impl Asked {
         match (found.next(), found.next()) {
             (Some(scheduler), None) => scheduler.shard(given, variable),
             (Some(one), Some(other)) => Err(format!(
-                "{} and {} are both set, so --shard auto does not know which to follow; name the shard: --shard 3/8",
+                "{} and {} are both set, so --shard auto is ambiguous; specify the shard: --shard 3/8",
                 one.index, other.index
             )),
             (None, _) => {
                 let names: Vec<&str> = SCHEDULERS.iter().map(|scheduler| scheduler.index).collect();
                 Err(format!(
-                    "--shard auto needs a scheduler that numbers its tasks, and none of {} is set; name the shard: --shard 3/8",
+                    "--shard auto needs a scheduler that numbers its tasks, but none of {} is set; specify the shard: --shard \
+                     3/8",
                     names.join(", ")
                 ))
             }
@@ -88,14 +90,15 @@ impl Scheduler {
     ) -> Result<Shard, String> {
         let number = |name: &str| {
             let text = variable(name).ok_or_else(|| format!("{} is set, but {name} is not", self.index))?;
-            text.trim().parse::<usize>().map_err(|_| format!("{name}=`{text}` is no whole number"))
+            text.trim().parse::<usize>().map_err(|_| format!("{name}=`{text}` is not a non-negative integer"))
         };
         let index = number(self.index)?;
         let first = self.first.map_or(Ok(0), number)?;
         let count = match (self.count, given) {
             (Some(name), Some(given)) if variable(name).is_some_and(|_| number(name) != Ok(given)) => {
                 return Err(format!(
-                    "--shard auto/{given} does not fit {name}={}; to run one shard again, name it: --shard N/{given}, where the first is 1",
+                    "--shard auto/{given} does not match {name}={}; to rerun one shard, specify it: --shard N/{given}, \
+                     counting from 1",
                     variable(name).unwrap_or_default()
                 ));
             }
@@ -103,7 +106,7 @@ impl Scheduler {
             (Some(name), None) => number(name)?,
             (None, None) => {
                 return Err(format!(
-                    "{} says which shard this is, but not of how many; write --shard auto/8 for a job of eight",
+                    "{} gives the shard's index but not the number of shards; write --shard auto/8 for a job of eight",
                     self.index
                 ));
             }
@@ -111,8 +114,8 @@ impl Scheduler {
         let last = self.last.map_or(Ok(first.saturating_add(count.saturating_sub(1))), number)?;
         if !(first..=last).contains(&index) || (last - first).saturating_add(1) != count {
             return Err(format!(
-                "{}={index} does not fit {count} tasks from {first} to {last}: number them without gaps, or name the shard: \
-                 --shard 3/8",
+                "{}={index} does not match {count} tasks from {first} to {last}: number the tasks without gaps, or specify \
+                 the shard: --shard 3/8",
                 self.index
             ));
         }

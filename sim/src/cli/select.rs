@@ -18,16 +18,16 @@ impl fmt::Display for BadSelection {
 /// Reads `1..200`, or `50` for the seeds 1 to 50.
 pub(super) fn seeds(text: &str) -> Result<SeedSet, String> {
     let number = |text: &str| {
-        text.trim()
-            .parse::<u64>()
-            .map_err(|_| format!("`{text}` is not a whole number; write `1..200` or `50`"))
+        text.trim().parse::<u64>().map_err(|_| format!("`{text}` is not an integer; write `1..200` or `50`"))
     };
     let (first, last) = match text.split_once("..") {
         Some((first, last)) => (number(first)?, number(last.trim_start_matches('='))?),
         None => (1, number(text)?),
     };
     if last < first {
-        return Err(format!("the seeds {first}..{last} are none: the first is above the last"));
+        return Err(format!(
+            "the seed range {first}..{last} is empty: the first seed is greater than the last"
+        ));
     }
     if last - first >= SEEDS_MAX {
         return Err(format!("at most {SEEDS_MAX} seeds"));
@@ -62,7 +62,7 @@ pub(super) fn variant(scenario: &Scenario, wanted: Option<&str>) -> Result<usize
     match (found.as_slice(), wanted) {
         ([only], _) => Ok(*only),
         ([], Some(label)) => Err(BadSelection(no_such(scenario, label))),
-        _ => Err(BadSelection(format!("name one variant: {}", labels(scenario)))),
+        _ => Err(BadSelection(format!("choose one variant: {}", labels(scenario)))),
     }
 }
 
@@ -95,7 +95,7 @@ fn no_such(scenario: &Scenario, label: &str) -> String {
     if scenario.axes.is_empty() {
         return format!("{} has no matrix, so it has no variant `{label}`", scenario.file_name);
     }
-    format!("{} has no variant `{label}`; there is {}", scenario.file_name, labels(scenario))
+    format!("{} has no variant `{label}`; choose from {}", scenario.file_name, labels(scenario))
 }
 
 #[cfg(test)]

@@ -39,7 +39,8 @@ pub(super) fn execute(
         return super::refuse(
             streams,
             &format!(
-                "{} has shard {other}, so {shard} does not belong there; name the shard, or choose another --out",
+                "{} contains shard {other}, which has a different shard count than {shard}; correct --shard, or choose \
+                 another --out",
                 folder.display()
             ),
         );
@@ -74,7 +75,7 @@ pub(super) fn execute(
     writer.finish()?;
     if failed > 0 {
         let failed = format::plural(failed, "run");
-        writeln!(streams.err, "tribunal: a bug in tribunal ended {failed}; `tribunal merge` says which")?;
+        writeln!(streams.err, "tribunal: a bug in tribunal ended {failed}; `tribunal merge` shows which")?;
     }
     let exit = if ended < runs.len() { Exit::Interrupted } else { Exit::Met };
     print(folder, shard, (known.len(), ended, runs.len()), scenario, exit, streams)?;
@@ -102,19 +103,19 @@ fn print(
     streams: &mut Streams<'_>,
 ) -> io::Result<()> {
     writeln!(streams.out, "{}  shard {shard}", streams.style.bold(&scenario.name))?;
-    let before = if known > 0 { format!(", {known} of them before") } else { String::new() };
-    writeln!(streams.out, "runs     {} of {} ended{before}", known + ended, known + asked)?;
+    let before = if known > 0 { format!(", {known} of them earlier") } else { String::new() };
+    writeln!(streams.out, "runs     {} of {} finished{before}", known + ended, known + asked)?;
     writeln!(streams.out, "file     {}", folder.join(name_of(shard)).display())?;
     let (next, meaning) = match exit {
         Exit::Met => (
             format!(
-                "tribunal merge {}   when all {} shards are there",
+                "tribunal merge {}   once all {} shards have finished",
                 quoted(&folder.to_string_lossy()),
                 shard.of()
             ),
-            "every run of this shard ended",
+            "every run of this shard finished",
         ),
-        _ => ("the same command with --resume does the other runs".to_owned(), exit.meaning()),
+        _ => ("repeat the command with --resume to finish the remaining runs".to_owned(), exit.meaning()),
     };
     writeln!(streams.out, "next     {next}")?;
     writeln!(streams.out, "{}", streams.style.bold(&format!("exit {}: {meaning}", exit.code())))

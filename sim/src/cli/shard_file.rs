@@ -58,15 +58,15 @@ impl Head {
         let (own, its) = (self.shard.of(), other.shard.of());
         if self.source != other.source {
             Some(format!(
-                "the scenarios are different ({} and {}), or files that they name",
+                "the scenarios ({} and {}) or the files that they include differ",
                 self.scenario, other.scenario
             ))
         } else if self.seeds != other.seeds {
             Some(format!("the seeds are {} and {}", self.seeds, other.seeds))
         } else if self.variants != other.variants {
-            Some("the variants are different (--variant)".to_owned())
+            Some("the variants differ (--variant)".to_owned())
         } else {
-            (own != its).then(|| format!("the campaign is divided into {own} shards and into {its}"))
+            (own != its).then(|| format!("the shard counts are {own} and {its}"))
         }
     }
 }
@@ -101,10 +101,7 @@ impl Reader {
         let mut reader = Reader::of(path, file);
         let head = reader.head()?;
         let head = head.ok_or_else(|| {
-            io::Error::other(format!(
-                "{} is not the file of a shard, or its beginning is damaged",
-                path.display()
-            ))
+            io::Error::other(format!("{} is not a shard file, or its header is corrupt", path.display()))
         })?;
         Ok((head, reader))
     }
@@ -125,8 +122,8 @@ impl Reader {
         let tribunal = head["tribunal"].as_str().unwrap_or("another version").to_owned();
         if head["format"] != FORMAT || tribunal != ENGINE_VERSION {
             return Err(io::Error::other(format!(
-                "{} was written by tribunal {tribunal}, and this is {ENGINE_VERSION}: runs are the same only with the same build, \
-                 so use one for all shards and for merge",
+                "{} was written by tribunal {tribunal}, but this is {ENGINE_VERSION}: runs are identical only with the same \
+                 build, so use one build for all shards and for merge",
                 self.path.display()
             )));
         }
@@ -199,7 +196,7 @@ impl Writer {
         if file.metadata().map_err(failed)?.len() > 0 {
             if !resume {
                 return Err(io::Error::other(format!(
-                    "{} is there already; --resume goes on with it, another --out begins anew",
+                    "{} already exists; use --resume to continue it, or another --out to start over",
                     path.display()
                 )));
             }
@@ -207,13 +204,13 @@ impl Writer {
             if let Some(known) = reader.head()? {
                 if let Some(difference) = known.difference(head) {
                     return Err(io::Error::other(format!(
-                        "{} is of another campaign, so --resume cannot go on with it: {difference}; choose another --out",
+                        "{} belongs to another campaign, so --resume cannot continue it: {difference}; choose another --out",
                         path.display()
                     )));
                 }
                 if known.shard != head.shard {
                     return Err(io::Error::other(format!(
-                        "{} has the runs of shard {}; give it its name, {}, or remove it",
+                        "{} contains the runs of shard {}; rename it to {}, or remove it",
                         path.display(),
                         known.shard,
                         name_of(known.shard)
@@ -343,7 +340,7 @@ mod tests {
         let third = Head { shard: Shard::new(3, 3).expect("a shard"), ..head.clone() };
         fs::rename(written(&folder, &head, &[2]), folder.join(name_of(third.shard))).expect("renamed");
         let problem = Writer::open(&folder, &third, true).err().expect("refused").to_string();
-        assert!(problem.contains("has the runs of shard 2/3"), "{problem}");
+        assert!(problem.contains("contains the runs of shard 2/3"), "{problem}");
         let (writer, _) = Writer::open(&folder, &head, false).expect("a new file");
         fs::remove_dir_all(folder).expect("removed");
         assert!(writer.finish().is_err());
@@ -382,7 +379,7 @@ mod tests {
         let other = Head { seeds: SeedSet::Range(1, 5), ..head.clone() };
         assert!(problem(&other, true).contains("the seeds are 1..4 and 1..5"), "{}", problem(&other, true));
         let other = Head { source: String::new(), ..head };
-        assert!(problem(&other, true).contains("the scenarios are different"));
+        assert!(problem(&other, true).contains("or the files that they include differ"));
         fs::remove_dir_all(folder).expect("removed");
     }
 

@@ -18,7 +18,7 @@ use crate::scenario::expect::Claim;
 use crate::scenario::{Guarantee, Scenario};
 
 const ONLY_WHAT_HAPPENS: &str =
-    "If it fails because something does not happen (`happens`, `breaks`), that cannot be made smaller";
+    "A failure caused by something that does not happen (`happens`, `breaks`) cannot be shrunk";
 
 /// The arguments of `tribunal shrink`.
 #[derive(Args, Debug)]
@@ -27,24 +27,26 @@ Examples:
   tribunal shrink tribunal-out/payments-1a2b3c4d/report.html --out small.toml
   tribunal shrink payments.toml --variant acks=1 --seed 7 --of no-duplicates > small.toml
 
-Takes faults, clients, settings and time away as long as the same thing goes wrong, and prints the scenario that is left. For an
-expectation on a measure, such as a latency, it changes only the faults.
+Removes faults, clients, settings and time as long as the same failure occurs, and prints the remaining scenario. For an
+expectation on a measure, such as latency, only the faults are changed.
 
-Without --seed: the case that a report names first, or the first seed that fails; if none does, the first that violates a guarantee.
-Exit code 0: there is a scenario. 4: nothing goes wrong.")]
+Without --seed, uses the first failing run of a report, or the first seed that fails. If none fails, it uses the first
+seed that violates a guarantee.
+
+Exit codes: 0 a scenario was written, 4 no failure was found")]
 pub(super) struct Arguments {
     #[command(flatten)]
     which: Which,
-    /// What is to go wrong: a guarantee, an expectation as the scenario has it, or `panic`. The gravest unless given
+    /// The failure to preserve: a guarantee, an expectation as written in the scenario, or `panic`. Default: the most severe
     #[arg(long, value_name = "WHAT")]
     of: Option<String>,
-    /// Write the scenario to this new file, and not to stdout
+    /// Write the scenario to this new file instead of stdout
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Try no more smaller scenarios after so many runs of them
+    /// Stop trying smaller scenarios after this number of runs
     #[arg(long, value_name = "N", default_value = "2000")]
     runs: NonZeroUsize,
-    /// Runs at the same time; all cores unless given
+    /// Number of parallel runs. Default: one per core
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 }
@@ -65,7 +67,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         files::check_new(out)?;
     }
     let stop = outcome::stop_on_interrupt();
-    let shown = Trying::new("making it smaller", streams.err_style.terminal);
+    let shown = Trying::new("shrinking", streams.err_style.terminal);
     let shrinker = Shrinker {
         runner: &crate::run::run_for_campaign,
         jobs: arguments.jobs.map_or_else(outcome::cores, NonZeroUsize::get),
@@ -93,7 +95,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             Exit::Internal
         }
         None if stop.load(Ordering::Relaxed) => {
-            writeln!(streams.err, "tribunal: stopped before a case was found")?;
+            writeln!(streams.err, "tribunal: interrupted before a failing run was found")?;
             Exit::Interrupted
         }
         None => {
@@ -101,8 +103,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
                 [seed] => format!("seed {seed}"),
                 seeds => format!("any of {}", format::plural(seeds.len() as u64, "seed")),
             };
-            let what =
-                wanted.map_or("nothing goes wrong".to_owned(), |name| format!("`{name}` does not fail"));
+            let what = wanted.map_or("nothing fails".to_owned(), |name| format!("`{name}` does not fail"));
             let file = &opened.file;
             writeln!(streams.err, "tribunal: {what} in {tried} of {file}{with}. {ONLY_WHAT_HAPPENS}")?;
             Exit::NothingTested
@@ -127,7 +128,7 @@ fn name_of(scenario: &Scenario, text: &str) -> io::Result<String> {
     let known = conditions().map(|it| quoted(&it.text)).chain(Guarantee::ALL.iter().map(ToString::to_string));
     let known = known.collect::<Vec<_>>().join(", ");
     Err(io::Error::other(format!(
-        "--of {} is no guarantee and no limit of this scenario; there is {known}",
+        "--of {} is neither a guarantee nor a limit in this scenario; choose from {known}",
         quoted(text)
     )))
 }
@@ -166,19 +167,19 @@ fn write(
 ) -> io::Result<Exit> {
     let mut lines = vec![
         format!("In seed {} of {}{with}, {}.", found.seed, report::file_of(&opened.loaded.0), found.symptom),
-        format!("That case has {}.", shrunk.before),
-        format!("This one has  {}.", shrunk.after),
+        format!("Before: {}.", shrunk.before),
+        format!("After:  {}.", shrunk.after),
     ];
     lines.extend(shrunk.shows_in.map(|seeds| {
         format!(
-            "The same happens here in seed {}, and in {seeds} of the seeds 1..{SEEDS_AT_THE_END}.",
+            "This scenario reproduces it with seed {}, and with {seeds} of the seeds 1..{SEEDS_AT_THE_END}.",
             shrunk.seed
         )
     }));
     let runs = format::plural(shrunk.runs as u64, "run");
     lines.push(match shrunk.is_finished {
-        true => format!("`tribunal shrink` could not make this one smaller; it took {runs}."),
-        false => format!("`tribunal shrink` was not done after {runs}: shrink this file to go on."),
+        true => format!("`tribunal shrink` could not reduce it further; it took {runs}."),
+        false => format!("`tribunal shrink` stopped after {runs}: shrink this file to continue."),
     });
     // A name may have a line break, which would end the comment.
     let comments: String =
@@ -189,22 +190,22 @@ fn write(
         Some(out) => {
             files::put_new(out, &text)?;
             let file = quoted(&out.to_string_lossy());
-            writeln!(streams.out, "{}\n\n{file} is written.\n\nNext:", lines.join("\n"))?;
-            writeln!(streams.out, "  tribunal replay {file}   what happens, step by step")?;
-            writeln!(streams.out, "  tribunal run {file}      the same as a report")?;
+            writeln!(streams.out, "{}\n\nCreated {file}.\n\nNext:", lines.join("\n"))?;
+            writeln!(streams.out, "  tribunal replay {file}   show the key events")?;
+            writeln!(streams.out, "  tribunal run {file}      write a report")?;
         }
     }
     if arguments.of.is_none() && !found.symptom.is_unexpected {
         writeln!(
             streams.err,
-            "tribunal: the scenario does not fail because of this, so the small one passes. {ONLY_WHAT_HAPPENS}"
+            "tribunal: this does not make the scenario fail, so the shrunk scenario passes. {ONLY_WHAT_HAPPENS}"
         )?;
     }
     if arguments.of.is_none() && !found.others.is_empty() {
         let others: Vec<String> = found.others.iter().map(|other| quoted(other.name())).collect();
         writeln!(
             streams.err,
-            "tribunal: more goes wrong in seed {}; --of chooses: {}",
+            "tribunal: seed {} has other problems; choose one with --of: {}",
             found.seed,
             others.join(", ")
         )?;

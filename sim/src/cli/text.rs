@@ -78,7 +78,7 @@ impl Page<'_> {
     /// Settings with which nobody will see this result.
     fn refused(&self, style: Style) -> String {
         let one = |warning: &Warning| {
-            let mark = "! not with Kafka";
+            let mark = "! does not work in Kafka";
             let text = hanging(&warning.text, 2, style.width.saturating_sub(mark.len()));
             format!("{}: {text}\n", style.outcome(Outcome::Allowed, mark))
         };
@@ -173,11 +173,7 @@ impl Page<'_> {
             drawn.push_str(&format!("{} {note}\n", superscript(index)));
         }
         if let Some(seeds) = self.artifact.variants.iter().map(|variant| variant.seeds).min() {
-            let bound = format::rule_of_three(seeds);
-            let of = format::plural(seeds, "seed");
-            drawn.push_str(&format!(
-                "✔ held means in {of}: the rate of seeds that break it is {bound} (95 % confidence)\n"
-            ));
+            drawn.push_str(&what_held_proves(seeds));
         }
         drawn
     }
@@ -193,7 +189,7 @@ impl Page<'_> {
             drawn.push_str(&format!("  and {} more, see the report\n", all.len() - LISTED_MAX));
         }
         if self.warnings > 0 {
-            drawn.push_str("! Read the warnings above, too\n");
+            drawn.push_str("! See also the warnings above\n");
         }
         drawn
     }
@@ -230,6 +226,15 @@ impl Page<'_> {
 struct Row {
     name: String,
     cells: Vec<(Option<Outcome>, String)>,
+}
+
+/// How much it says that a guarantee held with so many seeds.
+fn what_held_proves(seeds: u64) -> String {
+    if seeds == 1 {
+        return "✔ held: no violation in 1 run, which proves little. Run with `--seeds 1..100` before you decide.\n".to_owned();
+    }
+    let (runs, bound) = (format::plural(seeds, "run"), format::rule_of_three(seeds));
+    format!("✔ held: no violation in {runs}, so the failure rate per run is {bound} (95 % confidence)\n")
 }
 
 /// What the settings say about the cells, each once: the footnotes of the table, in the order in which it is read.
@@ -298,7 +303,7 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
             latency.map_or_else(|| "–".to_owned(), |all| durations(all.p50_ns, all.p99_ns))
         }));
     }
-    rows.push(plain("longest outage (worst seed)", &|variant| {
+    rows.push(plain("longest outage (worst run)", &|variant| {
         variant.figures.longest_outage.as_ref().map_or_else(
             || "–".to_owned(),
             |outage| format!("{} (seed {})", format::duration(outage.end_ns - outage.start_ns), outage.seed),

@@ -1,4 +1,4 @@
-//! Kafka configurations on trial, in tests of your own.
+//! Tests Kafka settings against failures in a simulated cluster, from your own Rust tests.
 //!
 //! ```
 //! # fn leader_dies() {
@@ -6,10 +6,10 @@
 //! # }
 //! ```
 //!
-//! [`trial`] takes the name of a scenario that comes with tribunal, or a file; [`Trial::of_text`] takes the text of one. The
+//! [`trial`] takes the name of a built-in scenario or the path of a file; [`Trial::of_text`] takes a scenario's text. The
 //! same build, scenario and seed always give the same run, so a test that passed passes again.
 //!
-//! What came of each variant can be asked:
+//! You can inspect the result of each variant:
 //!
 //! ```
 //! use tribunal::{Guarantee, Outcome, trial};
@@ -21,9 +21,9 @@
 //! # Ok::<(), tribunal::Diagnostics>(())
 //! ```
 //!
-//! The command `tribunal` is made of the same parts, and its manual describes scenarios.
+//! The `tribunal` command uses the same code, and its manual describes the scenario format.
 //!
-//! Two more things that Tribunal is made of can be used alone: [`client`], a producer, a consumer and an admin client for any
+//! Two parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
 //! Kafka cluster; and [`simulation`], in which a protocol of your own runs on simulated machines.
 
 use std::num::NonZeroUsize;
@@ -161,7 +161,7 @@ impl Judged {
         let folder = target().join("tribunal").join(&self.artifact.run.id);
         match self.write(&folder) {
             Ok(report) => text.push_str(&format!(
-                "  report: {}\n  again:  {}",
+                "  report: {}\n  replay: {}",
                 report.display(),
                 self.artifact.run.reproduce.replace("report.html", &report.display().to_string())
             )),
