@@ -551,7 +551,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     let bound = artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0);
     let each = if artifact.variants.len() > 1 { " per variant" } else { "" };
     let cause = match bound {
-        1 => format!("One run{each} proves little. Use `--seeds 1..100` before you decide."),
+        1 => format!("One run{each} proves little: use more seeds before you decide."),
         _ => format!(
             "After {}{each} without a failure, the failure rate could still be up to {} (95 % confidence).",
             format::plural(bound, "run"),

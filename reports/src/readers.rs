@@ -194,7 +194,7 @@ pub(crate) fn most_behind(variant: &Variant) -> u64 {
     of_groups.max(behind_alone(variant).map(|(_, records)| records)).unwrap_or(0)
 }
 
-/// `Group billing cannot keep up with the producers: ...`, and the like of a consumer without a group.
+/// `Group billing is too slow for the load: ...`, and the like of a consumer without a group.
 pub(crate) fn too_slow(artifact: &RunArtifact) -> Option<String> {
     let alone = artifact.variants.iter().filter_map(|variant| Some((variant, behind_alone(variant)?)));
     let alone = alone.max_by_key(|(_, (_, records))| *records).map(|(variant, (consumer, records))| {
@@ -229,11 +229,7 @@ fn slow_group(artifact: &RunArtifact) -> Option<String> {
         )
     });
     let why = group.overload.clone().or(quota).or(stopped).unwrap_or_default();
-    Some(
-        format!("Group {} cannot keep up with the producers: {how}. {why}", group.group)
-            .trim_end()
-            .to_owned(),
-    )
+    Some(format!("Group {} is too slow for the load: {how}. {why}", group.group).trim_end().to_owned())
 }
 
 /// Records that were processed more than once break no guarantee, and whoever writes them elsewhere has to know.

@@ -345,7 +345,7 @@ fn the_stored_reason_of_sends_that_never_ended_is_shown_in_kafkas_words() {
 #[test]
 fn one_run_without_a_failure_asks_for_more_seeds() {
     let cause = |seeds| headline(&equally_good([(20, 1), (21, 1), (22, 1)], seeds)).cause;
-    assert!(cause(1).contains("One run per variant proves little. Use `--seeds 1..100`"), "{}", cause(1));
+    assert!(cause(1).contains("One run per variant proves little: use more seeds"), "{}", cause(1));
     assert!(cause(2).contains("After 2 runs per variant without a failure"), "{}", cause(2));
 }
 

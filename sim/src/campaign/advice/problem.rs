@@ -384,7 +384,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         ],
     },
     Problem {
-        name: "slow consumer groups",
+        name: "consumer groups that are too slow",
         about: &[],
         kind: Kind::Overload,
         remedies: &[],

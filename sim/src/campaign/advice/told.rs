@@ -187,8 +187,8 @@ impl Trial<'_> {
                 self.plan().consumers.iter().any(|table| table.group.is_some() && table.quota.is_some());
             let quota = if is_limited { "a higher quota, " } else { "" };
             notes.push_str(&format!(
-                " A group still cannot keep up with the producers: it fell {} behind. It needs {quota}more \
-                 members (and partitions for them), or less processing time per record.",
+                " A group is still too slow for the load: it fell {} behind. It needs {quota}more members \
+                 (and partitions for them), or less processing time per record.",
                 format::plural(after.unread.0, "record")
             ));
         }
