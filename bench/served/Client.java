@@ -4,6 +4,9 @@
 //
 // and is answered with a line of JSON. One process takes them all, so that its start and its compiler are not measured.
 // With a RATE of -4, a hundred producers write each record in a transaction of its own.
+import java.io.*;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
@@ -16,11 +19,13 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.requests.*;
 import org.apache.kafka.common.serialization.*;
 
 public record Client(String servers, String topic, int partitions, short replicas, int fsync, String acks, int bytes, int records, int rate) {
     static final Duration PATIENCE = Duration.ofMinutes(2);
-    static final int TRANSACTIONS = -4, PRODUCERS = 100;
+    static final int TRANSACTIONS = -4, PRODUCERS = 100, RESPONSE_MS = 5000;
 
     public static void main(String[] none) throws Exception {
         for (var in = new Scanner(System.in); in.hasNext(); )
@@ -31,6 +36,7 @@ public record Client(String servers, String topic, int partitions, short replica
     void measure() throws Exception {
         try (var admin = Admin.create(Map.of("bootstrap.servers", servers))) {
             create(admin);
+            waitUntilKnown();
             var nanos = new long[records];
             double writing = rate == TRANSACTIONS ? writeTransactions(nanos) : write(nanos), reading = readBack();
             admin.deleteTopics(List.of(topic)).all().get();
@@ -53,6 +59,42 @@ public record Client(String servers, String topic, int partitions, short replica
                 // Brokers have to hear of it, or to start.
                 Thread.sleep(500);
             }
+        }
+    }
+
+    // A broker learns of a new topic some time after the controller, and until then tells clients that it does not exist.
+    void waitUntilKnown() throws Exception {
+        long began = System.nanoTime();
+        for (Optional<String> lagging; (lagging = laggingBroker()).isPresent(); Thread.sleep(50))
+            if (since(began) > PATIENCE.toSeconds())
+                throw new TimeoutException("after %d s, the broker at %s does not report a leader for every partition of the new topic %s"
+                    .formatted(PATIENCE.toSeconds(), lagging.get(), topic));
+    }
+
+    // The address of a broker that does not know the topic yet. Once the first broker knows it, it also lists all that have replicas.
+    Optional<String> laggingBroker() {
+        var first = metadataWithLeaders(servers);
+        if (first.isEmpty()) return Optional.of(servers);
+        var addresses = first.get().brokers().stream().map(broker -> broker.host() + ":" + broker.port());
+        return addresses.filter(address -> metadataWithLeaders(address).isEmpty()).findFirst();
+    }
+
+    // This broker's metadata, if it responds in time and has a leader for each partition. `Admin` would ask a broker of its own choice.
+    Optional<MetadataResponse> metadataWithLeaders(String address) {
+        var header = new RequestHeader(ApiKeys.METADATA, (short) 4, "", 0);
+        var request = new MetadataRequest.Builder(List.of(topic), false).build(header.apiVersion()).serializeWithHeader(header);
+        int colon = address.lastIndexOf(':');
+        try (var socket = new Socket(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)))) {
+            socket.setSoTimeout(RESPONSE_MS);
+            socket.getOutputStream().write(ByteBuffer.allocate(4 + request.remaining()).putInt(request.remaining()).put(request).array());
+            var in = new DataInputStream(socket.getInputStream());
+            var frame = new byte[in.readInt()];
+            in.readFully(frame);
+            var response = (MetadataResponse) AbstractResponse.parseResponse(ByteBuffer.wrap(frame), header);
+            var known = response.topicMetadata().stream().flatMap(one -> one.partitionMetadata().stream());
+            return known.filter(partition -> partition.leaderId.isPresent()).count() == partitions ? Optional.of(response) : Optional.empty();
+        } catch (IOException unreachable) {
+            return Optional.empty();
         }
     }
 

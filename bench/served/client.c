@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "prepared.h"
+#include "metadata.h"
 
 #define FLOOD 0
 #define PREPARED -2
@@ -74,6 +75,19 @@ static void create(rd_kafka_t *client, const char *name, int partitions, int rep
     need(0, "the topic cannot be created");
 }
 
+// A broker learns of a new topic some time after the controller, and until then tells clients that it does not exist.
+static void wait_until_known(const char *bootstrap, const char *name, int partitions) {
+    const char *colon = strrchr(bootstrap, ':');
+    need(colon != NULL, "BOOTSTRAP has no port");
+    double end = now() + PATIENCE_MS / 1e3;
+    for (int port; (port = lagging_broker(atoi(colon + 1), name, partitions)); usleep(50000)) {
+        char why[512];
+        snprintf(why, sizeof why, "after %d s, the broker on port %d does not report a leader for every partition of the new topic %s",
+            PATIENCE_MS / 1000, port, name);
+        need(now() < end, why);
+    }
+}
+
 static void delete(rd_kafka_t *client, const char *name, rd_kafka_queue_t *answers) {
     rd_kafka_DeleteTopic_t *topic = rd_kafka_DeleteTopic_new(name);
     rd_kafka_DeleteTopics(client, &topic, 1, NULL, answers);
@@ -81,7 +95,7 @@ static void delete(rd_kafka_t *client, const char *name, rd_kafka_queue_t *answe
 
 static void write_to_each(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions, char *value, int bytes) {
     for (int partition = 0; partition < partitions; partition++) rd_kafka_produce(topic, partition, 0, value, bytes, NULL, 0, NULL);
-    need(!rd_kafka_flush(client, PATIENCE_MS), "the first records have no answer");
+    need(!rd_kafka_flush(client, PATIENCE_MS), "the first records were not acknowledged");
 }
 
 static void wait_for_room(rd_kafka_t *client, rd_kafka_resp_err_t refusal) {
@@ -101,7 +115,7 @@ static double write_timed(rd_kafka_t *client, rd_kafka_topic_t *topic, int parti
         while (rate < 0 && rd_kafka_outq_len(client)) rd_kafka_poll(client, 100);
         if (next % 1000 == 0) rd_kafka_poll(client, 0);
     }
-    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
+    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record was acknowledged");
     return now() - began;
 }
 
@@ -118,7 +132,7 @@ static double write_flood(rd_kafka_t *client, rd_kafka_topic_t *topic, int parti
         if (taken < count) wait_for_room(client, handful[taken].err);
         rd_kafka_poll(client, 0);
     }
-    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record has an answer");
+    need(!rd_kafka_flush(client, PATIENCE_MS), "not every record was acknowledged");
     return now() - began;
 }
 
@@ -141,7 +155,7 @@ static void *write_text(void *given) {
         while (rd_kafka_produce(beside->topic, next % beside->partitions, 0, text[next % TEXT_RECORDS], TEXT_BYTES, NULL, 0, NULL))
             wait_for_room(beside->client, rd_kafka_last_error());
     }
-    need(!rd_kafka_flush(beside->client, PATIENCE_MS), "not every record of the second topic has an answer");
+    need(!rd_kafka_flush(beside->client, PATIENCE_MS), "not every record of the second topic was acknowledged");
     return NULL;
 }
 
@@ -209,6 +223,7 @@ int main(int count, char **given) {
     rd_kafka_t *client = start(RD_KAFKA_PRODUCER, (const char *[]){"bootstrap.servers", given[1], "acks", given[6], "log_level", "0",
         "linger.ms", rate ? "0" : "5", "socket.nagle.disable", "true", "max.in.flight", "5", NULL});
     create(client, given[2], partitions, atoi(given[4]), atoi(given[5]) ? "flush.messages" : NULL, "1");
+    wait_until_known(given[1], given[2], partitions);
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, given[2], NULL);
     char *value = calloc(bytes, 1);
     double *times = calloc(records, sizeof *times);
@@ -222,6 +237,7 @@ int main(int count, char **given) {
         beside.partitions = atoi(given[11]);
         snprintf(second, sizeof second, "%s-second", given[2]);
         create(beside.client, second, beside.partitions, atoi(given[4]), compresses ? "compression.type" : NULL, "gzip");
+        wait_until_known(given[1], second, beside.partitions);
         beside.topic = rd_kafka_topic_new(beside.client, second, NULL);
         write_to_each(beside.client, beside.topic, beside.partitions, value, bytes);
         // Its files are on the device, as those of any topic that is not new.

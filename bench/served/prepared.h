@@ -62,7 +62,9 @@ static char *put_request(char *frame, const char *topic, int records, int bytes)
 static int line_to(int port) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
     int line = socket(AF_INET, SOCK_STREAM, 0);
-    return connect(line, (struct sockaddr *)&address, sizeof address) ? -1 : line;
+    if (!connect(line, (struct sockaddr *)&address, sizeof address)) return line;
+    close(line);
+    return -1;
 }
 
 // Sends a request so many times, over these connections in turn. False unless each is acknowledged.
