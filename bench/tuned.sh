@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds target/tuned/tribunal, which gives the same results as the release build and runs campaigns faster.
 #
-# It builds twice: a command that counts which code some scenarios run through, then one that is optimised by those counts
-# (profile-guided optimisation). Needs `rustup component add llvm-tools`, and takes ten minutes on two cores.
+# It builds twice: an instrumented binary that records which code a few scenarios execute, then one optimized with that profile
+# (profile-guided optimization). Needs `rustup component add llvm-tools`, and takes ten minutes on two cores.
 # RUSTFLAGS is not used.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -156,7 +156,7 @@ fn main() {
     }
     if !rows.is_empty() {
         eprintln!(
-            "| load | arm | simulated s per wall s | against stock | simulated s per processor s | against stock |\n\
+            "| load | runtime | simulated s per wall-clock s | ratio to stock | simulated s per CPU s | ratio to stock |\n\
              |---|---|---|---|---|---|\n{rows}"
         );
     }

@@ -59,7 +59,7 @@ const AXES: [Axis; 18] = [
     },
     Axis { name: "producers", sizes: &[1, 10, 100, 250, 1_000], grow: spread_over_producers },
     Axis {
-        name: "producers that are done",
+        name: "idle producers",
         sizes: &[1, 10, 100, 1_000],
         grow: |plan, size| {
             *plan = steady::plan_of("work-off.toml");
@@ -67,7 +67,7 @@ const AXES: [Axis; 18] = [
         },
     },
     Axis {
-        name: "partitions that linger",
+        name: "partitions with linger.ms",
         sizes: &[10, 100, 1_000, 10_000],
         grow: |plan, size| *plan = with_partitions("linger.toml", size),
     },
@@ -86,7 +86,7 @@ const AXES: [Axis; 18] = [
         },
     },
     Axis {
-        name: "partitions polled singly",
+        name: "partitions, one record per poll",
         sizes: &[10, 100, 1_000, 10_000],
         grow: |plan, size| *plan = with_partitions("one-by-one.toml", size),
     },
@@ -102,7 +102,7 @@ const AXES: [Axis; 18] = [
     },
     Axis { name: "members", sizes: &[5, 20, 100, 500], grow: |plan, size| *plan = with_group(size, size) },
     Axis {
-        name: "members that restart",
+        name: "restarting members",
         sizes: &[1, 10, 100, 1_000],
         grow: |plan, size| *plan = with_members(steady::plan_of("deploy.toml"), size),
     },
@@ -221,7 +221,7 @@ fn draw(curves: &[Vec<Point>], file: &Path) -> Result<(), Box<dyn Error>> {
             .max_light_lines(0)
             .x_label_formatter(&whole)
             .x_desc(axis.name)
-            .y_desc("µs for an event")
+            .y_desc("µs per event")
             .draw()?;
         let points = curve.iter().map(|point| (f64::from(point.size), point.micros_per_event));
         chart.draw_series(LineSeries::new(points, BLUE.filled()).point_size(3))?;
@@ -237,7 +237,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         return draw(&AXES.map(|axis| vec![measure(&axis, axis.sizes[1])]), &folder.join("scale-test.svg"));
     }
     let curves = AXES.map(|axis| axis.sizes.iter().map(|size| median(&axis, *size)).collect::<Vec<_>>());
-    let mut rows = vec![["of", "number", "simulated s/s", "events", "µs/event"].map(str::to_owned).to_vec()];
+    let mut rows =
+        vec![["dimension", "size", "simulated s/s", "events", "µs/event"].map(str::to_owned).to_vec()];
     for (axis, curve) in AXES.iter().zip(&curves) {
         for Point { size, events, speed, micros_per_event } in curve {
             let (speed, cost) = (format!("{speed:.0}"), format!("{micros_per_event:.2}"));
@@ -246,6 +247,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     let file = folder.join("scale.svg");
     draw(&curves, &file)?;
-    println!("{}The curves: {}", table::aligned(&rows, 1), file.display());
+    println!("{}Charts: {}", table::aligned(&rows, 1), file.display());
     Ok(())
 }

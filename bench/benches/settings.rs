@@ -26,5 +26,5 @@ fn main() {
     let page = folder.join("settings.html");
     fs::create_dir_all(&folder).expect("a folder for the page");
     fs::write(&page, tribunal_reports::render_load_test(&test)).expect("the page is written");
-    println!("{}\nThe curves: {}", settings::text(&test), page.display());
+    println!("{}\nCharts: {}", settings::text(&test), page.display());
 }

@@ -30,42 +30,42 @@ enum Unit {
 
 const ROWS: [Row; 6] = [
     Row {
-        what: "append to memory (floor: copy and CRC-32C)",
+        what: "append to memory (baseline: copy and CRC-32C)",
         unit: Unit::Megabytes,
         floor: Some("append_memory/floor"),
         peer: None,
         ours: "append_memory/tribunal",
     },
     Row {
-        what: "append to disk, each batch synced (floor: write and fsync)",
+        what: "append to disk, each batch synced (baseline: write and fsync)",
         unit: Unit::Megabytes,
         floor: Some("append_durable/floor"),
         peer: None,
         ours: "append_durable/tribunal",
     },
     Row {
-        what: "append to disk, group commit of eight (floor: the same)",
+        what: "append to disk, group commit of eight (baseline: write and fsync)",
         unit: Unit::Megabytes,
         floor: Some("append_group_commit/floor"),
         peer: None,
         ours: "append_group_commit/tribunal",
     },
     Row {
-        what: "fetch from the page cache (floor: read)",
+        what: "fetch from the page cache (baseline: read)",
         unit: Unit::Megabytes,
         floor: Some("fetch/floor"),
         peer: None,
         ours: "fetch/tribunal",
     },
     Row {
-        what: "cluster at 40 records/s (peer: stock turmoil)",
+        what: "cluster at 40 records/s",
         unit: Unit::SimulatedSeconds,
         floor: None,
         peer: Some("cluster_steady_10_per_producer/stock_turmoil_1ms"),
         ours: "cluster_steady_10_per_producer/tribunal",
     },
     Row {
-        what: "cluster at 200 records/s (peer: stock turmoil)",
+        what: "cluster at 200 records/s",
         unit: Unit::SimulatedSeconds,
         floor: None,
         peer: Some("cluster_steady_50_per_producer/stock_turmoil_1ms"),
@@ -125,7 +125,7 @@ fn main() {
         return;
     }
     let began = began();
-    let head = ["what", "unit", "floor", "peer", "ours", "ratio"];
+    let head = ["benchmark", "unit", "baseline", "turmoil", "Tribunal", "ratio"];
     let mut rows = vec![head.map(str::to_owned).to_vec()];
     let mut missing = false;
     for Row { what, unit, floor, peer, ours } in ROWS {
@@ -146,12 +146,15 @@ fn main() {
         };
         rows.push(vec![what.to_owned(), unit.to_owned(), told(floor), told(peer), told(Some(ours)), ratio]);
     }
-    println!("\n{}ratio: ours to the floor or the peer; more is better.", table::aligned(&rows, 2));
+    println!(
+        "\n{}ratio: Tribunal to the baseline or to stock turmoil; higher is better.",
+        table::aligned(&rows, 2)
+    );
     if missing {
         println!("“not run”: `cargo bench` without a name or a filter runs everything.");
     }
     let report = results().join("report/index.html");
     if report.exists() {
-        println!("All results with their curves: {}", report.display());
+        println!("All results, with charts: {}", report.display());
     }
 }

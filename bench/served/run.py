@@ -210,7 +210,7 @@ def warm_up(ask, client_ids, bootstrap, ids, cases):
         began, compiled = processor_seconds(everybody), compiling_seconds(everybody)
         one_round(ask, bootstrap, ids, cases)
         seconds, compiling = processor_seconds(everybody) - began, compiling_seconds(everybody) - compiled
-        print(f"warming up: {seconds:.1f} s of processor time, {compiling:.1f} s of it to compile", file=sys.stderr)
+        print(f"warming up: {seconds:.1f} s of CPU time, {compiling:.1f} s of it in JIT compilation", file=sys.stderr)
         if compiling < COMPILING_MAX * seconds:
             return
     sys.exit(f'cannot measure "{cases[0]}": the JVMs still compile after {WARMING_ROUNDS_MAX} rounds; run it when the machine is idle')
@@ -310,7 +310,7 @@ def main():
         return measure(command, nodes, warming, series if turn == 0 or given.clusters else series[:1], given.rounds)
 
     ours, theirs = in_turn([tribunal, peer], given.clusters or 3, measure_one)
-    print(f"| Load | Figure | Floor | {name} | Tribunal | Ratio | Range |\n|---|---|--:|--:|--:|--:|--:|")
+    print(f"| Load | Figure | Baseline | {name} | Tribunal | Ratio | Range |\n|---|---|--:|--:|--:|--:|--:|")
     for key in ours:
         print("|", " | ".join([*key, shown(least[key]) if key in least else "", *compared(ours[key], theirs[key])]), "|")
 

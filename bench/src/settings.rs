@@ -190,17 +190,17 @@ fn basis(cluster: &ClusterPlan) -> Vec<String> {
             cluster.profile.name, cluster.profile.description
         ),
         format!(
-            "Network: a message takes {} to the other side; a machine sends up to {}.",
+            "Network: one-way latency is {}; a machine sends up to {}.",
             cluster.network.latency.to_string().replace("..", " to "),
             megabytes(cluster.network.bandwidth)
         ),
         format!(
-            "Disk: an fsync takes {}; up to {} are written.",
+            "Disk: an fsync takes {}; write throughput is up to {}.",
             cluster.disk.fsync,
             megabytes(cluster.disk.bandwidth)
         ),
         format!(
-            "Processor: a request costs a broker {}, and {} for each KiB; requests wait for each other. Clients cost nothing.",
+            "CPU: a request costs a broker {}, plus {} per KiB; requests queue for the CPU. Clients use no CPU time.",
             nanos(cluster.cpu.nanos_per_request),
             nanos(cluster.cpu.nanos_per_kib)
         ),
@@ -212,7 +212,7 @@ fn basis(cluster: &ClusterPlan) -> Vec<String> {
 #[must_use]
 pub fn text(test: &LoadTest) -> String {
     let percentiles = LOAD_PERCENTILES.iter().map(|(_, name)| (*name).to_owned());
-    let head = test.settings.iter().cloned().chain(["most/s".to_owned()]).chain(percentiles);
+    let head = test.settings.iter().cloned().chain(["max/s".to_owned()]).chain(percentiles);
     let mut rows = vec![head.chain(["read p99".to_owned()]).collect()];
     for curve in &test.curves {
         let (most, is_end) = curve.most();
@@ -228,9 +228,9 @@ pub fn text(test: &LoadTest) -> String {
     }
     format!(
         "{}\n{}\n\n{}\n\
-         most/s: the most records a second that reach the consumer.\n\
-         p50 to p99.99: a write at {} records a second, from the moment it is due to its acknowledgement.\n\
-         read p99: the same until the consumer has the record. \"-\": so many do not come through.\n\n{}\n",
+         max/s: the highest throughput, in records per second that reach the consumer.\n\
+         p50 to p99.99: produce latency at {} records per second, from the scheduled send time to the acknowledgment.\n\
+         read p99: end-to-end latency at that rate. \"-\": the settings cannot sustain that rate.\n\n{}\n",
         test.title,
         test.load,
         table::aligned(&rows, test.settings.len()),
