@@ -6,13 +6,16 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::style::pad;
+use super::style::{Style, pad};
 use super::{Streams, files, words};
 use crate::campaign::verdict::Exit;
 use crate::scenario::{self, library};
 
 /// Folders below the one that is listed are followed so deep.
 const DEPTH_MAX: usize = 4;
+
+/// A name keeps this many columns, even if its line then wraps.
+const NAME_WIDTH_MIN: usize = 20;
 
 /// Listed when nobody names a folder, if it is there.
 const FOLDER: &str = "scenarios";
@@ -22,19 +25,101 @@ const FOLDER: &str = "scenarios";
 #[command(after_help = "\
 Examples:
   tribunal list
-  tribunal list scenarios/regressions
+  tribunal list --match rebalance
+  tribunal list --all --match compaction
+  tribunal list my-scenarios
 
-Without DIR: the folder `scenarios` if there is one here, otherwise the scenarios that come with tribunal, which `run` and
-the other commands know by name.
+Without DIR, lists the directory `scenarios` if there is one here, otherwise the built-in scenarios, which `run` and the
+other commands accept by name. With DIR, lists every scenario in it, regressions included.
 
-The columns: file, variants × seeds, name, tags. A folder called lib holds parts of scenarios and is left out.")]
+Columns: file, variants × seeds, name, tags. A directory named lib holds included files and is skipped.")]
 pub(super) struct Arguments {
-    /// Folder
+    /// Directory to list
     #[arg(value_name = "DIR")]
     folder: Option<PathBuf>,
+    /// Show only scenarios with this text in their file name, name, hypothesis or tags (ignoring case)
+    #[arg(long = "match", value_name = "WORD")]
+    word: Option<String>,
+    /// Also show regressions: the scenarios that reproduce fixed bugs of Tribunal
+    #[arg(long)]
+    all: bool,
 }
 
-/// Lists every scenario, by path.
+/// The part of the library that a scenario is in. A directory that the user names is one part.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Part {
+    Lessons,
+    KnownBugs,
+    Regressions,
+}
+
+impl Part {
+    fn of(path: &Path) -> Part {
+        let relative = path.strip_prefix(FOLDER).unwrap_or(path);
+        if relative.starts_with("museum") {
+            Part::KnownBugs
+        } else if relative.starts_with("regressions") {
+            Part::Regressions
+        } else {
+            Part::Lessons
+        }
+    }
+
+    fn title(self) -> &'static str {
+        match self {
+            Part::Lessons => "Lessons",
+            Part::KnownBugs => "Known bugs",
+            Part::Regressions => "Regressions",
+        }
+    }
+}
+
+/// One scenario, as it is listed.
+#[derive(Debug)]
+struct Row {
+    part: Part,
+    file: String,
+    runs: String,
+    name: String,
+    hypothesis: String,
+    valid: bool,
+}
+
+impl Row {
+    fn read(path: &Path, part: Part) -> Row {
+        let file = path.display().to_string();
+        match scenario::find(path) {
+            Ok((scenario, _)) => {
+                let runs = format!("{} × {}", scenario.variants.len(), scenario.run.seeds.len());
+                let tags = if scenario.tags.is_empty() {
+                    String::new()
+                } else {
+                    format!("  [{}]", scenario.tags.join(", "))
+                };
+                let name = format!("{}{tags}", scenario.name);
+                Row {
+                    part,
+                    file,
+                    runs,
+                    name,
+                    hypothesis: scenario.hypothesis.unwrap_or_default(),
+                    valid: true,
+                }
+            }
+            Err(problems) => {
+                let name = format!("✖ {}, see `tribunal check`", words::counted(problems.errors(), "error"));
+                Row { part, file, runs: "–".to_owned(), name, hypothesis: String::new(), valid: false }
+            }
+        }
+    }
+
+    fn mentions(&self, word: &str) -> bool {
+        let word = word.to_lowercase();
+        [&self.file, &self.name, &self.hypothesis].iter().any(|text| text.to_lowercase().contains(&word))
+    }
+}
+
+/// Lists the scenarios, by part and path.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let here = Path::new(FOLDER);
     let folder = arguments.folder.as_deref().or_else(|| here.is_dir().then_some(here));
@@ -43,37 +128,51 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Some(folder) => collect(folder, 0, &mut found)?,
         None => found.extend(library::names().map(PathBuf::from)),
     }
-    found.sort();
     if let Some(folder) = folder.filter(|_| found.is_empty()) {
         writeln!(streams.err, "tribunal: no scenario (*.toml) in {}", folder.display())?;
         return Ok(Exit::NothingTested);
     }
-    let mut exit = Exit::Met;
-    let mut rows = Vec::new();
-    for path in &found {
-        rows.push(match scenario::find(path) {
-            Ok((scenario, _)) => {
-                let runs = format!("{} × {}", scenario.variants.len(), scenario.run.seeds.len());
-                let tags = if scenario.tags.is_empty() {
-                    String::new()
-                } else {
-                    format!("  [{}]", scenario.tags.join(", "))
-                };
-                [path.display().to_string(), runs, format!("{}{tags}", scenario.name)]
-            }
-            Err(problems) => {
-                exit = Exit::Usage;
-                let problems = words::counted(problems.errors(), "error");
-                [path.display().to_string(), "–".to_owned(), format!("✖ {problems}, see `tribunal check`")]
-            }
-        });
+    let part = |path: &Path| if arguments.folder.is_some() { Part::Lessons } else { Part::of(path) };
+    found.sort_by_cached_key(|path| (part(path), path.clone()));
+    let (rows, hidden): (Vec<Row>, Vec<Row>) = found
+        .iter()
+        .map(|path| Row::read(path, part(path)))
+        .filter(|row| arguments.word.as_deref().is_none_or(|word| row.mentions(word)))
+        .partition(|row| arguments.all || row.part != Part::Regressions);
+    if let Some(word) = arguments.word.as_deref().filter(|_| rows.is_empty() && hidden.is_empty()) {
+        writeln!(streams.err, "tribunal: no scenario matches `{word}`; try a shorter word, such as a tag")?;
+        return Ok(Exit::NothingTested);
     }
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0) + 2;
-    let (first, second) = (width(0), width(1));
-    for [file, runs, name] in &rows {
-        writeln!(streams.out, "{}{}{name}", pad(file, first), pad(runs, second))?;
+    write!(streams.out, "{}", draw(&rows, streams.style))?;
+    if !hidden.is_empty() {
+        let hidden = words::counted(hidden.len(), "regression");
+        writeln!(streams.err, "{}", streams.err_style.faint(&format!("{hidden} not shown: add --all")))?;
     }
-    Ok(exit)
+    Ok(if rows.iter().all(|row| row.valid) { Exit::Met } else { Exit::Usage })
+}
+
+/// One line for each scenario. A terminal also gets a title for each part, and names shortened to its width.
+fn draw(rows: &[Row], style: Style) -> String {
+    let parts: Vec<&[Row]> = rows.chunk_by(|one, other| one.part == other.part).collect();
+    let mut text = String::new();
+    for part in &parts {
+        if style.terminal && parts.len() > 1 {
+            let gap = if text.is_empty() { "" } else { "\n" };
+            text.push_str(&format!("{gap}{}\n", style.bold(part[0].part.title())));
+        }
+        let width = |cell: fn(&Row) -> &str| part.iter().map(|row| cell(row).chars().count() + 2).max();
+        let (first, second) = (width(|row| &row.file).unwrap_or(0), width(|row| &row.runs).unwrap_or(0));
+        let room = style.width.saturating_sub(first + second).max(NAME_WIDTH_MIN);
+        for row in *part {
+            let name = if style.terminal {
+                console::truncate_str(&row.name, room, "…")
+            } else {
+                row.name.as_str().into()
+            };
+            text.push_str(&format!("{}{}{name}\n", pad(&row.file, first), pad(&row.runs, second)));
+        }
+    }
+    text
 }
 
 fn collect(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> io::Result<()> {
@@ -88,4 +187,21 @@ fn collect(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> io::Result<
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_terminal_gets_titles_and_lines_that_fit_and_a_pipe_gets_whole_rows() {
+        let rows =
+            ["acks", "museum/no-sync-timer"].map(Path::new).map(|path| Row::read(path, Part::of(path)));
+        let terminal = draw(&rows, Style { colour: false, width: 60, terminal: true });
+        let lines: Vec<&str> = terminal.lines().collect();
+        assert_eq!((lines.len(), lines[0], lines[2], lines[3]), (5, "Lessons", "", "Known bugs"));
+        assert!(lines[4].ends_with('…') && lines.iter().all(|line| line.chars().count() <= 60), "{terminal}");
+        let piped = draw(&rows, Style { colour: false, width: 60, terminal: false });
+        assert!(piped.lines().count() == 2 && piped.lines().all(|line| line.ends_with(']')), "{piped}");
+    }
 }

@@ -1,0 +1,71 @@
+//! `tribunal list` and `tribunal completions`.
+
+use std::fs;
+use std::process::Command;
+
+use tribunal_sim::scenario::library;
+
+use super::command::{done, folder, tribunal};
+
+fn files(listed: &str) -> Vec<&str> {
+    listed.lines().filter_map(|line| line.split(' ').next()).collect()
+}
+
+#[test]
+fn the_list_has_lessons_then_known_bugs_and_regressions_only_with_all() {
+    let folder = folder("list");
+    let (regressions, others): (Vec<&str>, Vec<&str>) =
+        library::names().partition(|name| name.starts_with("regressions/"));
+    let listed = done(&folder, "list");
+    let shown = files(&listed);
+    assert!(shown.len() == others.len() && others.iter().all(|name| shown.contains(name)), "{listed}");
+    assert!(shown.is_sorted_by_key(|name| name.starts_with("museum/")), "{listed}");
+    let hint = String::from_utf8(tribunal(&folder, "list").stderr).expect("text");
+    assert_eq!(hint, format!("{} regressions not shown: add --all\n", regressions.len()));
+    assert_eq!(files(&done(&folder, "list --all")).len(), others.len() + regressions.len());
+}
+
+#[test]
+fn match_looks_at_file_name_hypothesis_and_tags_in_any_case() {
+    let folder = folder("match");
+    let acks = library::text("acks").expect("of the library");
+    let other = library::text("eager-gap").expect("of the library");
+    let other = other.replace("\nname = \"", "\nname = \"Billing ");
+    let other = other.replace("\nhypothesis = \"", "\nhypothesis = \"Payroll ");
+    fs::write(folder.join("one.toml"), acks).expect("written");
+    fs::write(folder.join("invoices.toml"), other.replace("tags = [", "tags = [\"ledger\", "))
+        .expect("written");
+    for word in ["INVOICES", "billing", "payroll", "Ledger"] {
+        assert_eq!(files(&done(&folder, &format!("list . --match {word}"))), ["./invoices.toml"], "{word}");
+    }
+    let nothing = tribunal(&folder, "list . --match zookeeper");
+    assert_eq!((nothing.status.code(), nothing.stdout.len()), (Some(4), 0));
+    assert!(String::from_utf8_lossy(&nothing.stderr).contains("no scenario matches `zookeeper`"));
+}
+
+#[test]
+fn a_directory_that_is_named_is_listed_with_its_regressions() {
+    let folder = folder("list-directory");
+    fs::create_dir_all(folder.join("scenarios/regressions")).expect("a directory");
+    for file in ["scenarios/z.toml", "scenarios/regressions/a.toml"] {
+        fs::write(folder.join(file), library::text("acks").expect("of the library")).expect("written");
+    }
+    assert_eq!(files(&done(&folder, "list")), ["scenarios/z.toml"]);
+    assert_eq!(files(&done(&folder, "list scenarios")), ["scenarios/regressions/a.toml", "scenarios/z.toml"]);
+}
+
+#[test]
+fn bash_completes_commands_and_flags() {
+    let folder = folder("completions");
+    fs::write(folder.join("script"), done(&folder, "completions bash")).expect("written");
+    let ask = r#"source ./script
+        COMP_WORDS=(tribunal shr) COMP_CWORD=1; _tribunal tribunal shr tribunal; echo "${COMPREPLY[*]}"
+        COMP_WORDS=(tribunal list --ma) COMP_CWORD=2; _tribunal tribunal --ma list; echo "${COMPREPLY[*]}""#;
+    let output = Command::new("bash").args(["-c", ask]).current_dir(&folder).output().expect("bash runs");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "shrink\n--match\n");
+    for shell in ["zsh", "fish"] {
+        assert!(done(&folder, &format!("completions {shell}")).contains("shrink"), "{shell}");
+    }
+    let unknown = tribunal(&folder, "completions csh");
+    assert!(unknown.status.code() == Some(2) && String::from_utf8_lossy(&unknown.stderr).contains("bash"));
+}
