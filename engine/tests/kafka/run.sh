@@ -3,6 +3,7 @@
 #
 #     engine/tests/kafka/run.sh [TRIBUNAL]     asks it what `dialogues` ask, and tells every difference that is not in
 #                                              meant.txt (TRIBUNAL: the binary, by default target/release/tribunal)
+#     engine/tests/kafka/run.sh TRIBUNAL NAME...    the same with only these dialogues
 #     engine/tests/kafka/run.sh --record       asks Apache Kafka, and writes its answers into `dialogues`
 #
 # Kafka's version is in pom.xml (see jars.sh). Everything runs on loopback.
@@ -73,6 +74,10 @@ END
 
 # `apis` comes first: it creates the topics that coordinators need, each led by broker 1.
 dialogues=("$here"/dialogues/{apis,topics,configs,data,groups,offsets,consumers,transactions,admin,twice,past}.txt)
+if [ $# -gt 1 ]; then
+    dialogues=("${dialogues[0]}")
+    for name in "${@:2}"; do [ "$name" = apis ] || dialogues+=("$here/dialogues/$name.txt"); done
+fi
 if [ "${1:-}" = --record ]; then
     serve_kafka
     how=record

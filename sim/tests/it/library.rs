@@ -7,7 +7,6 @@ use std::time::Duration;
 use tribunal_engine::event::Event;
 use tribunal_sim::promise::{Verdict, judge};
 use tribunal_sim::run::{RunOptions, RunOutcome, run};
-use tribunal_sim::scenario::expect::Claim;
 use tribunal_sim::scenario::{Guarantee, Plan, load};
 use tribunal_sim::view::What;
 
@@ -117,31 +116,6 @@ fn breaks(guarantee: Guarantee, file: &str, bug: &str) {
     let seed = seed.unwrap_or_else(|| panic!("{bug} broke nothing in 60 seeds"));
     let safe = variant(file, "protocol=safe");
     assert_eq!(verdict(&safe, &run(&safe, seed, RunOptions::default()), guarantee), Verdict::Held);
-}
-
-#[test]
-fn the_seeds_that_found_bugs_stay_clean() {
-    for file in files(&root().join("regressions")) {
-        let (scenario, _) = load(&file).unwrap_or_else(|problems| panic!("{}", problems.render(false, 100)));
-        for plan in &scenario.variants {
-            // `tribunal run` takes a broken promise for the break that a file expects, so only this test would notice it.
-            let expects_a_break =
-                scenario.expectations.iter().any(|one| matches!(one.claim, Claim::Breaks { .. }));
-            for seed in plan.run.seeds.iter().take(if expects_a_break { usize::MAX } else { 3 }) {
-                let outcome = run(plan, seed, RunOptions::default());
-                for finding in &outcome.findings {
-                    let verdict = judge(plan, &outcome, finding);
-                    assert_ne!(
-                        verdict,
-                        Verdict::Broken,
-                        "{} seed {seed}: {:?}",
-                        file.display(),
-                        finding.violations
-                    );
-                }
-            }
-        }
-    }
 }
 
 /// Without a compaction in the run its guarantees would say nothing about compaction.

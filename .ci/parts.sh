@@ -1,0 +1,167 @@
+# shellcheck shell=bash
+# The checks that `run` and `full` share, one function each. docs/develop.md describes them.
+# A check with `$1` runs a sample with the build of the tests if that is `sample`, and everything with the release build otherwise.
+
+# Builds the command for a tier, and sets `tribunal` to its path.
+build() {
+    if [ "$1" = sample ]; then
+        # The same packages and features as in `cargo test`, so that nothing is compiled again.
+        cargo test --locked --no-run --quiet
+        tribunal=target/debug/tribunal
+    else
+        cargo build --release --locked --bin tribunal
+        tribunal=target/release/tribunal
+    fi
+}
+
+# Runs a command, and shows its output only if it fails.
+quietly() {
+    local status=0
+    echo "$*"
+    "$@" >target/ci/last.log 2>&1 || status=$?
+    [ "$status" = 0 ] || cat target/ci/last.log
+    return "$status"
+}
+
+part_format() {
+    cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
+    cargo fmt --all -- --check
+}
+
+part_lints() {
+    cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
+    cargo clippy --workspace --all-targets --locked -- -D warnings
+    cargo check -p tribunal-engine --no-default-features --locked
+    local core engine
+    core=$(cargo tree -p tribunal-engine --no-default-features -e normal --locked)
+    engine=$(cargo tree -p tribunal-engine --all-features -e normal --locked)
+    if grep -E '(tokio|turmoil|futures)' <<<"$core"; then
+        echo "the engine's core depends on a runtime" >&2
+        return 1
+    fi
+    if grep turmoil <<<"$engine"; then
+        echo "the engine depends on turmoil" >&2
+        return 1
+    fi
+}
+
+part_scripts() {
+    .ci/lint-scripts
+}
+
+part_tests() {
+    cargo test --locked
+}
+
+part_slow-tests() {
+    cargo test --locked --test it -- --ignored
+}
+
+part_benches() {
+    # The profile of the tests reuses what they have built.
+    cargo bench --locked --profile test -- --test
+}
+
+part_regressions() {
+    build "$1"
+    for file in scenarios/regressions/*.toml; do
+        quietly "$tribunal" run "$file" --no-advice --no-report
+    done
+}
+
+part_scenarios() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        for name in steady controller-crash coordinator-crash disk-replaced hanging-transaction rolling-restart; do
+            quietly "$tribunal" run "scenarios/$name.toml" --seeds 1..2 --no-advice --out "target/ci/library/$name"
+        done
+        return
+    fi
+    # With all their seeds, and with advice. In leader-crash, acks=1 loses so few records that ten seeds are not enough.
+    for name in leader-crash steady; do
+        quietly "$tribunal" run "scenarios/$name.toml" --out "target/ci/$name"
+    done
+    for file in scenarios/*.toml; do
+        name=$(basename "$file" .toml)
+        case $name in
+            leader-crash) continue ;;
+            offset-expiry | hundred-members | rebalance-storm) seeds=1..2 ;;
+            *) seeds=1..10 ;;
+        esac
+        quietly "$tribunal" run "$file" --seeds "$seeds" --no-advice --out "target/ci/library/$name"
+    done
+}
+
+part_known-bugs() {
+    build "$1"
+    local files=(scenarios/museum/*.toml) most=60
+    if [ "$1" = sample ]; then
+        # `cargo test` finds bugs of replication, the controller quorum and groups. These are bugs of transactions.
+        files=(scenarios/museum/{committed-read-to-high-watermark,zombie-ends-transaction}.toml) most=2
+    fi
+    for file in "${files[@]}"; do
+        asked=$(sed -n 's/^seeds = "1\.\.\([0-9]*\)".*/\1/p' "$file")
+        quietly "$tribunal" run "$file" --seeds "1..$((asked < most ? asked : most))" --no-advice \
+            --out "target/ci/known-bugs/$(basename "$file" .toml)"
+    done
+}
+
+part_determinism() {
+    build "$1"
+    local seeds=1..5
+    [ "$1" != sample ] || seeds=1..1
+    "$tribunal" doctor scenarios/leader-crash.toml --seeds "$seeds"
+}
+
+part_kafka() {
+    build "$1"
+    local dialogues=()
+    [ "$1" != sample ] || dialogues=(data transactions)
+    engine/tests/kafka/run.sh "$tribunal" "${dialogues[@]}"
+}
+
+part_clients() {
+    build "$1"
+    local clients=(untimed)
+    [ "$1" != sample ] || clients=(java confluent)
+    engine/tests/clients/run.sh "$tribunal" "${clients[@]}"
+}
+
+part_timed-clients() {
+    build "$1"
+    engine/tests/clients/run.sh "$tribunal" timed
+}
+
+# in_browser NAME ARGUMENTS...: runs a scenario, and checks its report in Chromium.
+in_browser() {
+    quietly "$tribunal" run "$@" --out "target/ci/browser/$1"
+    reports/tests/browser/run.sh "target/ci/browser/$1/report.html" "target/ci/browser/$1/screenshots"
+}
+
+part_browser() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        in_browser acks
+    else
+        in_browser leader-crash
+        in_browser rebalance-storm --seeds 1..2 --no-advice
+    fi
+}
+
+minutes() {
+    printf '%3d:%02d  %s\n' $(($1 / 60)) $(($1 % 60)) "$2"
+}
+
+# run_parts TIER PART...: stops at the first part that fails. Ends with the time that each part took.
+run_parts() {
+    mkdir -p target/ci
+    times='' current=''
+    trap 'printf "\n%s" "$times"; minutes $SECONDS "in total"; [ -z "$current" ] || echo "FAILED: $current" >&2' EXIT
+    for current in "${@:2}"; do
+        local start=$SECONDS
+        printf '\n== %s\n' "$current"
+        "part_$current" "$1"
+        times+=$(minutes $((SECONDS - start)) "$current")$'\n'
+    done
+    current=''
+}
