@@ -13,7 +13,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-REFERENCE = Path(__file__).parents[2] / "docs" / "reference.md"
+REFERENCE = Path(__file__).parents[2] / "docs" / "reference" / "settings.md"
 
 # Of these, the first that a setting takes is its lowest or its highest value.
 LOWEST = [-2, -1, 0, 1, 2, 10, 14, 100, 1024, 1 << 20]
@@ -41,7 +41,7 @@ def settings():
     for line in REFERENCE.read_text().splitlines():
         if line.startswith("## "):
             scope = line.removeprefix("## Settings of a ")
-        elif scope in SCOPES and (row := re.match(r"\| `([^`]+)` \| `(-?\d*)` \|", line)):
+        elif scope in SCOPES and (row := re.match(r"\| `([^`]+)` \| (?:`-?\d+`)? \|", line)):
             yield scope, row[1]
 
 

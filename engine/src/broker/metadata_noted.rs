@@ -43,8 +43,8 @@ pub(super) struct Noted {
 /// The controllers sent a record that does not follow on what they had sent before.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
-    "the controllers sent metadata that cannot be applied: at offset {offset} there is a {reason}. They run on other copies of their \
-     folders than when this broker read what lies before. Stop the cluster, put the newest folders of the controllers back, and start \
+    "the controllers sent metadata that cannot be applied: at offset {offset} there is a {reason}. They were restarted from other copies of \
+     their directories while this broker was running. Stop the cluster, restore the controllers' newest directories, and start \
      all nodes together"
 )]
 pub struct UnfitMetadata {

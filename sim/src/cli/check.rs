@@ -214,7 +214,7 @@ fn strike(strike: &Strike) -> String {
     let stagger = strike.stagger.map_or_else(String::new, |gap| format!(", one at a time, {gap} apart"));
     let hardware = match strike.action.hardware() {
         Hardware::Legal => String::new(),
-        hardware => format!(", {}", words::hardware(hardware)),
+        hardware => format!(", {}", hardware.label()),
     };
     format!("{action}{duration}{stagger}{hardware}")
 }

@@ -12,7 +12,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use tribunal_reports::glossary;
 
 use super::style::{Style, hanging, pad};
-use super::{Streams, error_meanings, words};
+use super::{Streams, error_meanings};
 use crate::campaign::verdict::Exit;
 use crate::report;
 use crate::scenario::action::{ACTIONS, Hardware};
@@ -120,7 +120,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     for (name, meaning) in ACTIONS.iter().filter(|(name, _)| *name == word) {
         let disk = DiskFaultKind::NAMED.iter().find(|(disk, _)| disk == name);
         let hardware = disk.map_or(Hardware::Legal, |(_, hardware)| *hardware);
-        found.push(entry(name, &format!("action, {}", words::hardware(hardware)), meaning));
+        found.push(entry(name, &format!("action, {}", hardware.label()), meaning));
     }
     for (table, meaning) in key_meanings(word) {
         let place = match table {

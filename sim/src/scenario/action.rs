@@ -39,6 +39,16 @@ impl Hardware {
     pub fn name(self) -> &'static str {
         Hardware::NAMED.iter().find(|(hardware, _)| *hardware == self).map_or("", |(_, name)| name)
     }
+
+    /// The words that users read. [`Hardware::name`] is what `run.json` stores.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Hardware::Legal => "normal hardware",
+            Hardware::Rare => "rare hardware",
+            Hardware::Illegal => "faulty hardware",
+        }
+    }
 }
 
 impl fmt::Display for Hardware {

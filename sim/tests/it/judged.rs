@@ -309,7 +309,7 @@ fn a_disk_that_fills_up_after_a_while_stops_writes_until_it_is_back() {
     let expectation = &artifact.expectations[0];
     assert_eq!(expectation.status, ExpectationStatus::Met, "{}", expectation.sentence);
     let headline = headline(&artifact);
-    assert!(headline.cause.starts_with("Nobody could write to orders/0 for"), "{}", headline.cause);
+    assert!(headline.cause.starts_with("orders/0 was unavailable for writes for"), "{}", headline.cause);
 }
 
 #[test]
@@ -409,8 +409,8 @@ fn a_group_that_misses_a_member_is_not_too_slow_and_who_works_does_not_stand_sti
         ("10ms\"\ncommit", "60ms\"\ncommit"),
     ];
     let busy = cause(&busy);
-    assert!(!busy.contains("stood still"), "{busy}");
-    assert!(busy.contains("too slow for what is written"), "{busy}");
+    assert!(!busy.contains("stalled"), "{busy}");
+    assert!(busy.contains("too slow for the load"), "{busy}");
 }
 
 #[test]
@@ -423,8 +423,8 @@ fn without_eligible_leader_replicas_a_loss_is_allowed() {
 #[test]
 fn nobody_is_told_to_use_what_may_lose_records_because_it_does_not_wait() {
     let headline = headline(&judged("follower-stalls.toml", &[], &[1]));
-    assert!(headline.sentence.starts_with("acks=1 kept writes waiting"), "{}", headline.sentence);
-    assert!(headline.cause.contains("it is not promised that no record is lost"), "{}", headline.cause);
+    assert!(headline.sentence.starts_with("acks=1 had a longest write outage"), "{}", headline.sentence);
+    assert!(headline.cause.contains("acknowledged records can still be lost"), "{}", headline.cause);
 }
 
 #[test]
@@ -433,7 +433,7 @@ fn disks_that_are_replaced_too_fast_are_no_matter_of_the_replication_factor() {
     let setting = |changes| allowed_by(&judged(file, changes, &[1]).variants[0], "no-acked-record-lost");
     assert_eq!(setting(&[]), "replace-disk before the ISR had fully recovered");
     assert_eq!(setting(&[("stagger = \"3s\"\n", "")]), "replication.factor=3");
-    assert_says(&advice(file, &[]), "wait until every partition has all its replicas in sync");
+    assert_says(&advice(file, &[]), "wait until no partition is under-replicated");
     assert_eq!(judged(file, &[("\"3s\"", "\"14s\"")], &[1]).variants[0].figures.lost, 0);
 }
 
@@ -467,10 +467,10 @@ fn a_group_that_is_too_slow_is_told_what_it_lacks_whatever_else_breaks() {
     let file = "too-slow-and-a-crash.toml";
     let cause = |changes| headline(&judged(file, changes, &[1])).cause;
     assert_says(&cause(&[]), "members; it has 2.");
-    assert_says(&advice(file, &[]), "too slow: 4 members for billing. Checked");
+    assert_says(&advice(file, &[]), "too slow: use 4 members for billing.");
     let idle = [("members = 2", "members = 6"), ("partitions = 4", "partitions = 2")];
     assert_says(&cause(&idle), "only 2 of its 6 got a partition");
-    assert_says(&advice(file, &idle), "too slow: 6 members and 6 partitions for billing. Checked");
+    assert_says(&advice(file, &idle), "too slow: use 6 members and 6 partitions for billing.");
     let one_key = [("keys = 1000", "keys = 1")];
     assert_says(&cause(&one_key), "only one member can consume a partition");
     assert_says(&advice(file, &one_key), "spread the records over more keys");
@@ -483,31 +483,31 @@ fn of_groups_that_keep_up_the_first_is_recommended() {
     let matrix =
         [("members = 2", "members = \"${members}\""), ("[run]", "[matrix]\nmembers = [2, 4, 8]\n[run]")];
     let headline = headline(&judged("too-slow-and-a-crash.toml", &matrix, &[1]));
-    assert_eq!(headline.sentence, "members=4 kept up with what is written.");
+    assert_eq!(headline.sentence, "members=4 kept up with the producers.");
 }
 
 #[test]
 fn the_timeout_that_readers_wait_for_is_compared_and_advised() {
     let file = "transaction-left-open.toml";
-    assert_says(&advice(file, &[]), "wait for long: transaction.timeout.ms=10000. Checked");
-    assert_says(&advice("member-missed.toml", &[]), "wait for long: session.timeout.ms=10000. Checked");
+    assert_says(&advice(file, &[]), "consumer waits: set transaction.timeout.ms=10000.");
+    assert_says(&advice("member-missed.toml", &[]), "consumer waits: set session.timeout.ms=10000.");
     let matrix = [("= 30000", "= \"${timeout}\""), ("[run]", "[matrix]\ntimeout = [30000, 5000]\n[run]")];
     let headline = headline(&judged(file, &matrix, &[1]));
-    assert_says(&headline.sentence, "(transaction.timeout.ms=5000): it kept readers waiting for");
+    assert_says(&headline.sentence, "(transaction.timeout.ms=5000): it kept consumers waiting for");
     assert_says(&headline.cause, "longer than its timeout is aborted");
 }
 
 #[test]
 fn a_group_that_never_commits_is_told_that_it_begins_anew() {
     let cause = headline(&judged("member-missed.toml", &[("\"auto\"", "\"never\"")], &[1])).cause;
-    assert_says(&cause, "records again in 1 run. With commit=never every new owner");
+    assert_says(&cause, "records in 1 run. With commit=never, each new owner");
 }
 
 #[test]
 fn advice_to_read_from_the_start_says_what_is_repeated() {
     let advice = advice("latest-member-dies-at-once.toml", &[]);
-    assert_says(&advice, "skipped records: auto.offset.reset=earliest. Checked");
-    assert_says(&advice, "it processes again");
+    assert_says(&advice, "skipped records: set auto.offset.reset=earliest.");
+    assert_says(&advice, "reprocesses what it had");
 }
 
 #[test]
@@ -520,7 +520,7 @@ fn a_silent_controller_holds_up_a_follower_that_comes_back() {
         "min.insync.replicas=2"
     );
     let longer_than_any_session = [("\"5s\"", "\"12s\""), ("6990ms", "13990ms")];
-    assert_says(&advice(file, &longer_than_any_session), "controller.socket.timeout.ms=5000. Checked");
+    assert_says(&advice(file, &longer_than_any_session), "controller.socket.timeout.ms=5000. ");
 }
 
 #[test]
@@ -567,7 +567,10 @@ fn readers_wait_for_enough_replicas_although_writes_go_on() {
     let fault = r#"two = { at = "5s", action = "crash", target = ["broker 1", "broker 2"], for = "40s" }"#;
     let acks = ("keys = 50", "keys = 50\nconfig = { acks = 1 }");
     assert_says(&headline(&small_group(fault, &[acks])).cause, "it waited for min.insync.replicas=2");
-    assert_says(&headline(&small_group(fault, &[acks, NO_GROUP])).cause, "were there: min.insync.replicas=2");
+    assert_says(
+        &headline(&small_group(fault, &[acks, NO_GROUP])).cause,
+        "were available (min.insync.replicas=2",
+    );
 }
 
 #[test]
@@ -584,7 +587,7 @@ fn a_reader_that_retention_overtakes_has_skipped_records() {
 fn a_reader_that_waits_for_its_quota_is_told_so() {
     let artifact =
         small_group("", &[("members = 2", "quota = \"1kB/s\""), ("keys = 50", "value-size = \"2kB\"")]);
-    assert_says(&headline(&artifact).cause, "consumer_byte_rate=1000 decides");
+    assert_says(&headline(&artifact).cause, "(consumer_byte_rate=1000)");
 }
 
 #[test]
@@ -698,7 +701,7 @@ fn a_rebalance_that_waits_for_a_dead_member_names_its_session() {
     assert_eq!(group.rebalance_setting.as_deref(), Some("session.timeout.ms=30000"));
     let cause = headline(&artifact).cause;
     assert_says(&cause, "session.timeout.ms=30000");
-    assert!(!cause.contains("every member has polled"), "{cause}");
+    assert!(!cause.contains("every member has called poll()"), "{cause}");
 }
 
 #[test]
@@ -709,7 +712,7 @@ fn members_that_give_up_are_told_of_although_others_do_their_work() {
     let statics = r#""earliest", "group.protocol" = "consumer", "group.instance.id" = "x""#;
     let changes = [("\"earliest\"", statics), ("members = 2", "members = 3"), ("\"50s\"", "\"60s\"")];
     let cause = headline(&small_group(faults, &changes)).cause;
-    assert_says(&cause, "the coordinator answered UNRELEASED_INSTANCE_ID");
+    assert_says(&cause, "the coordinator returned UNRELEASED_INSTANCE_ID");
 }
 
 #[test]
@@ -746,7 +749,7 @@ fn a_rebalance_during_which_members_read_on_is_no_wait() {
     let mut artifact = small_group("", &matrix);
     artifact.variants[1].figures.groups[0].rebalance_under_load_ns = Some(60_000_000_000);
     let headline = headline(&artifact);
-    assert!(!headline.sentence.contains("readers waiting"), "{}", headline.sentence);
+    assert!(!headline.sentence.contains("consumers waiting"), "{}", headline.sentence);
     assert_says(&headline.cause, "A rebalance of group billing took");
 }
 
@@ -825,7 +828,7 @@ fn a_group_that_waits_for_its_next_commit_or_for_brokers_is_not_too_slow() {
 fn a_session_is_not_blamed_while_a_group_has_no_member() {
     let fault = r#"fault.k = { at = "25s", for = "60s", action = "crash", target = "consumer billing" }"#;
     let cause = headline(&quiet_but_for(fault, &[("5m", "2m")])).cause;
-    assert_says(&cause, "had no other owner");
+    assert_says(&cause, "had no new owner");
     assert!(!cause.contains("session.timeout.ms"), "{cause}");
 }
 
@@ -1024,7 +1027,7 @@ fn throughput_is_what_got_through_while_the_load_lasted() {
         "{:?}",
         hard.variants[0].figures
     );
-    assert_says(&headline(&hard).cause, "records a second through");
+    assert_says(&headline(&hard).cause, "records per second, with");
 }
 
 #[test]
@@ -1076,6 +1079,7 @@ fn a_limit_that_is_too_tight_allows_that_a_group_stands_still() {
 }
 
 #[test]
+#[ignore = "slow: `.ci/full slow-tests` runs it"]
 fn a_session_that_the_network_outlasts_allows_that_brokers_are_fenced_again_and_again() {
     let keys = r#"cluster = { latency = "100ms", config = { "broker.session.timeout.ms" = 500, "broker.heartbeat.interval.ms" = 200 } }"#;
     let artifact = quiet_but_for(keys, &[("5m", "5s"), ("20/m", "5/s")]);
@@ -1095,7 +1099,7 @@ fault.k = { at = "2s", for = "22s", action = "crash", target = "leader(orders/0)
         let artifact = quiet_but_for(keys, &changes);
         (verdict(&artifact.variants[0], "recovers").outcome, headline(&artifact).also)
     };
-    assert_eq!(recovers(""), (Outcome::NotTested, "But recovers is undecided in 1 of 1 seed.".to_owned()));
+    assert_eq!(recovers(""), (Outcome::NotTested, "But recovers is undecided in 1 of 1 run.".to_owned()));
     assert_eq!(recovers(", settle = \"30m\""), (Outcome::Held, String::new()));
 }
 
@@ -1190,7 +1194,7 @@ fault.wipe = { at = "6s", for = "2s", action = "replace-disk", target = "broker 
 [topic.orders]"#;
     let changes = [("5m", "20s"), ("20/m", "5/s"), ("[topic.orders]", keys)];
     assert_eq!(judged("quiet.toml", &changes, &[1]).variants[0].lost(), None);
-    assert_says(&advice("quiet.toml", &changes), "they may be gone all the same");
+    assert_says(&advice("quiet.toml", &changes), "they may be lost anyway");
     assert_eq!(judged("quiet.toml", &changes[..2], &[1]).variants[0].lost(), Some(0));
 }
 
@@ -1221,7 +1225,7 @@ fn records_that_have_waited_for_too_long_name_the_limit_of_their_age() {
 [topic.orders]"#;
     let limit = ("\"min.insync", "\"message.timestamp.before.max.ms\" = 3000, \"min.insync");
     let told = advice("quiet.toml", &[("5m", "20s"), ("20/m", "20/s"), limit, ("[topic.orders]", keys)]);
-    assert_says(&told, "no limit in message.timestamp.before.max.ms (Kafka's default). Checked");
+    assert_says(&told, "use no limit in message.timestamp.before.max.ms (Kafka's default).");
 }
 
 #[test]
@@ -1281,6 +1285,7 @@ fn a_group_waits_for_an_operator_if_rot_has_emptied_the_log_of_its_offsets() {
 }
 
 #[test]
+#[ignore = "slow: `.ci/full slow-tests` runs it"]
 fn a_transaction_may_stay_open_while_brokers_are_fenced_again_and_again() {
     let artifact = judged("transaction-while-brokers-are-fenced.toml", &[], &[12]);
     assert_eq!(allowed_by(&artifact.variants[0], "transactions-end"), "broker.session.timeout.ms=600");
@@ -1321,7 +1326,7 @@ fn a_group_that_waits_for_its_commits_all_the_time_is_not_too_slow() {
         ("members = 1", "members = 2"),
     ];
     let cause = headline(&quiet_but_for(keys, &changes)).cause;
-    assert_says(&cause, "Group billing stood still");
+    assert_says(&cause, "Group billing stalled");
     assert!(!cause.contains("too slow"), "{cause}");
 }
 
@@ -1410,8 +1415,8 @@ fn members_that_die_faster_than_their_sessions_end_starve_their_group() {
         let headline = headline(&quiet_but_for(&keys, &[("20/m", "2/s")]));
         format!("{headline:?}")
     };
-    assert_says(&told(20), "one after the other, and each was missed only after session.timeout.ms=45000");
-    assert!(!told(1).contains("one after the other"));
+    assert_says(&told(20), "in a row, and each failure was detected only after session.timeout.ms=45000");
+    assert!(!told(1).contains("in a row"));
 }
 
 #[test]
@@ -1474,7 +1479,7 @@ fn a_producer_whose_transactions_are_far_too_slow_has_a_latency_and_has_left_nea
         quiet_but_for("", &[("5m", "10s"), ("\"20/m\"", "\"2000/s\"\ntransaction = { records = 1 }")]);
     let figures = &artifact.variants[0].figures;
     assert_eq!(figures.latency.all.samples, figures.acked);
-    assert_says(&format!("{:?}", headline(&artifact)), "and left 9");
+    assert_says(&format!("{:?}", headline(&artifact)), "per second, with 9");
 }
 
 /// `quiet.toml` with more requests than a leader can flush one by one.
@@ -1490,14 +1495,17 @@ fn records_with_acks_0_that_heap_up_in_a_connection_have_not_got_through() {
     let producer = "\"4000/s\"\nconfig = { acks = \"0\", \"batch.size\" = 1 }";
     let artifact = quiet_but_for("", &more_than_can_be_flushed("3s", producer));
     assert!(artifact.variants[0].figures.acked_per_second < 3_000);
-    assert_says(&format!("{:?}", headline(&artifact)), "got only");
+    assert_says(&format!("{:?}", headline(&artifact)), "reached only");
 }
 
 #[test]
 fn larger_batches_are_advised_where_sends_fail_behind_small_ones() {
     let producer = r#""2000/s"
 config = { "batch.size" = 1, "delivery.timeout.ms" = 5000, "request.timeout.ms" = 2000 }"#;
-    assert_says(&advice("quiet.toml", &more_than_can_be_flushed("10s", producer)), "fail: batch.size=16384");
+    assert_says(
+        &advice("quiet.toml", &more_than_can_be_flushed("10s", producer)),
+        "sends: set batch.size=16384",
+    );
 }
 
 #[test]
@@ -1535,9 +1543,9 @@ fn variants_that_differ_only_for_readers_are_compared_end_to_end_and_the_page_re
         ];
         judged("quiet.toml", &changes, &[1, 2, 3])
     };
-    assert_says(&headline(&with("")).sentence, "to their readers at p99; with least=100000");
+    assert_says(&headline(&with("")).sentence, "; least=100000 has end-to-end p99");
     let page = tribunal_reports::render(&with(r#"expect = [{ that = "p99(end-to-end) < 100ms" }]"#));
-    let first = page.split("Do this next").nth(1).and_then(|rest| rest.split("tribunal replay").nth(1));
+    let first = page.split("Next steps").nth(1).and_then(|rest| rest.split("tribunal replay").nth(1));
     assert!(first.is_some_and(|command| command.starts_with(" report.html --variant least=100000")));
 }
 

@@ -13,7 +13,7 @@ use crate::id::{PartitionIndex, ProducerId};
 #[non_exhaustive]
 pub enum BeginError {
     /// The producer has no `transactional.id`.
-    #[error("a producer of transactions needs a name that it keeps through restarts: set transactional.id")]
+    #[error("a transactional producer needs an id that it keeps across restarts: set transactional.id")]
     NoTransactionalId,
     /// Another producer has taken the `transactional.id`, or this one may not use it: it can do nothing any more.
     #[error("this producer may not write under its transactional.id any more: {0}")]

@@ -15,7 +15,6 @@ use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::group::Group;
 use crate::evidence::history::{Delivery, RecordId, Send};
-use crate::scenario::action::Hardware;
 use crate::scenario::disk_fault::DiskFaultKind;
 
 mod absence;
@@ -66,12 +65,7 @@ const ROT: DiskFaultKind = DiskFaultKind::Corrupt { bits: 1 };
 
 /// An excuse that names a fault of a disk, and no setting.
 fn blame_disk(fault: DiskFaultKind, sentence: &str) -> Excuse {
-    let hardware = match fault.hardware() {
-        Hardware::Legal => "normal",
-        Hardware::Rare => "rare",
-        Hardware::Illegal => "faulty",
-    };
-    Excuse::new(format!("{} ({hardware} hardware)", fault.name()), sentence)
+    Excuse::new(format!("{} ({})", fault.name(), fault.hardware().label()), sentence)
 }
 
 /// The excuse of a disk that broke its word, or its bits.

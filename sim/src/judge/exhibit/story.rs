@@ -127,8 +127,7 @@ fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {
 fn described(action: &Action) -> String {
     match action.hardware() {
         Hardware::Legal => action.name().to_owned(),
-        Hardware::Rare => format!("{}, rare hardware", action.name()),
-        Hardware::Illegal => format!("{}, faulty hardware", action.name()),
+        hardware => format!("{}, {}", action.name(), hardware.label()),
     }
 }
 

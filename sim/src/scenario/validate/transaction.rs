@@ -204,6 +204,6 @@ mod tests {
                 .contains("needs another `commit`")
         );
         let careless = "transaction = {}\nconfig = { acks = 1 }";
-        assert!(refused(careless, "").contains("a producer of transactions needs acks = all"));
+        assert!(refused(careless, "").contains("a transactional producer needs acks = all"));
     }
 }

@@ -32,7 +32,7 @@ config = { "request.timeout.ms" = 500, "delivery.timeout.ms" = 1000, "max.block.
     assert_eq!(statuses(&artifact), [Inconclusive, Inconclusive, NotMet, Inconclusive]);
     assert_says(
         &artifact.expectations[0].sentence,
-        "in 2 of 3 seeds. In seed 1 no such write was acknowledged",
+        "in 2 of 3 runs. In seed 1, no such write was acknowledged",
     );
 }
 
@@ -219,7 +219,7 @@ producer.web = { topic = "clicks", rate = "50/s", config = { "request.timeout.ms
 fn requests_are_counted_in_one_unit_for_all_variants() {
     let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = \"${linger}\" }");
     let sentence = headline(&bounded(&[], "matrix.linger = [5, 500]", &[lingers], &[1, 2, 3])).sentence;
-    assert_eq!(sentence.matches("requests a run").count(), 2, "{sentence}");
+    assert_eq!(sentence.matches("requests per run").count(), 2, "{sentence}");
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn the_headline_tells_of_clients_that_are_cut_off_while_others_write() {
 producer.near = { topic = "orders", rate = "10/s" }
 fault.cut = { at = "3s", action = "partition", side-a = "producer shop", side-b = "rest", for = "10s" }"#;
     let said = headline(&fleet(faults, &[("count = 30", "count = 1")]));
-    assert_says(&said.cause, "The client shop-0 could not write for 1");
+    assert_says(&said.cause, "Client shop-0 could not write for 1");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn clients_that_die_do_not_make_the_cluster_unavailable() {
     let faults = r#"fault.gone = { at = "3s", action = "crash", target = "producer shop" }"#;
     let said = headline(&fleet(faults, &[("20s", "4s")]));
     assert_eq!(said.word, "HELD");
-    assert_says(&said.cause, "had no known result: the client died.");
+    assert_says(&said.cause, "had an unknown outcome: the client died.");
 }
 
 #[test]

@@ -40,6 +40,6 @@ fn followers_that_fall_out_of_the_isr_without_a_fault_are_told_of() {
         let changes = [("fault.move", "#"), ("replication = 1", "replication = 3"), ("= 1000 }", &config)];
         headline(&judged("slow-copies.toml", &changes, &[1])).cause
     };
-    assert_says(&cause(1_000), "without any fault a follower of orders/0 was out of the ISR");
+    assert_says(&cause(1_000), "without any fault, a follower of orders/0 was out of the ISR");
     assert!(!cause(100_000).contains("ISR"));
 }

@@ -63,5 +63,5 @@ fn smaller_polls_are_advised_against_results_that_fail_with_their_transaction() 
         ("20/m", "50/s"),
         ("members = 1", "members = 1\nwork = \"200ms\"\ncommit = \"transaction\"\nto = \"invoices\""),
     ];
-    assert_says(&advice("quiet.toml", &changes), "Against sends that fail: max.poll.records=10. Checked");
+    assert_says(&advice("quiet.toml", &changes), "Fix for failed sends: set max.poll.records=10.");
 }

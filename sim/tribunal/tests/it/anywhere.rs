@@ -111,9 +111,9 @@ fn the_demo_ends_with_where_to_go_from_there() {
 #[test]
 fn one_command_shows_a_class_how_a_record_is_lost() {
     let shown = good(&folder("class"), &["replay", "acks", "--variant", "acks=1"]);
-    let (_, steps) = shown.split_once("How the record").expect("the steps of one record");
-    let places =
-        [" sends ", "appends it", "had not copied it yet", "final read"].map(|step| steps.find(step));
+    let (_, steps) = shown.split_once("How record").expect("the steps of one record");
+    let places = [" sends ", "appends the record", "had not replicated it yet", "final read"]
+        .map(|step| steps.find(step));
     assert!(places[0].is_some() && places.is_sorted(), "{steps}");
 }
 
@@ -123,7 +123,7 @@ fn files_that_have_changed_places_get_no_verdict() {
     fs::write(folder.join("p.properties"), "bootstrap.servers=a:1\nacks=1\n").expect("written");
     fs::write(folder.join("c.properties"), "bootstrap.servers=a:1\ngroup.id=g\n").expect("written");
     let said = refused(&folder, &["trial", "--producer", "c.properties", "--consumer", "p.properties"]);
-    assert!(said.contains("c.properties has a consumer's settings"), "{said}");
+    assert!(said.contains("c.properties contains consumer settings"), "{said}");
     good(&folder, &["new", "shared", "--producer", "c.properties", "--consumer", "c.properties"]);
 }
 
@@ -182,7 +182,7 @@ fn settings_that_people_have_go_on_trial_and_their_secrets_are_nowhere() {
     let output = tribunal(&folder, &[&["trial", "--seeds", "1..2", "--no-advice"], &settings[..]].concat());
     let (shown, said) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert_eq!(output.status.code(), Some(0), "{shown}{said}");
-    assert!(shown.contains("HELD") && shown.contains("invoices: longest standstill"), "{shown}");
+    assert!(shown.contains("HELD") && shown.contains("invoices: longest stall"), "{shown}");
     let idle = said.lines().filter(|line| line.contains("no effect in the simulator"));
     let idle: Vec<&str> = idle.collect();
     assert!(idle.len() == 1 && idle[0].contains("other settings of these files have"), "{said}");
@@ -201,7 +201,7 @@ fn new_replaces_no_file_and_names_one_that_is_not_there() {
     let folder = folder("new");
     good(&folder, &["new", "mine"]);
     good(&folder, &["run", "mine.toml", "--seeds", "1..1", "--no-report", "--no-advice"]);
-    assert!(refused(&folder, &["new", "mine"]).contains("mine.toml is there already"));
+    assert!(refused(&folder, &["new", "mine"]).contains("mine.toml already exists"));
     assert!(refused(&folder, &["new", "other", "--producer", "p.properties"]).contains("p.properties"));
     assert!(!folder.join("other.toml").exists());
 }
@@ -255,8 +255,8 @@ fn two_runs_are_compared_down_to_the_first_event() {
         "{shown}"
     );
     let same = good(&folder, &["compare", "1/report.html", "1/run.json"]);
-    assert!(same.contains("Settings: no difference") && same.contains("none differs in seed 1"), "{same}");
-    assert!(refused(&folder, &["compare", "1.toml", "1/run.json"]).contains("1.toml is no report"));
+    assert!(same.contains("Settings: no difference") && same.contains("no difference with seed 1"), "{same}");
+    assert!(refused(&folder, &["compare", "1.toml", "1/run.json"]).contains("1.toml is not a report"));
 }
 
 #[test]

@@ -70,12 +70,12 @@ fn check_prints_the_plan() {
     expect![[r#"
         A short pause  tiny.toml
           A broker that stands still for a moment costs time and no record.
-        runs         4 runs = 2 × 2 (seeds 1..2), each 3s of load and up to 5s to settle, virtual time
-        will take    about 600 records, 1s of processor time, 60 MiB of memory for each run at a time
+        runs         4 runs = 2 × 2 (seeds 1..2), each 3s of load and up to 5s to settle, in virtual time
+        estimate     about 600 records, 1s of CPU time, 60 MiB of memory per parallel run
         matrix       acks = 1, all
-                     below: the variant acks=1
+                     shown below: the variant acks=1
         cluster      3 brokers, 3 controllers, profile lan, protocol safe
-        topic        orders: 1 partition, replication 3
+        topic        orders: 1 partition, replication factor 3
         producer     shop: 1 client to orders, 50/s each
         consumer     audit: reads orders
         fault        nap: pause of leader(orders/0) for 300ms, at 1s
@@ -129,16 +129,16 @@ fn explain_knows_codes_guarantees_settings_protocols_actions_and_words() {
         assert!(text(&output.stdout).len() > 60, "{word}");
     }
     expect![[r#"
-        linger.ms  Kafka setting of a producer
-          How long a record may wait for others to be sent with. Value: a whole number from 0. Kafka's
-          default: 5.
+        linger.ms  Kafka producer setting
+          Maximum time the producer waits for more records before sending a batch. Value: an integer, at
+          least 0. Kafka's default: 5.
     "#]]
     .assert_eq(&text(&tribunal(&["explain", "linger.ms"]).stdout));
     expect![[r#"
-        UNKNOWN_MEMBER_ID  error 25 of the Kafka protocol, not retriable
-          The group does not count this consumer as a member any more. Mostly it was silent for longer than
-          session.timeout.ms, or took longer than max.poll.interval.ms between two polls. It joins again,
-          and what it had not committed is read again.
+        UNKNOWN_MEMBER_ID  Kafka error code 25, not retriable
+          The consumer is no longer a member of the group. Usually it sent no heartbeat within
+          session.timeout.ms, or exceeded max.poll.interval.ms between two polls. It rejoins, and
+          uncommitted records are read again.
     "#]]
     .assert_eq(&text(&tribunal(&["explain", "unknown_member_id"]).stdout));
 }
@@ -149,7 +149,7 @@ fn explain_suggests_what_may_have_been_meant() {
     assert_eq!(code(&output), 2);
     assert_eq!(
         text(&output.stderr),
-        "tribunal: nothing is called `min.insync.replica`; did you mean `min.insync.replicas`?\n"
+        "tribunal: no entry for `min.insync.replica`; did you mean `min.insync.replicas`?\n"
     );
 }
 
@@ -163,7 +163,7 @@ fn a_wrong_command_line_exits_with_2() {
     let output = tribunal(&["run", "tiny.toml", "--variant", "acks=7"]);
     assert_eq!(code(&output), 2);
     expect![[r#"
-        tribunal: tiny.toml has no variant `acks=7`; there is --variant acks=1, --variant acks=all
+        tribunal: tiny.toml has no variant `acks=7`; choose from --variant acks=1, --variant acks=all
     "#]]
     .assert_eq(&text(&output.stderr));
 }
@@ -176,7 +176,7 @@ fn run_prints_a_verdict_without_colours_into_a_pipe_and_writes_three_files() {
     assert_eq!(code(&output), 0, "{page}");
     for part in [
         "A short pause  2 variants × 2 seeds (1..2)",
-        "✔ as expected: no-acked-record-lost held with acks=all in 2 of 2 seeds.\n  tiny.toml:7  holds no-acked-record-lost",
+        "✔ as expected: no-acked-record-lost held with acks=all in 2 of 2 runs.\n  tiny.toml:7  holds no-acked-record-lost",
         "No acknowledged record is lost",
         "produce p50 / p99 outside faults",
         "\nreplay   tribunal replay ",
@@ -248,8 +248,8 @@ fn replay_runs_the_report_of_another_version_and_compares_nothing() {
     let output = tribunal(&["replay", shown(&path)]);
     assert!([0, 1].contains(&code(&output)), "{}", text(&output.stderr));
     let said = text(&output.stdout);
-    assert!(said.contains("not compared: the report was made by tribunal 0.0.1+old"), "{said}");
-    let then = format!("then     {}", headline(&artifact).glyph);
+    assert!(said.contains("not compared: the report was written by tribunal 0.0.1+old"), "{said}");
+    let then = format!("before   {}", headline(&artifact).glyph);
     assert!(said.contains(&then), "both verdicts are shown: {said}");
 }
 
@@ -279,7 +279,7 @@ fn doctor_names_the_first_event_that_differs_and_exits_with_5() {
     let output = tribunal(&["doctor", "tiny.toml", "--variant", "acks=1", "--plant-nondeterminism"]);
     let answer = text(&output.stdout);
     assert_eq!(code(&output), 5, "{answer}");
-    assert!(answer.contains("✖ seed 1 with acks=1 differs first at event 1000:"), "{answer}");
+    assert!(answer.contains("✖ seed 1 with acks=1 first differs at event 1000:"), "{answer}");
     assert!(answer.contains("\n  A 1000 ") && answer.contains("\n  B 1000 "), "{answer}");
 }
 
@@ -303,10 +303,7 @@ fn a_fault_that_never_fires_exits_with_4() {
     let output = tribunal(&["run", shown(&path), "--no-report", "--seed", "1"]);
     let page = text(&output.stdout);
     assert_eq!(code(&output), 4, "{page}");
-    assert!(
-        page.contains("? not tested: fault nap: `acked >= 1000000` was true in none of 1 seed"),
-        "{page}"
-    );
+    assert!(page.contains("? not tested: fault nap: `acked >= 1000000` was true in none of 1 run"), "{page}");
 }
 
 #[test]

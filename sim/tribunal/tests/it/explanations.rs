@@ -26,7 +26,7 @@ fault.shrink = { at = "5s", action = "reassign", partition = "orders/0", replica
 fault.disk = { at = "10s", action = "replace-disk", target = "broker 1", for = "2s" }
 "#;
     let told = told("unreadable", &[ORDERS, faults].concat());
-    assert!(told.contains("Against lost records: none of these helped"), "{told}");
+    assert!(told.contains("No fix found for lost records: none of these helped"), "{told}");
 }
 
 #[test]
@@ -64,7 +64,7 @@ to = "invoices"
 config = { "session.timeout.ms" = 6000, "heartbeat.interval.ms" = 1000 }
 "#;
     let told = told("late", &[ORDERS, rest].concat());
-    assert!(told.contains("twice or not at all: auto.offset.reset=earliest"), "{told}");
+    assert!(told.contains("missing output records: set auto.offset.reset=earliest"), "{told}");
 }
 
 #[test]
@@ -92,5 +92,5 @@ topic.orders = { partitions = 1, replication = 3 }
 producer.shop = { topic = "orders", rate = "12/m", transaction = { records = "1..1" } }
 "#;
     let told = told("expired", tables);
-    assert!(told.contains("Against sends that fail: raise transactional.id.expiration.ms"), "{told}");
+    assert!(told.contains("Advice for failed sends: raise transactional.id.expiration.ms"), "{told}");
 }

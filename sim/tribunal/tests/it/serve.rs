@@ -295,7 +295,7 @@ fn a_log_that_is_deleted_after_a_clean_stop_comes_back_from_the_others() {
         let (code, said) = served.stop();
         assert_eq!(code, Some(0), "{said}");
         assert!(
-            said.contains("the log of orders/0 reached offset 20 before this start, and is empty now"),
+            said.contains("the log of orders/0 reached offset 20 before the restart and is now empty"),
             "{said}"
         );
     }
@@ -371,7 +371,7 @@ fn a_log_that_is_deleted_after_a_kill_is_missed_too() {
     assert_eq!(read, values("one"));
     let (_, said) = served.stop();
     assert!(
-        said.contains("the log of orders/0 reached offset 20 before this start, and is empty now"),
+        said.contains("the log of orders/0 reached offset 20 before the restart and is now empty"),
         "{said}"
     );
 }
@@ -532,8 +532,10 @@ fn every_bad_setting_is_named_at_once_with_its_place() {
     for expected in [
         &format!("{name}:2: unknown broker setting `num.partition`\n  help: did you mean `num.partitions`?"),
         &format!("{name}:3: `min.insync.replicas` = `none`: expected a whole number"),
-        &format!("{name}:4: `authorizer.class.name` cannot be used here\n  help: this is not built"),
-        "--config node.id=1: `node.id` cannot be used here\n  help: this is a setting of one process",
+        &format!(
+            "{name}:4: `authorizer.class.name` cannot be used here\n  help: this setting is not supported"
+        ),
+        "--config node.id=1: `node.id` cannot be used here\n  help: this is a per-node setting",
         "--config fetch.max.bytes=1: `fetch.max.bytes` = `1`: expected a number from 1024",
     ] {
         assert!(said.contains(expected), "{expected}\nis not in\n{said}");
@@ -581,7 +583,7 @@ fn listeners_between_semicolons_are_named_as_such() {
     fs::write(&file, text).expect("written");
     let (code, said) = refused(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
     assert_eq!(code, Some(2));
-    assert!(said.contains(":5: `;` stands between listeners"), "{said}");
+    assert!(said.contains(":5: listeners are separated by `;`"), "{said}");
 }
 
 /// Writes the file of node 1, which is the whole cluster. Gives that file and its data directory.
@@ -652,7 +654,7 @@ fn a_folder_that_only_has_the_name_of_a_log_keeps_its_files() {
     fs::write(broker.join("letters-0/one.txt"), "dear").expect("written");
     let (code, said) = Served::start(&arguments).stop();
     assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("a folder has the name that the log of photos/2024 would have"), "{said}");
+    assert!(said.contains("a directory is named like partition photos/2024 but contains no log"), "{said}");
     assert!(!broker.join("letters-0").exists(), "it is set aside, too");
     let entries = fs::read_dir(&broker).expect("a folder").map(|entry| entry.expect("an entry").path());
     let kept: Vec<_> = entries.filter(|path| path.to_string_lossy().contains("photos-2024")).collect();
@@ -682,7 +684,7 @@ fn a_log_that_was_set_aside_comes_back_when_the_cluster_knows_it_again() {
     // Twice: what is set aside is tried again, and set aside again.
     for _ in 0..2 {
         let (_, said) = Served::start(&arguments).stop();
-        assert!(said.contains("the cluster knows no log of orders/0 here"), "{said}");
+        assert!(said.contains("the cluster metadata has no replica of orders/0 on this broker"), "{said}");
         assert!(!data.join("orders-0").exists());
     }
     fs::remove_dir_all(&metadata).expect("removed");
@@ -917,7 +919,7 @@ fn committed_after_damage(name: &str, byte: usize, buffer: usize) -> Offset {
     let found = client(async |platform| member(platform, &served).committed(vec![orders()]).await);
     let Outcome::Ok(found) = found else { panic!("{found:?}") };
     let (_, said) = served.stop();
-    let expected = "the log of __consumer_offsets/0 is damaged at offset 10 or later";
+    let expected = "the log of __consumer_offsets/0 is corrupt at offset 10 or later";
     assert_eq!(said.matches(expected).count(), 1, "{said}");
     found[&orders()].expect("a committed offset").offset
 }
@@ -944,7 +946,7 @@ fn damage_in_the_middle_of_a_log_is_told_with_its_place() {
     answer(&mut stream);
     let (_, said) = served.stop();
     let expected =
-        "the log of orders/0 is damaged at offset 10, in the file orders-0/00000000000000000000.log";
+        "the log of orders/0 is corrupt at offset 10, in the file orders-0/00000000000000000000.log";
     assert_eq!(said.matches(expected).count(), 1, "{said}");
 }
 
@@ -1005,7 +1007,7 @@ fn one_controller_does_not_decide_alone_over_what_three_wrote() {
     }
     let (code, said) = refused(&arguments);
     assert_eq!(code, Some(2));
-    assert!(said.contains("was written by the controllers 1, 2, 3, and only one is to start"), "{said}");
+    assert!(said.contains("was written by the controllers 1, 2, 3, but only one is being started"), "{said}");
 }
 
 #[test]
@@ -1027,7 +1029,7 @@ fn a_node_of_its_own_serves_from_a_file_of_kafka() {
     assert_eq!(node.stop(), (Some(0), String::new()));
     let (code, said) = refused(&["--node", "6", "--config", name]);
     assert_eq!(code, Some(2));
-    assert!(said.contains(&format!("{name}:2: `node.id` is 5, and this is to be node 6")), "{said}");
+    assert!(said.contains(&format!("{name}:2: `node.id` is 5, but --node is 6")), "{said}");
 }
 
 /// A controller that takes connections as `overrides` says, and where it listens.
@@ -1223,7 +1225,7 @@ fn a_cluster_that_lacks_controllers_is_refused() {
 fn more_controllers_than_brokers_are_refused() {
     let (code, said) = refused(&["--port", "0", "--controllers", "5"]);
     assert_eq!(code, Some(2));
-    let expected = "--controllers 5: controllers are brokers, too, and there are 3 of those";
+    let expected = "--controllers 5: every controller is also a broker, but --brokers is 3";
     assert!(said.contains(expected), "{said}");
 }
 

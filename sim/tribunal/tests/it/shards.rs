@@ -36,7 +36,7 @@ fn merged_shards_give_the_files_the_text_and_the_exit_code_of_one_run() {
     let again = format!("run {scenario} --shard 2/3 --out from-2");
     assert!(refused(&many, &again).contains("--resume"), "nobody gets old results by mistake");
     let said = done(&many, &format!("{again} --resume"));
-    assert!(said.contains("6 of 6 ended, 5 of them before"), "{said}");
+    assert!(said.contains("6 of 6 finished, 5 of them earlier"), "{said}");
     assert_eq!(tribunal(&many, merge).stdout, alone.stdout);
     assert!(fs::read(one.join(FILES[0])).ok() == fs::read(many.join(FILES[0])).ok(), "the report differs");
 }
@@ -53,14 +53,14 @@ fn what_does_not_belong_together_is_refused_with_one_line() {
     let problem = refused(&folder, "merge a b");
     assert!(problem.contains("the seeds are 1..2 and 1..3"), "{problem}");
     let problem = refused(&folder, "merge c a");
-    assert!(problem.contains("2 shards and into 3"), "{problem}");
+    assert!(problem.contains("the shard counts are 2 and 3"), "{problem}");
     let problem = refused(&folder, "merge a");
-    assert!(problem.contains("of the shards 2/2."), "{problem}");
+    assert!(problem.contains("incomplete shards: 2/2."), "{problem}");
     fs::create_dir(folder.join("empty")).expect("a folder");
-    assert!(refused(&folder, "merge empty").contains("empty has no file of a shard"));
+    assert!(refused(&folder, "merge empty").contains("empty has no shard files"));
     // A task that a scheduler numbers anew must not run everything.
     let problem = refused(&folder, "run acks --variant acks=all --seeds 1..2 --shard 1/1 --out a");
-    assert!(problem.contains("a has shard 1/2"), "{problem}");
+    assert!(problem.contains("a contains shard 1/2"), "{problem}");
     assert!(refused(&folder, "run acks steady --shard 1/2 --out d").contains("one file"));
 }
 

@@ -53,10 +53,7 @@ fn the_command_that_a_run_prints_leaves_one_fault_and_one_client_which_still_fai
     assert_eq!(fs::read_to_string(folder.join("small.toml")).expect("written"), small);
     let again = tribunal(&folder, "run small.toml --no-advice --no-report");
     let (seeds, text) = (left.run.seeds.len(), String::from_utf8_lossy(&again.stdout));
-    assert!(
-        text.contains(&format!("no-acked-record-lost did not hold in {seeds} of {seeds} seed")),
-        "{text}"
-    );
+    assert!(text.contains(&format!("no-acked-record-lost did not hold in {seeds} of {seeds} run")), "{text}");
 }
 
 #[test]
@@ -78,7 +75,7 @@ fn a_fault_that_an_expectation_names_fires_once_and_keeps_its_name() {
     fs::write(folder.join("named.toml"), CROWDED.replace("max(produce) < 1s", "rto(naps) < 1ms"))
         .expect("written");
     let small = done(&folder, "shrink named.toml --variant linger=5 --seed 1 --of rto(naps)<1ms");
-    assert!(small.contains("has  1 fault") && small.contains("[fault.naps]\nat = "), "{small}");
+    assert!(small.contains("After:  1 fault") && small.contains("[fault.naps]\nat = "), "{small}");
 }
 
 #[test]
@@ -98,7 +95,7 @@ fn a_planted_bug_stays_and_a_limit_of_runs_is_told() {
     let bug = "committed-read-to-high-watermark";
     let command = format!("shrink museum/{bug} --variant protocol={bug}");
     assert_eq!(plan(&done(&folder, &command)).protocol_name, bug);
-    assert!(done(&folder, &format!("{command} --runs 2")).contains("was not done after 2 runs"));
+    assert!(done(&folder, &format!("{command} --runs 2")).contains("stopped after 2 runs"));
 }
 
 #[test]
@@ -120,7 +117,7 @@ fn what_cannot_be_made_smaller_is_refused_in_one_line() {
     assert!(
         refused(&folder, &format!("{one} --of losses")).contains("'max(produce) < 1s', no-acked-record-lost")
     );
-    assert!(refused(&folder, &format!("{one} --out crowded.toml")).contains("is there already"));
+    assert!(refused(&folder, &format!("{one} --out crowded.toml")).contains("already exists"));
     assert_eq!(fs::read_to_string(folder.join("crowded.toml")).expect("still there"), CROWDED);
     let healthy = tribunal(&folder, &format!("{one} --of single-leader-per-epoch --out small.toml"));
     assert_eq!((healthy.status.code(), healthy.stdout.len()), (Some(4), 0));
