@@ -112,7 +112,7 @@ Kafka reads faster where the ratio for "read/s" is below 1. It also does better 
   long.
 - **Offset lookup by timestamp.** Tribunal decompresses the whole batch.
 - **The first read after a restart.** Tribunal scans a segment for corruption the first time it is read
-  ([operate.md](operate.md)).
+  ([corrupt records](operate.md#corrupt-records)).
 
 ### Method
 

@@ -512,7 +512,7 @@ pub const WORDS: &[Word] = &[
         also: &["records", "message", "messages", "event", "key"],
         meaning: "One message in Kafka: a value, usually with a key, and a timestamp. By default, records \
                   with the same key go to the same partition. In a report, p0#370 is record 370 of \
-                  producer 0.",
+                  producer 0, whatever its partition and offset.",
         kafka: "record, message or event",
     },
     Word {
@@ -573,9 +573,11 @@ pub const WORDS: &[Word] = &[
     },
     Word {
         word: "scenario",
-        also: &["scenarios"],
+        also: &["scenarios", "lesson", "known bug", "injected bug", "planted bug", "museum", "regression"],
         meaning: "A file that describes a test: a cluster, its settings and load, the faults, and the \
-                  results you expect.",
+                  results you expect. Of the built-in ones, a lesson shows a behavior of Kafka, a known bug \
+                  (in museum/) injects a protocol bug on purpose, and a regression reproduces a fixed bug of \
+                  Tribunal.",
         kafka: "",
     },
     Word {

@@ -545,7 +545,10 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
     let records = format::plural(acked, "acknowledged record");
     let mut text = format!("Every tested guarantee held for {records} in {}", format::plural(seeds, "run"));
     if not_tested > 0 {
-        text.push_str(&format!("; {} of {} checks were not tested", not_tested, held + not_tested));
+        let counted =
+            if artifact.variants.len() == 1 { "guarantees" } else { "guarantees, counted per variant," };
+        let verb = if not_tested == 1 { "was" } else { "were" };
+        text.push_str(&format!("; {not_tested} of {} {counted} {verb} not tested", held + not_tested));
     }
     text.push('.');
     let bound = artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0);
@@ -614,7 +617,11 @@ fn expected(artifact: &RunArtifact) -> (String, bool) {
             false,
         );
     }
-    let which = if all == 1 { "the expectation".to_owned() } else { format!("all {all} expectations") };
+    let which = match all {
+        1 => "the expectation".to_owned(),
+        2 => "both expectations".to_owned(),
+        _ => format!("all {all} expectations"),
+    };
     let are = if all == 1 { "is" } else { "are" };
     (format!("As expected: {which} of the scenario {are} met."), true)
 }

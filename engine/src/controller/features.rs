@@ -57,7 +57,7 @@ impl Controller {
         }
         let mut records = vec![MetadataRecord::Feature { name: name.clone(), level: *level }];
         match known.name {
-            KnownFeature::METADATA => return refuse("Metadata that is written is not written anew."),
+            KnownFeature::METADATA => return refuse("Existing metadata cannot be rewritten."),
             KnownFeature::QUORUM => return refuse("The voters are those of controller.quorum.voters."),
             KnownFeature::ELIGIBLE_LEADERS if *level == 0 => records.extend(self.forget_eligible_leaders()?),
             KnownFeature::ELIGIBLE_LEADERS => {

@@ -64,8 +64,7 @@ impl Controller {
             let mut isr = without(&current.isr, &current.adding);
             // Also without a leader: an added replica may be the only one that has every committed record.
             if isr.is_empty() && !topic.config(self.topic_defaults()).unclean_leader_election_enable {
-                let problem =
-                    "without the added replicas nobody is in sync: this would be an unclean election";
+                let problem = "only the added replicas are in sync: this would be an unclean leader election";
                 return Err((ErrorCode::InvalidReplicaAssignment, problem.to_owned()));
             }
             if isr.is_empty() && !self.keeps_elr() {

@@ -30,10 +30,10 @@ const BYTES_MAX: u64 = 1 << 30;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SnapshotError {
     /// A batch is damaged.
-    #[error("snapshot damaged: {0}")]
+    #[error("the snapshot is corrupt: {0}")]
     Batch(#[from] BatchError),
     /// A record is not one of ours.
-    #[error("snapshot damaged: {0}")]
+    #[error("the snapshot is corrupt: {0}")]
     Record(#[from] RecordError),
     /// It does not begin with a header, or one of another version.
     #[error("snapshot without a header")]

@@ -47,6 +47,7 @@ pub struct Warning {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coverage {
     /// `leader changes`.
+    #[serde(with = "super::stored")]
     pub what: String,
     /// Times, over all variants and seeds.
     pub count: u64,

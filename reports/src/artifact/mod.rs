@@ -11,6 +11,7 @@ mod configuration;
 mod exhibit;
 mod group;
 mod loss;
+mod stored;
 mod variant;
 mod verdict;
 

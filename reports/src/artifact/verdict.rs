@@ -96,6 +96,7 @@ pub struct GuaranteeVerdict {
     /// Why it came out so, one to three sentences. For `not tested`: why nothing was seen.
     pub explanation: String,
     /// The setting that allows it: `acks=1`. Only with [`Outcome::Allowed`].
+    #[serde(default, with = "super::stored")]
     pub allowed_by: Option<String>,
     /// Some occurrences, smallest and most severe first, one sentence each.
     pub examples: Vec<String>,
@@ -216,6 +217,7 @@ pub struct CampaignRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LossSignature {
     /// The chain in short: `acked by the leader alone → clean election → truncation`.
+    #[serde(with = "super::stored")]
     pub signature: String,
     /// Variant it was seen in.
     pub variant: String,

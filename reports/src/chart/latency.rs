@@ -38,7 +38,7 @@ pub(crate) fn latency(run: Run<'_>) -> Option<Markup> {
 /// What the panel says.
 pub(crate) fn sentence(exhibit: &Exhibit) -> String {
     let Some(worst) = exhibit.latency.iter().max_by_key(|window| window.max_ns) else {
-        return "No send completed, so no latency was measured.".to_owned();
+        return "No send was acknowledged, so no latency was measured.".to_owned();
     };
     let mut medians: Vec<u64> = exhibit.latency.iter().map(|window| window.p50_ns).collect();
     medians.sort_unstable();

@@ -105,7 +105,7 @@ fn draw(text: &mut String, scenario: &Scenario, style: Style) -> std::fmt::Resul
         let on: Vec<String> =
             expectation.on.iter().map(|(axis, values)| format!("{axis} = {}", values.join(" or "))).collect();
         let on = if on.is_empty() { String::new() } else { format!(" on {}", on.join(", ")) };
-        writeln!(text, "expect       {}{on} (line {})", expectation.claim, expectation.line)?;
+        writeln!(text, "expect       {}{on} ({})", expectation.claim, line_of(scenario, expectation.line))?;
     }
     Ok(())
 }

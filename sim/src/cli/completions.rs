@@ -2,11 +2,13 @@
 
 use std::io;
 
-use clap::{Args, CommandFactory};
+use clap::builder::PossibleValuesParser;
+use clap::{Arg, Args, Command, CommandFactory};
 use clap_complete::Shell;
 
-use super::{Cli, Streams};
+use super::{Cli, Streams, explain};
 use crate::campaign::verdict::Exit;
+use crate::scenario::library;
 
 /// The arguments of `tribunal completions`.
 #[derive(Args, Debug)]
@@ -24,7 +26,31 @@ pub(super) struct Arguments {
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     // The generator panics if a write fails, so it does not get a pipe that can close.
     let mut script = Vec::new();
-    clap_complete::generate(arguments.shell, &mut Cli::command(), "tribunal", &mut script);
+    clap_complete::generate(arguments.shell, &mut offered(arguments.shell), "tribunal", &mut script);
     streams.out.write_all(&script)?;
     Ok(Exit::Met)
+}
+
+/// The command line without its hidden commands, and with the words that `explain` and `run` accept.
+fn offered(shell: Shell) -> Command {
+    let cli = Cli::command();
+    let visible = cli.get_subcommands().filter(|command| !command.is_hide_set()).cloned();
+    let commands = visible.map(|command| match command.get_name() {
+        "explain" => with_words(command, explain::known()),
+        // Only bash still completes files when no word matches.
+        "run" | "check" | "replay" | "shrink" | "doctor" if shell == Shell::Bash => {
+            with_words(command, library::names().filter(|name| !name.starts_with("regressions/")).collect())
+        }
+        _ => command,
+    });
+    let root = Command::new("tribunal").version(env!("CARGO_PKG_VERSION"));
+    root.args(cli.get_arguments()).subcommands(commands)
+}
+
+fn with_words(command: Command, mut words: Vec<&'static str>) -> Command {
+    words.retain(|word| word.chars().all(|c| c.is_ascii_alphanumeric() || "._-/".contains(c)));
+    words.sort_unstable();
+    words.dedup();
+    let parser = PossibleValuesParser::new(words);
+    command.mut_args(|one: Arg| if one.is_positional() { one.value_parser(parser.clone()) } else { one })
 }

@@ -19,6 +19,7 @@ use crate::scenario::action::{ACTIONS, Hardware};
 use crate::scenario::diagnostic::nearest;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::measures;
+use crate::scenario::library;
 use crate::scenario::profile::PROFILES;
 use crate::scenario::{Guarantee, codes, key_meanings};
 
@@ -62,7 +63,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     Ok(Exit::Met)
 }
 
-fn known() -> Vec<&'static str> {
+/// The words that have an entry.
+pub(super) fn known() -> Vec<&'static str> {
     let mut known: Vec<&'static str> = codes::ALL.iter().map(|code| code.id).collect();
     known.extend(Guarantee::ALL.iter().map(|guarantee| guarantee.name()));
     known.extend(KEYS.iter().map(|key| key.name));
@@ -91,12 +93,14 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         let kind = if code.id < "T100" { "error" } else { "warning" };
         found.push(entry(&format!("{}: {}", code.id, code.title), kind, code.explanation));
     }
-    if let Some(guarantee) = Guarantee::named(word) {
+    let titled =
+        || Guarantee::ALL.iter().copied().find(|guarantee| guarantee.title().eq_ignore_ascii_case(word));
+    if let Some(guarantee) = Guarantee::named(word).or_else(titled) {
         let jepsen = guarantee
             .jepsen_name()
             .map_or_else(String::new, |name| format!(" Jepsen calls a violation {name}."));
         let text = format!("{} {}{jepsen}", guarantee.definition(), report::how_checked(guarantee));
-        found.push(entry(word, "guarantee", &text));
+        found.push(entry(guarantee.name(), "guarantee", &text));
     }
     for key in KEYS.iter().filter(|key| key.name.eq_ignore_ascii_case(word)) {
         found.push(entry(key.name, &format!("Kafka {} setting", key.scope), &setting(key)));
@@ -105,7 +109,12 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     for other in kafka::SETTINGS.iter().filter(|other| other.name == word && !is_built) {
         found.push(entry(word, &format!("Kafka {} setting", other.scope), &other_setting(other)));
     }
-    for (error, meaning) in errors().filter(|(error, _)| error.name().eq_ignore_ascii_case(word)) {
+    // Also as the Java client names it: `NotEnoughReplicasException`.
+    let is_named = |name: &str| match word.strip_suffix("Exception") {
+        Some(class) => name.replace('_', "").eq_ignore_ascii_case(class),
+        None => name.eq_ignore_ascii_case(word),
+    };
+    for (error, meaning) in errors().filter(|(error, _)| is_named(error.name())) {
         let retries = if error.is_retriable() { "retriable" } else { "not retriable" };
         let kind = format!("Kafka error code {}, {retries}", error.code());
         found.push(entry(error.name(), &kind, meaning));
@@ -134,12 +143,20 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     for (name, about, meaning) in measures().filter(|(name, ..)| *name == measure) {
         found.push(entry(&format!("{name}{about}"), "measure", &format!("{}.", capital(meaning))));
     }
-    if let Some(found_word) = glossary::find(word) {
+    let is_record_id = word.starts_with('p') && word.contains('#');
+    if let Some(found_word) = glossary::find(if is_record_id { "record" } else { word }) {
         let kafka = match found_word.kafka {
             "" => String::new(),
             kafka => format!(" Kafka: {}.", kafka.replace('`', "")),
         };
         found.push(entry(found_word.word, "term", &format!("{}{kafka}", found_word.meaning)));
+    }
+    if let Some(Ok((scenario, _))) = library::load(word) {
+        found.push(entry(
+            word,
+            "built-in scenario",
+            scenario.hypothesis.as_deref().unwrap_or(&scenario.name),
+        ));
     }
     let list = |title: &str, entries: &mut dyn Iterator<Item = (&str, &str)>| {
         let entries: Vec<(&str, &str)> = entries.collect();

@@ -8,6 +8,7 @@
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_reports::artifact::{Expectation, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact};
 
+use super::words;
 use crate::campaign::verdict::Exit;
 use crate::report;
 
@@ -61,10 +62,12 @@ fn of_expectation(artifact: &RunArtifact, expectation: &Expectation, replayed: O
         status.set_message(&expectation.sentence);
         let mut lines = vec![expectation.sentence.clone()];
         // A promise of which the scenario does not speak has no line.
-        lines.extend(
-            (expectation.line > 0)
-                .then(|| format!("expected at {}:{}", artifact.scenario.file, expectation.line)),
-        );
+        lines.extend((expectation.line > 0).then(|| {
+            format!(
+                "expected at {}",
+                words::location(&artifact.scenario.file, &artifact.scenario.source, expectation.line)
+            )
+        }));
         let own = expectation.case.as_ref().map(|case| (case.variant.clone(), case.seed));
         // What is undecided has no run of its own.
         if let Some((file, (label, seed))) = replayed.zip(own.or_else(|| report::leading_case(artifact))) {

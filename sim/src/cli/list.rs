@@ -14,8 +14,8 @@ use crate::scenario::{self, library};
 /// Folders below the one that is listed are followed so deep.
 const DEPTH_MAX: usize = 4;
 
-/// A name keeps this many columns, even if its line then wraps.
-const NAME_WIDTH_MIN: usize = 20;
+/// A name that would get fewer columns than this goes below its file.
+const NAME_WIDTH_MIN: usize = 16;
 
 /// Listed when nobody names a folder, if it is there.
 const FOLDER: &str = "scenarios";
@@ -68,8 +68,8 @@ impl Part {
     fn title(self) -> &'static str {
         match self {
             Part::Lessons => "Lessons",
-            Part::KnownBugs => "Known bugs",
-            Part::Regressions => "Regressions",
+            Part::KnownBugs => "Known bugs, injected on purpose",
+            Part::Regressions => "Regressions: fixed bugs of Tribunal",
         }
     }
 }
@@ -125,6 +125,12 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let folder = arguments.folder.as_deref().or_else(|| here.is_dir().then_some(here));
     let mut found = Vec::new();
     match folder {
+        Some(folder) if !folder.exists() => {
+            let shown = folder.display();
+            let message =
+                format!("{shown}: no such directory; to filter the built-in scenarios, use --match {shown}");
+            return Err(io::Error::new(io::ErrorKind::NotFound, message));
+        }
         Some(folder) => collect(folder, 0, &mut found)?,
         None => found.extend(library::names().map(PathBuf::from)),
     }
@@ -143,33 +149,42 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         writeln!(streams.err, "tribunal: no scenario matches `{word}`; try a shorter word, such as a tag")?;
         return Ok(Exit::NothingTested);
     }
-    write!(streams.out, "{}", draw(&rows, streams.style))?;
+    write!(streams.out, "{}", draw(&rows, arguments.folder.is_none(), streams.style))?;
     if !hidden.is_empty() {
         let hidden = words::counted(hidden.len(), "regression");
-        writeln!(streams.err, "{}", streams.err_style.faint(&format!("{hidden} not shown: add --all")))?;
+        let none = if rows.is_empty() { "no lesson or known bug matches; " } else { "" };
+        writeln!(
+            streams.err,
+            "{}",
+            streams.err_style.faint(&format!("{none}{hidden} not shown: add --all"))
+        )?;
     }
     Ok(if rows.iter().all(|row| row.valid) { Exit::Met } else { Exit::Usage })
 }
 
-/// One line for each scenario. A terminal also gets a title for each part, and names shortened to its width.
-fn draw(rows: &[Row], style: Style) -> String {
-    let parts: Vec<&[Row]> = rows.chunk_by(|one, other| one.part == other.part).collect();
+/// One line for each scenario. A terminal also gets names shortened to its width, and, for the library, a title for each part.
+fn draw(rows: &[Row], is_library: bool, style: Style) -> String {
     let mut text = String::new();
-    for part in &parts {
-        if style.terminal && parts.len() > 1 {
+    for part in rows.chunk_by(|one, other| one.part == other.part) {
+        let has_title = style.terminal && is_library;
+        if has_title {
             let gap = if text.is_empty() { "" } else { "\n" };
-            text.push_str(&format!("{gap}{}\n", style.bold(part[0].part.title())));
+            let columns = style.faint("(variants × seeds)");
+            text.push_str(&format!("{gap}{} {columns}\n", style.bold(part[0].part.title())));
         }
         let width = |cell: fn(&Row) -> &str| part.iter().map(|row| cell(row).chars().count() + 2).max();
         let (first, second) = (width(|row| &row.file).unwrap_or(0), width(|row| &row.runs).unwrap_or(0));
-        let room = style.width.saturating_sub(first + second).max(NAME_WIDTH_MIN);
-        for row in *part {
-            let name = if style.terminal {
-                console::truncate_str(&row.name, room, "…")
-            } else {
-                row.name.as_str().into()
-            };
-            text.push_str(&format!("{}{}{name}\n", pad(&row.file, first), pad(&row.runs, second)));
+        let is_stacked = style.terminal && style.width < first + second + NAME_WIDTH_MIN;
+        for row in part {
+            let file = if is_stacked { format!("{}\n  ", row.file) } else { pad(&row.file, first) };
+            // The title says what these prefixes say.
+            let short =
+                ["Planted bug: ", "Regression: "].iter().find_map(|prefix| row.name.strip_prefix(prefix));
+            let name = short.filter(|_| has_title).unwrap_or(&row.name);
+            let room = style.width.saturating_sub(second + if is_stacked { 2 } else { first });
+            let name =
+                if style.terminal { console::truncate_str(name, room.max(1), "…") } else { name.into() };
+            text.push_str(&format!("{file}{}{name}\n", pad(&row.runs, second)));
         }
     }
     text
@@ -197,11 +212,15 @@ mod tests {
     fn a_terminal_gets_titles_and_lines_that_fit_and_a_pipe_gets_whole_rows() {
         let rows =
             ["acks", "museum/no-sync-timer"].map(Path::new).map(|path| Row::read(path, Part::of(path)));
-        let terminal = draw(&rows, Style { colour: false, width: 60, terminal: true });
-        let lines: Vec<&str> = terminal.lines().collect();
-        assert_eq!((lines.len(), lines[0], lines[2], lines[3]), (5, "Lessons", "", "Known bugs"));
-        assert!(lines[4].ends_with('…') && lines.iter().all(|line| line.chars().count() <= 60), "{terminal}");
-        let piped = draw(&rows, Style { colour: false, width: 60, terminal: false });
+        for (width, count) in [(60, 5), (30, 6)] {
+            let terminal = draw(&rows, true, Style { colour: false, width, terminal: true });
+            let lines: Vec<&str> = terminal.lines().collect();
+            assert_eq!((lines.len(), lines[0]), (count, "Lessons (variants × seeds)"), "{terminal}");
+            let fits = |line: &&str| line.starts_with("Known bugs") || line.chars().count() <= width;
+            assert!(lines[count - 1].ends_with('…') && lines.iter().all(fits), "{terminal}");
+            assert!(terminal.contains("× 100  a leader"), "{terminal}");
+        }
+        let piped = draw(&rows, true, Style { colour: false, width: 60, terminal: false });
         assert!(piped.lines().count() == 2 && piped.lines().all(|line| line.ends_with(']')), "{piped}");
     }
 }

@@ -34,7 +34,7 @@ impl Shown {
     /// Shows it.
     pub(super) fn show(&self, progress: Progress) {
         let message = format!(
-            "{} s of virtual time, {} with a broken guarantee",
+            "{} s of virtual time, {} with the verdict broken",
             progress.simulated_ns / 1_000_000_000,
             progress.broken
         );

@@ -122,7 +122,9 @@ impl Page<'_> {
                 hanging(&expectation.sentence, 2, style.width.saturating_sub(mark.chars().count()));
             drawn.push_str(&format!("{}: {sentence}\n", style.outcome(outcome, mark)));
             let place = if expectation.line > 0 {
-                format!("{}:{}  {}", self.file, expectation.line, expectation.text)
+                let location =
+                    super::words::location(self.file, &self.artifact.scenario.source, expectation.line);
+                format!("{location}  {}", expectation.text)
             } else {
                 expectation.text.clone()
             };
@@ -231,10 +233,12 @@ struct Row {
 /// How much it says that a guarantee held with so many seeds.
 fn what_held_proves(seeds: u64) -> String {
     if seeds == 1 {
-        return "✔ held: no violation in 1 run, which proves little. Run with `--seeds 1..100` before you decide.\n".to_owned();
+        return "✔ means no violation in 1 run, which proves little. Run with `--seeds 1..100` before you decide.\n".to_owned();
     }
     let (runs, bound) = (format::plural(seeds, "run"), format::rule_of_three(seeds));
-    format!("✔ held: no violation in {runs}, so the failure rate per run is {bound} (95 % confidence)\n")
+    format!(
+        "✔ means no violation in {runs}, so that row's failure rate per run is {bound} (95 % confidence)\n"
+    )
 }
 
 /// What the settings say about the cells, each once: the footnotes of the table, in the order in which it is read.

@@ -293,7 +293,7 @@ impl FinishedRun<'_> {
         } else if min == 1 && lost.brokers.len() == 1 {
             Excuse::new(
                 "min.insync.replicas=1",
-                "With min.insync.replicas=1, a record can be committed on a single replica, and that replica lost power before flushing the record to disk.",
+                "With min.insync.replicas=1, the ISR can shrink to a single replica. That replica lost power before flushing the record to disk.",
             )
         } else {
             Excuse::new(

@@ -211,7 +211,7 @@ pub(super) const TABLE: &[Row] = &[
         Fault,
         Duration,
         false,
-        "recovery time: from the fault's start until every affected partition acknowledges a new record that is not lost later; the longest, if the fault repeats. See docs/measures.md for special cases"
+        "recovery time: from the fault's start until every affected partition acknowledges a new record that is not lost later; the longest, if the fault repeats. For special cases, see Recovery time in docs/measures.md"
     ),
     row!(
         "unavailable",

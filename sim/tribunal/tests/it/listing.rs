@@ -5,7 +5,7 @@ use std::process::Command;
 
 use tribunal_sim::scenario::library;
 
-use super::command::{done, folder, tribunal};
+use super::command::{done, folder, refused, tribunal};
 
 fn files(listed: &str) -> Vec<&str> {
     listed.lines().filter_map(|line| line.split(' ').next()).collect()
@@ -52,6 +52,7 @@ fn a_directory_that_is_named_is_listed_with_its_regressions() {
     }
     assert_eq!(files(&done(&folder, "list")), ["scenarios/z.toml"]);
     assert_eq!(files(&done(&folder, "list scenarios")), ["scenarios/regressions/a.toml", "scenarios/z.toml"]);
+    assert!(refused(&folder, "list acks").contains("use --match acks"));
 }
 
 #[test]
@@ -60,9 +61,15 @@ fn bash_completes_commands_and_flags() {
     fs::write(folder.join("script"), done(&folder, "completions bash")).expect("written");
     let ask = r#"source ./script
         COMP_WORDS=(tribunal shr) COMP_CWORD=1; _tribunal tribunal shr tribunal; echo "${COMPREPLY[*]}"
-        COMP_WORDS=(tribunal list --ma) COMP_CWORD=2; _tribunal tribunal --ma list; echo "${COMPREPLY[*]}""#;
+        COMP_WORDS=(tribunal list --ma) COMP_CWORD=2; _tribunal tribunal --ma list; echo "${COMPREPLY[*]}"
+        COMP_WORDS=(tribunal tr) COMP_CWORD=1; _tribunal tribunal tr tribunal; echo "${COMPREPLY[*]}"
+        COMP_WORDS=(tribunal run lead) COMP_CWORD=2; _tribunal tribunal lead run; echo "${COMPREPLY[*]}"
+        COMP_WORDS=(tribunal explain min.ins) COMP_CWORD=2; _tribunal tribunal min.ins explain; echo "${COMPREPLY[*]}""#;
     let output = Command::new("bash").args(["-c", ask]).current_dir(&folder).output().expect("bash runs");
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "shrink\n--match\n");
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "shrink\n--match\ntrial\nleader-crash\nmin.insync.replicas\n"
+    );
     for shell in ["zsh", "fish"] {
         assert!(done(&folder, &format!("completions {shell}")).contains("shrink"), "{shell}");
     }

@@ -7,6 +7,7 @@ mod examples;
 mod explanations;
 mod listing;
 mod manual;
+mod names;
 mod regressions;
 mod serve;
 mod shards;

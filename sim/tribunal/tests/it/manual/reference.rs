@@ -51,8 +51,8 @@ fn faults() {
     }
     body.push_str("\n## Profiles\n");
     body.extend(PROFILES.iter().map(|one| format!("\n### {}\n\n{}\n", one.name, one.description)));
-    let bugs = ProtocolVariant::NAMED.iter().map(|(name, _, meaning)| [code(name), (*meaning).to_owned()]);
-    body.push_str(&format!("\n## Injected bugs\n\n{}", table(["Protocol", "Behavior"], bugs)));
+    body.push_str("\n## Protocols and injected bugs\n\n");
+    body.extend(ProtocolVariant::NAMED.iter().map(|(name, _, meaning)| format!("- `{name}`: {meaning}\n")));
     let introduction = "The values of a fault's `action`, and of a cluster's `profile` and `protocol`. [Faults](../faults.md) has examples.";
     expect_page("faults.md", "Fault actions, profiles and injected bugs", introduction, &body);
 }
