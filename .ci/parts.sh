@@ -72,7 +72,7 @@ part_regressions() {
 part_scenarios() {
     build "$1"
     if [ "$1" = sample ]; then
-        for name in steady controller-crash coordinator-crash disk-replaced hanging-transaction rolling-restart; do
+        for name in steady controller-crash coordinator-crash disk-replaced late-commit rolling-restart; do
             quietly "$tribunal" run "scenarios/$name.toml" --seeds 1..2 --no-advice --out "target/ci/library/$name"
         done
         return
@@ -115,9 +115,11 @@ part_determinism() {
 
 part_kafka() {
     build "$1"
-    local dialogues=()
-    [ "$1" != sample ] || dialogues=(data transactions)
-    engine/tests/kafka/run.sh "$tribunal" "${dialogues[@]}"
+    if [ "$1" = sample ]; then
+        quietly engine/tests/kafka/run.sh "$tribunal" data transactions
+    else
+        engine/tests/kafka/run.sh "$tribunal"
+    fi
 }
 
 part_clients() {
