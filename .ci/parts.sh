@@ -23,6 +23,16 @@ quietly() {
     return "$status"
 }
 
+# Checks that the last run has the headline that sim/tests/headlines.tsv expects of a scenario, if it has a row.
+has_headline() {
+    local expected
+    expected=$(awk -F '\t' -v name="$1" '$1 == name { print $2 }' sim/tests/headlines.tsv)
+    [[ $(tr -s '\n ' ' ' <target/ci/last.log) == *"$expected"* ]] && return
+    cat target/ci/last.log
+    echo "$1: the output does not have \"$expected\"" >&2
+    return 1
+}
+
 part_format() {
     cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
     cargo fmt --all -- --check
@@ -80,6 +90,7 @@ part_scenarios() {
     # With all their seeds, and with advice. In leader-crash, acks=1 loses so few records that ten seeds are not enough.
     for name in leader-crash steady; do
         quietly "$tribunal" run "scenarios/$name.toml" --out "target/ci/$name"
+        has_headline "$name"
     done
     for file in scenarios/*.toml; do
         name=$(basename "$file" .toml)
@@ -89,7 +100,19 @@ part_scenarios() {
             *) seeds=1..10 ;;
         esac
         quietly "$tribunal" run "$file" --seeds "$seeds" --no-advice --out "target/ci/library/$name"
+        has_headline "$name"
     done
+}
+
+part_schema() {
+    build "$1"
+    local validator=target/ci/jsonschema-4.26.0
+    if [ ! -e "$validator/installed" ]; then
+        python3 -m venv --clear "$validator"
+        "$validator/bin/pip" install --quiet --disable-pip-version-check jsonschema==4.26.0
+        touch "$validator/installed"
+    fi
+    "$validator/bin/python" sim/tests/schema.py "$tribunal"
 }
 
 part_known-bugs() {
@@ -103,6 +126,7 @@ part_known-bugs() {
         asked=$(sed -n 's/^seeds = "1\.\.\([0-9]*\)".*/\1/p' "$file")
         quietly "$tribunal" run "$file" --seeds "1..$((asked < most ? asked : most))" --no-advice \
             --out "target/ci/known-bugs/$(basename "$file" .toml)"
+        [ "$1" = sample ] || has_headline "$(basename "$file" .toml)"
     done
 }
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 /// What a run depends on, from this crate's folder.
-const SOURCES: &[&str] = &["src", "../engine/src", "../Cargo.lock"];
+const SOURCES: &[&str] = &["src", "settings/src", "../engine/src", "../Cargo.lock"];
 
 /// Where the scenarios are: a package has them in a folder of its own, a checkout beside this crate. The link to them is a
 /// plain file on systems without links.

@@ -11,7 +11,7 @@ pub fn heaped_up(late: u64, acked: u64) -> bool {
 }
 
 /// The share of the records, in thousandths, that did not get through while the load lasted, although no partition was ever down.
-pub(crate) fn backlog(variant: &Variant) -> u64 {
+fn backlog(variant: &Variant) -> u64 {
     let figures = &variant.figures;
     let counts = heaped_up(figures.acked_late, figures.acked) && !was_down(variant);
     let (left, all) = left_of(figures);
@@ -19,7 +19,7 @@ pub(crate) fn backlog(variant: &Variant) -> u64 {
 }
 
 /// The records that were left when the load ended, and all. Producers with transactions do not even begin with some.
-fn left_of(figures: &Figures) -> (u64, u64) {
+pub(crate) fn left_of(figures: &Figures) -> (u64, u64) {
     let unsent = figures.transactions.as_ref().map_or(0, |counts| counts.unsent);
     (figures.acked_late.saturating_add(unsent), figures.acked.saturating_add(unsent))
 }
@@ -28,14 +28,11 @@ fn left_of(figures: &Figures) -> (u64, u64) {
 pub(crate) fn gets_through(variant: &Variant) -> String {
     let figures = &variant.figures;
     let (left, all) = left_of(figures);
-    match backlog(variant) {
-        0 => "kept up with the offered load".to_owned(),
-        _ => format!(
-            "reached only {} per second, with {} of all records still queued when the load ended",
-            format::plural(figures.acked_per_second, "record"),
-            format::share(left, all)
-        ),
-    }
+    format!(
+        "reached only {} per second, with {} of all records still queued when the load ended",
+        format::plural(figures.acked_per_second, "record"),
+        format::share(left, all)
+    )
 }
 
 /// The same as a sentence, of the variant with the largest backlog; `None` if none has one.

@@ -14,8 +14,8 @@ pub(crate) const MEDIA_TYPE: &str = "application/octet-stream+gzip+base64";
 /// How the element opens. Text of a scenario cannot contain it: the page escapes `<` and `"`.
 const OPENING: &str = "<script type=\"application/octet-stream+gzip+base64\" id=\"artifact\">";
 
-/// A page that unpacks to more than this is no report (a hundred thousand events are five megabytes).
-const UNPACKED_BYTES_MAX: u64 = 512 * 1024 * 1024;
+/// The largest report, and the largest artifact in one (a hundred thousand events are five megabytes).
+pub const REPORT_BYTES_MAX: u64 = 512 << 20;
 
 /// The artifact as text for the element.
 pub(crate) fn pack(artifact: &RunArtifact) -> String {
@@ -35,11 +35,17 @@ pub fn extract(html: &str) -> Result<RunArtifact, ArtifactError> {
     let (text, _) = rest.split_once("</script>").ok_or(ArtifactError::NotEmbedded)?;
     let packed =
         STANDARD.decode(text.trim()).map_err(|error| ArtifactError::Damaged(format!("base64: {error}")))?;
-    let mut json = String::new();
+    let mut json = Vec::new();
     GzDecoder::new(packed.as_slice())
-        .take(UNPACKED_BYTES_MAX)
-        .read_to_string(&mut json)
+        .take(REPORT_BYTES_MAX + 1)
+        .read_to_end(&mut json)
         .map_err(|error| ArtifactError::Damaged(format!("gzip: {error}")))?;
+    if json.len() as u64 > REPORT_BYTES_MAX {
+        let problem =
+            format!("unpacked, it is larger than {} MiB, the limit for a report", REPORT_BYTES_MAX >> 20);
+        return Err(ArtifactError::Damaged(problem));
+    }
+    let json = String::from_utf8(json).map_err(|_| ArtifactError::Damaged("it is not UTF-8".to_owned()))?;
     RunArtifact::from_json(&json)
 }
 

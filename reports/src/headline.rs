@@ -2,17 +2,16 @@
 //!
 //! They answer the question that was asked, the most urgent first: an expectation that is not met, with its case; a
 //! promise that broke; of several variants, which is the one to take and at what price; sends that failed for long; what a
-//! setting allowed; and only then that everything held.
+//! setting allowed; and only then that everything held. Whichever leads, every violated guarantee is named with its cause.
 
 use crate::artifact::{
     Expectation, ExpectationStatus, FailedRun, GuaranteeVerdict, LongestOutage, NotTested, Outcome, Refusal,
     RunArtifact, TransactionFigures, Variant,
 };
-use crate::comparison::{
-    ATOMIC, FAILED_MIN, SKIPPED, because, by_retention, compare, failed_of, failed_share, main_refusal,
-};
-use crate::variant::{FIRST_QUESTION, OUTAGE_MIN, with};
-use crate::{backlog, costs, format, readers};
+use crate::comparison::{Answer, Comparison, compare};
+use crate::sends::{FAILED_MIN, because, failed_of, failed_share, main_refusal};
+use crate::variant::{ATOMIC, FIRST_QUESTION, OUTAGE_MIN, SKIPPED, by_retention, with};
+use crate::{backlog, costs, format, readers, violations};
 
 /// What the run says in three sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +34,9 @@ pub struct Headline {
     pub as_expected: bool,
 }
 
+/// What precedes the problems that the lead does not mention.
+const ALSO: &str = "Also: ";
+
 /// What is said first.
 struct Lead {
     outcome: Outcome,
@@ -46,10 +48,15 @@ struct Lead {
 /// The headline of a run.
 #[must_use]
 pub fn headline(artifact: &RunArtifact) -> Headline {
+    let comparison = compare(artifact);
+    let answer = match &comparison {
+        Some(Comparison::Answer(answer)) => Some(answer),
+        Some(Comparison::Tie(_)) | None => None,
+    };
     let lead = unexpected(artifact)
         .or_else(|| worst(artifact, Outcome::Broken))
         .or_else(|| too_short(artifact))
-        .or_else(|| compared(artifact))
+        .or_else(|| compared(artifact, answer?))
         .or_else(|| lost(artifact))
         .or_else(|| uncommitted(artifact))
         .or_else(|| unavailable(artifact))
@@ -58,35 +65,77 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
         .or_else(|| no_fault(artifact))
         .or_else(|| losses_unknown(artifact))
         .unwrap_or_else(|| nothing_happened(artifact));
+    let mut also = also(artifact, &lead, answer);
+    if ["ALLOWED", "UNAVAILABLE", "TOO SLOW", "HELD"].contains(&lead.word) {
+        match comparison {
+            Some(Comparison::Answer(answer)) => also.extend([answer.sentence, answer.details]),
+            Some(Comparison::Tie(sentence)) if lead.word == "HELD" => also.push(sentence),
+            Some(Comparison::Tie(_)) | None => {}
+        }
+    }
     let (expected, as_expected) = expected(artifact);
-    let failed = unavailable(artifact).filter(|_| lead.word == "ALLOWED");
-    let failed = failed.map(|lead| format!("Also: {}", lead.sentence));
-    let also = [Outcome::Broken, Outcome::Allowed].into_iter().find_map(|outcome| {
-        let (variant, verdict) = leading_verdict(artifact, outcome)?;
-        let text = happened(artifact, variant, verdict);
-        (!["ALLOWED", "ANSWER"].contains(&lead.word)
-            && text != lead.sentence
-            && !lead.cause.contains(&verdict.explanation))
-        .then(|| format!("Also: {text}"))
-    });
     let Lead { outcome, word, sentence, cause } = lead;
-    // A group that cannot keep up is news whatever else went wrong.
-    let slow = readers::too_slow(artifact).filter(|slow| word != "ANSWER" && !cause.contains(slow));
-    // So is a member that gave up: it stays away until somebody starts it again.
-    let gave_up = readers::gave_up(artifact, &cause);
-    let undecided = undecided(artifact).filter(|_| word == "HELD");
-    let unknown = losses_unknown(artifact).filter(|_| ["ALLOWED", "UNAVAILABLE"].contains(&word));
-    let unknown = unknown.map(|lead| lead.sentence);
-    let also = also
-        .or(failed)
-        .or(undecided)
-        .into_iter()
-        .chain(unknown)
-        .chain(gave_up)
-        .chain(slow)
-        .collect::<Vec<_>>()
-        .join(" ");
+    let mut said = Vec::new();
+    let [sentence, cause, also, expected] =
+        [sentence, cause, also.join(" "), expected].map(|text| without_repeats(&text, &mut said));
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
+}
+
+/// What the lead leaves out: other violations, failed sends, and consumers in trouble.
+fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec<String> {
+    let word = lead.word;
+    let mut named: Vec<(&str, Outcome)> = Vec::new();
+    let led_with = match word {
+        "UNEXPECTED" => first_unmet(artifact).and_then(|(_, violated)| violated),
+        "BROKEN" | "ALLOWED" => leading_verdict(artifact, lead.outcome),
+        _ => None,
+    };
+    named.extend(led_with.map(|(_, verdict)| (verdict.guarantee.as_str(), verdict.outcome)));
+    let mut problems = Vec::new();
+    if let Some(answer) = answer.filter(|_| word == "ANSWER") {
+        named.extend(answer.named.iter().map(|id| (*id, Outcome::Allowed)));
+    } else {
+        let gravest = [Outcome::Broken, Outcome::Allowed].map(|outcome| leading_verdict(artifact, outcome));
+        for (variant, verdict) in gravest.into_iter().flatten() {
+            if !named.contains(&(verdict.guarantee.as_str(), verdict.outcome)) {
+                named.push((&verdict.guarantee, verdict.outcome));
+                problems.push(happened(artifact, variant, verdict));
+            }
+        }
+    }
+    problems.extend(violations::besides(artifact, &named));
+    if ["UNEXPECTED", "BROKEN", "ALLOWED"].contains(&word) {
+        let failed = uncommitted(artifact).or_else(|| unavailable(artifact));
+        problems.extend(failed.into_iter().flat_map(|failed| [failed.sentence, failed.cause]));
+    }
+    if word == "UNEXPECTED" && lead.cause.is_empty() {
+        problems.push(waits(artifact));
+    }
+    problems.retain(|text| !lead.cause.contains(text));
+    let mut also = problems;
+    if let Some(first) = also.first_mut() {
+        first.insert_str(0, ALSO);
+    }
+    let is_held = word == "HELD" || word == "ANSWER" && all_held(artifact);
+    also.extend(undecided(artifact).filter(|_| is_held));
+    let unknown = losses_unknown(artifact).filter(|_| ["ALLOWED", "UNAVAILABLE"].contains(&word));
+    also.extend(unknown.map(|unknown| unknown.sentence));
+    // A member that gave up stays away until somebody starts it again.
+    also.extend(readers::gave_up(artifact, &lead.cause));
+    // A group that cannot keep up is news whatever else went wrong.
+    also.extend(readers::too_slow(artifact).filter(|_| word != "ANSWER"));
+    also
+}
+
+/// The text without the sentences that were `said` before, to which its own are added.
+fn without_repeats(text: &str, said: &mut Vec<String>) -> String {
+    let is_new = |sentence: &&str| {
+        let sentence = sentence.trim().trim_start_matches(ALSO).to_owned();
+        let is_new = !said.contains(&sentence);
+        said.push(sentence);
+        is_new
+    };
+    text.split_inclusive(". ").filter(is_new).collect::<String>().trim().to_owned()
 }
 
 /// What held says nothing of a guarantee for which the run was too short.
@@ -144,7 +193,7 @@ pub fn failed_run(artifact: &RunArtifact) -> Option<&FailedRun> {
 fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
     let (first, case) = first_unmet(artifact)?;
     let cause = case.map_or_else(
-        || why_slow(artifact, first),
+        || why_failed(artifact, first).unwrap_or_else(|| why_slow(artifact, first)),
         |(variant, verdict)| {
             // The sentence of an expectation counts seeds.
             let number = match counts_records(verdict) {
@@ -161,6 +210,19 @@ fn unexpected(artifact: &RunArtifact) -> Option<Lead> {
         },
     );
     Some(Lead { outcome: Outcome::Broken, word: "UNEXPECTED", sentence: first.sentence.clone(), cause })
+}
+
+/// Why a bound on failed or acknowledged sends was missed; `None` for other expectations, and if no send failed.
+fn why_failed(artifact: &RunArtifact, missed: &Expectation) -> Option<String> {
+    missed.text.split([' ', '(', ')', '=', '<', '>']).find(|word| ["failed", "acked"].contains(word))?;
+    let is_meant = |variant: &&Variant| match &missed.case {
+        Some(case) => case.variant == variant.label,
+        None => missed.on.is_empty() || missed.on.contains(&variant.label),
+    };
+    let worst = artifact.variants.iter().filter(is_meant).max_by_key(|one| failed_of(&one.figures).0)?;
+    let outage = worst.figures.longest_outage.as_ref().filter(|outage| length(outage) >= OUTAGE_MIN);
+    let outage = outage.map_or_else(String::new, |outage| format!(" {}", stopped(outage)));
+    (failed_of(&worst.figures).0 > 0).then(|| format!("{}{outage}", failures(worst)))
 }
 
 /// Why a bound on a time or a lag was missed; empty for other expectations.
@@ -266,12 +328,30 @@ fn no_fault(artifact: &RunArtifact) -> Option<Lead> {
     Some(Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence, cause })
 }
 
-/// Of several variants, which to take, and at what price.
-fn compared(artifact: &RunArtifact) -> Option<Lead> {
-    let comparison = compare(artifact)?;
-    let outcome = if comparison.is_clean { Outcome::Held } else { Outcome::Allowed };
-    let cause = format!("{} {}", comparison.others, comparison.price).trim_end().to_owned();
-    Some(Lead { outcome, word: "ANSWER", sentence: comparison.sentence, cause })
+/// Of several variants, which to use, and at what cost.
+fn compared(artifact: &RunArtifact, answer: &Answer<'_>) -> Option<Lead> {
+    if !answer.comes_first || no_fault(artifact).is_some() || is_overloaded(artifact) {
+        return None;
+    }
+    let outcome = if answer.is_clean { Outcome::Held } else { Outcome::Allowed };
+    let held = if all_held(artifact) { held(artifact) } else { String::new() };
+    let cause = format!("{} {held}", answer.details);
+    Some(Lead { outcome, word: "ANSWER", sentence: answer.sentence.clone(), cause })
+}
+
+/// Whether no guarantee was violated in any variant.
+fn all_held(artifact: &RunArtifact) -> bool {
+    [Outcome::Broken, Outcome::Allowed]
+        .into_iter()
+        .all(|outcome| leading_verdict(artifact, outcome).is_none())
+}
+
+/// Whether every variant has a consumer group with more work than it can do.
+fn is_overloaded(artifact: &RunArtifact) -> bool {
+    artifact
+        .variants
+        .iter()
+        .all(|variant| readers::behind(variant).is_some_and(|(group, _)| group.overload.is_some()))
 }
 
 /// The run ended while sends were waiting and nothing could be said yet: that is no answer about the settings.
@@ -498,10 +578,7 @@ fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdic
     let (with, affected) = (with(variant), verdict.with_outcome());
     let seeds = format!("in {} of {}", format::count(affected.seeds), format::plural(variant.seeds, "run"));
     let allowed = match (&verdict.allowed_by, verdict.outcome) {
-        (Some(settings), Outcome::Allowed) => match settings.rsplit_once(", ") {
-            Some((others, last)) => format!("; {others} and {last} allow it"),
-            None => format!("; {settings} allows it"),
-        },
+        (Some(settings), Outcome::Allowed) => violations::allowed(settings),
         _ => String::new(),
     };
     if verdict.guarantee == FIRST_QUESTION {
@@ -515,8 +592,7 @@ fn happened(artifact: &RunArtifact, variant: &Variant, verdict: &GuaranteeVerdic
         let were = if affected.occurrences == 1 { "was" } else { "were" };
         return format!("{records} {were} skipped by consumer groups{with}, {seeds}{allowed}.");
     }
-    let title =
-        artifact.guarantee(&verdict.guarantee).map_or(verdict.guarantee.as_str(), |found| &found.title);
+    let title = violations::title(artifact, &verdict.guarantee);
     let times = format::plural(affected.occurrences, "time");
     let did = if verdict.outcome == Outcome::Broken { "was broken" } else { "did not hold" };
     format!("“{title}” {did} {times}{with}, {seeds}{allowed}.")
@@ -527,19 +603,11 @@ fn counts_records(verdict: &GuaranteeVerdict) -> bool {
     [FIRST_QUESTION, SKIPPED].contains(&verdict.guarantee.as_str())
 }
 
-/// The sentence of a run in which nothing went wrong, or in which nothing was seen.
-fn nothing_happened(artifact: &RunArtifact) -> Lead {
+/// `Every tested guarantee held ...`, and whether the settings promise that no record is lost.
+fn held(artifact: &RunArtifact) -> String {
     let verdicts = || artifact.variants.iter().flat_map(|variant| &variant.verdicts);
     let held = verdicts().filter(|verdict| verdict.outcome == Outcome::Held).count() as u64;
     let not_tested = verdicts().filter(|verdict| verdict.outcome == Outcome::NotTested).count() as u64;
-    if held == 0 {
-        let why = artifact.not_tested.first().map_or_else(
-            || "Nothing was observed that could have broken a guarantee.".to_owned(),
-            |first| format::sentence(&format!("{}: {}", first.what, first.reason)),
-        );
-        let text = "No guarantee was tested: this run proves nothing.".to_owned();
-        return Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence: text, cause: why };
-    }
     let seeds = format::total(artifact.variants.iter().map(|variant| variant.seeds));
     let acked = format::total(artifact.variants.iter().map(|variant| variant.figures.acked));
     let records = format::plural(acked, "acknowledged record");
@@ -551,6 +619,30 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
         text.push_str(&format!("; {not_tested} of {} {counted} {verb} not tested", held + not_tested));
     }
     text.push('.');
+    let luck =
+        verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
+    if let Some(setting) = luck {
+        text.push_str(&format!(
+            " No record was lost here, but {setting} does not guarantee this. The guarantee requires \
+             acks=all, min.insync.replicas=2 with a replication factor of at least 2, and \
+             unclean.leader.election.enable=false."
+        ));
+    }
+    text
+}
+
+/// The sentence of a run in which nothing went wrong, or in which nothing was seen.
+fn nothing_happened(artifact: &RunArtifact) -> Lead {
+    let mut verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
+    if !verdicts.any(|verdict| verdict.outcome == Outcome::Held) {
+        let why = artifact.not_tested.first().map_or_else(
+            || "Nothing was observed that could have broken a guarantee.".to_owned(),
+            |first| format::sentence(&format!("{}: {}", first.what, first.reason)),
+        );
+        let text = "No guarantee was tested: this run proves nothing.".to_owned();
+        return Lead { outcome: Outcome::NotTested, word: "NOT TESTED", sentence: text, cause: why };
+    }
+    let text = held(artifact);
     let bound = artifact.variants.iter().map(|variant| variant.seeds).min().unwrap_or(0);
     let each = if artifact.variants.len() > 1 { " per variant" } else { "" };
     let cause = match bound {
@@ -561,18 +653,8 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
             format::rule_of_three(bound).trim_start_matches(['<', format::THIN_SPACE])
         ),
     };
-    let luck =
-        verdicts().find_map(|verdict| verdict.luck.as_ref().filter(|_| verdict.guarantee == FIRST_QUESTION));
-    if let Some(setting) = luck {
-        text.push_str(&format!(
-            " No record was lost here, but {setting} does not guarantee this. The guarantee requires \
-             acks=all, min.insync.replicas=2 with a replication factor of at least 2, and \
-             unclean.leader.election.enable=false."
-        ));
-    }
     let cause = format!("{} {cause}", waits(artifact)).trim_start().to_owned();
-    let is_overloaded = |variant| readers::behind(variant).is_some_and(|(group, _)| group.overload.is_some());
-    if artifact.variants.iter().all(is_overloaded) {
+    if is_overloaded(artifact) {
         let who =
             if artifact.variants.len() > 1 { "No variant keeps" } else { "A consumer group does not keep" };
         let sentence = format!("{who} up with the producers.");
@@ -583,16 +665,7 @@ fn nothing_happened(artifact: &RunArtifact) -> Lead {
             cause: format!("{text} {cause}"),
         };
     }
-    if let Some(sentence) = costs::compared(artifact) {
-        // Who compares settings that all keep what they promise asks what they cost.
-        return Lead { outcome: Outcome::Held, word: "ANSWER", sentence, cause: format!("{text} {cause}") };
-    }
-    let more = if costs::needs_seeds(artifact) {
-        " Run at least 3 seeds to compare the latency of the variants."
-    } else {
-        ""
-    };
-    Lead { outcome: Outcome::Held, word: "HELD", sentence: text, cause: format!("{cause}{more}") }
+    Lead { outcome: Outcome::Held, word: "HELD", sentence: text, cause }
 }
 
 /// The second question.
@@ -604,12 +677,9 @@ fn expected(artifact: &RunArtifact) -> (String, bool) {
     let of = |status| artifact.expectations.iter().filter(move |expectation| expectation.status == status);
     let missed = of(ExpectationStatus::NotMet).count();
     let undecided = of(ExpectationStatus::Inconclusive).count();
-    if let Some(first) = of(ExpectationStatus::NotMet).next() {
+    if missed > 0 {
         let rest = if undecided == 0 { String::new() } else { format!(", {undecided} undecided") };
-        return (
-            format!("Unexpected: {missed} of {all} expectations not met{rest}. {}", first.sentence),
-            false,
-        );
+        return (format!("Unexpected: {missed} of {all} expectations not met{rest}."), false);
     }
     if let Some(first) = of(ExpectationStatus::Inconclusive).next() {
         return (

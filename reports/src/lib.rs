@@ -18,13 +18,16 @@ mod headline;
 mod load_test;
 mod page;
 mod readers;
+mod sends;
 mod variant;
+mod violations;
 
 pub use backlog::heaped_up;
-pub use comparison::{ELIGIBLE_REPLICAS, are_of_retention, much_longer, price_line, price_of};
-pub use embed::extract;
+pub use comparison::{ELIGIBLE_REPLICAS, much_longer, price_line, price_of};
+pub use embed::{REPORT_BYTES_MAX, extract};
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, failed_run, first_unmet, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
 pub use page::{favicon, render, render_load_test, title};
 pub use readers::{lasted, price_of_shorter};
+pub use variant::are_of_retention;

@@ -5,6 +5,11 @@ use crate::artifact::{GuaranteeVerdict, Percentiles, RunArtifact, Variant};
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
 pub(crate) const FIRST_QUESTION: &str = "no-acked-record-lost";
 
+/// The guarantee that consumer groups skip no records.
+pub(crate) const SKIPPED: &str = "at-least-once-processing";
+/// The guarantee that transactions are atomic.
+pub(crate) const ATOMIC: &str = "transactions-atomic";
+
 /// From here on it counts that nobody could write to a partition, in nanoseconds.
 pub(crate) const OUTAGE_MIN: u64 = 1_000_000_000;
 
@@ -13,13 +18,15 @@ pub(crate) fn with(variant: &Variant) -> String {
     if variant.label.is_empty() { String::new() } else { format!(" with {}", variant.label) }
 }
 
-/// What somebody chooses who takes a variant: its label, but for the faults that happen.
-pub(crate) fn choice(variant: &Variant) -> String {
-    if !variant.axes.iter().any(|axis| axis.of_faults) {
-        return variant.label.clone();
-    }
-    let chosen = variant.axes.iter().filter(|axis| !axis.of_faults);
-    chosen.map(|axis| format!("{}={}", axis.axis, axis.value)).collect::<Vec<_>>().join(", ")
+/// Whether records are only gone because they were old or many: that is what was asked for.
+pub(crate) fn by_retention(verdict: &GuaranteeVerdict) -> bool {
+    verdict.allowed_by.as_deref().is_some_and(are_of_retention)
+}
+
+/// Whether settings that allow something, joined by `, `, are those of retention and no others.
+#[must_use]
+pub fn are_of_retention(settings: &str) -> bool {
+    settings.split(", ").all(|one| one.starts_with("retention."))
 }
 
 impl RunArtifact {

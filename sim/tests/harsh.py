@@ -39,7 +39,7 @@ RARE = {
         {"replica.fetch.max.bytes": 200},
         {"replica.fetch.response.max.bytes": 300},
         {"replica.fetch.min.bytes": 2000, "replica.fetch.wait.max.ms": 200},
-        {"replica.socket.timeout.ms": 1000},
+        {"replica.socket.timeout.ms": 1000, "request.timeout.ms": 1000},
         {"max.incremental.fetch.session.cache.slots": 1},
         {"connections.max.idle.ms": 700},
         {"controller.quorum.election.timeout.ms": 200, "controller.quorum.fetch.timeout.ms": 600},

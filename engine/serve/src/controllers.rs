@@ -8,6 +8,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::log::{OWNER_FILE, directory_of};
 
@@ -54,7 +55,7 @@ pub(super) fn write_down(root: &Path, count: u16) -> Result<(), ServeError> {
 
 fn written(root: &Path) -> Result<Option<u16>, ServeError> {
     let file = root.join(FILE);
-    let text = match fs::read_to_string(&file) {
+    let text = match FileLimit::IDENTITY.read_text(&file) {
         // Empty: the power failed while it was written.
         Ok(text) if text.trim().is_empty() => return Ok(None),
         Ok(text) => text,

@@ -1,10 +1,10 @@
 //! Values that a file takes from elsewhere (`config.providers`, KIP-421): `${env:NAME}`, `${file:PATH:KEY}`, `${dir:PATH:FILE}`.
 
-use std::fs;
 use std::path::Path;
 
 use tribunal_engine::config::properties::{decode, lines};
 use tribunal_engine::config::{Scope, key, unbuilt::in_millis};
+use tribunal_engine::driver::real::FileLimit;
 
 use super::properties::{Problem, ServerProperties};
 
@@ -45,7 +45,7 @@ fn resolved(properties: &ServerProperties, mut rest: &str) -> Result<String, Str
 }
 
 fn provide(class: &str, what: &str) -> Result<String, String> {
-    let read = |path: &Path| match fs::read(path) {
+    let read = |path: &Path| match FileLimit::SETTINGS.read(path) {
         Ok(bytes) => Ok(decode(&bytes).trim().to_owned()),
         Err(error) => Err(format!("cannot read {}: {error}", path.display())),
     };

@@ -209,6 +209,7 @@ impl Broker {
     #[must_use]
     pub fn new(settings: BrokerSettings, recovered: Vec<PartitionLog>) -> Broker {
         let fetches = fetch::Fetches::new(&settings);
+        let transactions = transactions::Transactions::new(settings.config.request_timeout());
         Broker {
             controllers: controllers::Controllers::new(&settings.voters),
             static_config: settings.config.clone(),
@@ -237,7 +238,7 @@ impl Broker {
             producer_ids: producer_ids::ProducerIds::default(),
             fetches,
             groups: groups::Groups::default(),
-            transactions: transactions::Transactions::default(),
+            transactions,
             quotas: quotas::Quotas::default(),
             throttles: throttles::Throttles::default(),
             lookups: offsets::Lookups::default(),

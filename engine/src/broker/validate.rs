@@ -63,7 +63,7 @@ impl Refusal {
 ///
 /// # Errors
 /// [`Refusal`]: MESSAGE_TOO_LARGE, CORRUPT_MESSAGE, INVALID_RECORD, INVALID_TIMESTAMP,
-/// UNSUPPORTED_FOR_MESSAGE_FORMAT or UNSUPPORTED_COMPRESSION_TYPE.
+/// UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSUPPORTED_COMPRESSION_TYPE or UNKNOWN_SERVER_ERROR.
 pub(super) fn check(
     records: Option<Bytes>,
     config: &TopicConfig,
@@ -86,6 +86,10 @@ pub(super) fn check(
         return Err(Refusal::because(ErrorCode::InvalidRecord, message));
     }
     let newest = check_records(&batch, config, now)?;
+    if let Some(problem) = batch.unreadable_in_kafka() {
+        // Kafka's code. Unlike CORRUPT_MESSAGE it is not retriable.
+        return Err(Refusal::because(ErrorCode::UnknownServerError, problem.to_owned()));
+    }
     let batch = match config.log.timestamp_type {
         TimestampType::LogAppendTime => batch.with_log_append_time(now),
         TimestampType::CreateTime if batch.is_log_append_time() => batch.with_create_time(),

@@ -44,7 +44,7 @@ pub enum Round {
 ///         loop {
 ///             let round = billing.round(Duration::from_secs(1), async |transaction, orders| {
 ///                 for order in orders {
-///                     transaction.send(ProducerRecord::new("invoices", order.value.unwrap_or_default()));
+///                     drop(transaction.send(ProducerRecord::new("invoices", order.value.unwrap_or_default())));
 ///                 }
 ///                 true
 ///             });

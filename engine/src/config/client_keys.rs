@@ -63,6 +63,14 @@ pub(super) const KEYS: &[Key] = &[
     ),
     key(
         Producer,
+        "socket.timeout.ms",
+        integer(10, INT_MAX),
+        "60000",
+        "Only in librdkafka: maximum time to wait for a response. There, request.timeout.ms only limits how long the leader \
+         waits for replicas.",
+    ),
+    key(
+        Producer,
         "delivery.timeout.ms",
         integer(0, INT_MAX),
         "120000",
@@ -215,6 +223,14 @@ pub(super) const KEYS: &[Key] = &[
         integer(0, INT_MAX),
         "30000",
         "Maximum time to wait for a response before closing the connection.",
+    ),
+    key(
+        Consumer,
+        "socket.timeout.ms",
+        integer(10, INT_MAX),
+        "60000",
+        "Only in librdkafka, in place of request.timeout.ms: maximum time to wait for a response, in addition to \
+         fetch.max.wait.ms.",
     ),
     key(
         Consumer,

@@ -226,6 +226,7 @@ mod tests {
     const DIFFERENT: &[(&str, &str)] = &[
         ("leader.imbalance.per.broker.percentage", "of earlier releases; it has no effect, as in Kafka 4"),
         ("group.coordinator.rebalance.protocols", "there are no streams groups"),
+        ("socket.timeout.ms", "only librdkafka has it"),
         ("max.connections", "read when the port is opened"),
         ("max.connections.per.ip", "read when the port is opened"),
         ("max.connections.per.ip.overrides", "read when the port is opened"),
@@ -263,6 +264,7 @@ mod tests {
         "replica.high.watermark.checkpoint.interval.ms",
         "replica.lag.time.max.ms",
         "replica.socket.timeout.ms",
+        "request.timeout.ms",
         "session.timeout.ms",
         "socket.connection.setup.timeout.max.ms",
         "socket.connection.setup.timeout.ms",

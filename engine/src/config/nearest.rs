@@ -1,10 +1,16 @@
 //! What a misspelt name was probably meant to be.
 
+/// A longer text is not a misspelt name. Comparing two texts takes time and memory for each pair of their characters.
+const NAME_MAX: usize = 256;
+
 /// The one of `known` that `given` is probably a misspelling of, or the only one that begins with it.
 #[must_use]
 pub fn nearest<'k>(given: &str, known: impl IntoIterator<Item = &'k str>) -> Option<&'k str> {
+    if given.len() > NAME_MAX {
+        return None;
+    }
     let given = given.to_lowercase();
-    let known: Vec<&str> = known.into_iter().collect();
+    let known: Vec<&str> = known.into_iter().filter(|name| name.len() <= NAME_MAX).collect();
     let near = known
         .iter()
         .copied()

@@ -125,6 +125,13 @@ pub(super) const KEYS: &[Key] = &[
     )),
     key(
         Broker,
+        "request.timeout.ms",
+        integer(1, INT_MAX),
+        "30000",
+        "Maximum time a broker waits for another to write a transaction marker or to verify a transaction.",
+    ),
+    key(
+        Broker,
         "add.partitions.to.txn.retry.backoff.ms",
         integer(1, INT_MAX),
         "20",

@@ -9,7 +9,7 @@ use super::membership::MembershipConfig;
 use super::metadata_log::MetadataLogConfig;
 use super::throttle::{FOLLOWER_THROTTLED, LEADER_THROTTLED, ThrottleConfig};
 use super::transactions::TransactionConfig;
-use super::{ConfigError, Properties, Scope, Value, check, key};
+use super::{ConfigError, Properties, Scope, Value, check, key, librdkafka};
 use crate::message::Acks;
 use crate::message::Listeners;
 use crate::record::Compression;
@@ -185,10 +185,18 @@ pub struct BrokerConfig {
 impl BrokerConfig {
     /// `unclean.leader.election.interval.ms`. It is no field, because programs name all fields when they build this struct.
     pub(crate) fn unclean_leader_election_interval(&self) -> Duration {
+        self.millis("unclean.leader.election.interval.ms")
+    }
+
+    /// The broker's `request.timeout.ms`, which is no field for the same reason.
+    #[must_use]
+    pub fn request_timeout(&self) -> Duration {
+        self.millis("request.timeout.ms")
+    }
+
+    fn millis(&self, name: &str) -> Duration {
         let defaults = Lookup { scope: Scope::Broker, given: &Properties::new() };
-        Lookup::new(Scope::Broker, &self.given)
-            .unwrap_or(defaults)
-            .millis("unclean.leader.election.interval.ms")
+        Lookup::new(Scope::Broker, &self.given).unwrap_or(defaults).millis(name)
     }
 
     /// This configuration with settings that were changed while the cluster runs, the later layers over the earlier.
@@ -386,7 +394,7 @@ impl ProducerConfig {
     ///
     /// # Errors
     /// Every unknown name and every bad value, and a delivery.timeout.ms below linger.ms + request.timeout.ms,
-    /// which Kafka's producer refuses too.
+    /// which Kafka's producer refuses too. With `socket.timeout.ms`, the rules of [`librdkafka`] apply instead.
     pub fn from_properties(given: &Properties) -> Result<Self, Vec<ConfigError>> {
         let lookup = Lookup::new(Scope::Producer, given)?;
         let mut config = ProducerConfig {
@@ -425,6 +433,9 @@ impl ProducerConfig {
         }
         .without_idempotence_if_ruled_out(given)?;
         config.check_transactions()?;
+        if let Some(socket_timeout) = librdkafka::socket_timeout(given) {
+            return librdkafka::producer(config, socket_timeout, given).map_err(|error| vec![error]);
+        }
         let least = config.linger + config.request_timeout;
         if !given.contains_key("delivery.timeout.ms") {
             config.delivery_timeout = config.delivery_timeout.max(least);
@@ -548,7 +559,10 @@ impl ConsumerConfig {
             max_partition_fetch_bytes: lookup.int("max.partition.fetch.bytes"),
             client_rack: lookup.word("client.rack"),
             max_poll_records: lookup.count("max.poll.records"),
-            request_timeout: lookup.millis("request.timeout.ms"),
+            request_timeout: match librdkafka::socket_timeout(given) {
+                Some(timeout) => timeout + lookup.millis("fetch.max.wait.ms"),
+                None => lookup.millis("request.timeout.ms"),
+            },
             retry_backoff: lookup.millis("retry.backoff.ms"),
             retry_backoff_max: lookup.millis("retry.backoff.max.ms"),
             reconnect_backoff: lookup.millis("reconnect.backoff.ms"),

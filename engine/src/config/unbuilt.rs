@@ -46,6 +46,11 @@ const MISSED: &[&str] = &[
     "transaction.two.phase.commit.enable",
 ];
 
+/// The settings of earlier releases, other distributions and plugins. One that ends in `.` stands for all that start so.
+pub fn others() -> impl Iterator<Item = &'static str> {
+    OTHERS.iter().copied()
+}
+
 /// Whether a file may have this setting, which the engine does not know, and mean the same without it.
 #[must_use]
 pub fn may_be_passed_over(name: &str, value: &str) -> bool {

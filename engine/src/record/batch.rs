@@ -361,6 +361,15 @@ impl RecordBatch {
         }
     }
 
+    /// Why Kafka cannot decompress a payload that [`RecordBatch::records`] can, if it cannot. Only new batches are rejected for
+    /// that: a log may already contain such batches, and has to stay readable.
+    pub(crate) fn unreadable_in_kafka(&self) -> Option<&'static str> {
+        match self.fields.compression {
+            Compression::Lz4 => super::lz4::unreadable_in_kafka(self.bytes.get(HEADER_BYTES..)?),
+            _ => None,
+        }
+    }
+
     pub(super) fn last_offset_delta(&self) -> i32 {
         self.fields.last_offset_delta
     }

@@ -15,6 +15,7 @@ const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 /// The flags of a frame.
 const VERSION: u8 = 0x40;
 const INDEPENDENT_BLOCKS: u8 = 0x20;
+const HAS_BLOCK_CHECKSUMS: u8 = 0x10;
 const HAS_SIZE: u8 = 0x08;
 const HAS_CHECKSUM: u8 = 0x04;
 /// In the length of a block.
@@ -75,6 +76,30 @@ pub(super) fn single_block(frame: &[u8]) -> Option<Bytes> {
     is_sound.then_some(content)
 }
 
+/// Why Kafka's brokers and its Java client cannot read a frame that the library reads, if they cannot.
+pub(super) fn unreadable_in_kafka(frame: &[u8]) -> Option<&'static str> {
+    let Some([flags, rest @ ..]) = frame.strip_prefix(&MAGIC) else {
+        return Some("the legacy LZ4 frame format is not supported; use the standard frame format");
+    };
+    if flags & INDEPENDENT_BLOCKS == 0 {
+        return Some("linked LZ4 blocks are not supported; compress with independent blocks");
+    }
+    after_end_mark(*flags, rest).is_none().then_some("the LZ4 frame has no end mark; finish the frame")
+}
+
+/// The bytes after the end mark of a frame, given those after its flags.
+fn after_end_mark(flags: u8, rest: &[u8]) -> Option<&[u8]> {
+    let bytes_if = |flag: u8, bytes: usize| if flags & flag == 0 { 0 } else { bytes };
+    // The header also has the maximum block size and its own checksum.
+    let mut rest = rest.get(2 + bytes_if(HAS_SIZE, 8)..)?;
+    loop {
+        match usize::try_from(rest.try_get_u32_le().ok()? & !UNCOMPRESSED).ok()? {
+            0 => return rest.get(bytes_if(HAS_CHECKSUM, 4)..),
+            length => rest = rest.get(length + bytes_if(HAS_BLOCK_CHECKSUMS, 4)..)?,
+        }
+    }
+}
+
 fn unpack(block: &[u8], bytes_max: usize) -> Option<Bytes> {
     ROOM.with_borrow_mut(|room| {
         if room.len() < bytes_max {
@@ -122,6 +147,21 @@ mod tests {
         #[test]
         fn a_frame_of_one_block_is_read_whatever_its_header((frame, content) in frames()) {
             prop_assert_eq!(single_block(&framed(frame, &content)), Some(content.into()));
+        }
+
+        #[test]
+        fn kafka_reads_complete_frames_of_independent_blocks(
+            (frame, content) in frames(),
+            has_block_checksums in any::<bool>(),
+            repeat in select(vec![1, 60]),
+            cut in any::<Index>(),
+        ) {
+            let content = content.repeat(repeat);
+            let size = frame.content_size.map(|_| content.len() as u64);
+            let is_linked = frame.block_mode == BlockMode::Linked;
+            let bytes = framed(frame.content_size(size).block_checksums(has_block_checksums), &content);
+            prop_assert_eq!(unreadable_in_kafka(&bytes).is_some(), is_linked);
+            prop_assert!(unreadable_in_kafka(&bytes[..cut.index(bytes.len())]).is_some());
         }
 
         #[test]

@@ -12,6 +12,7 @@ mod groups;
 mod in_sync;
 mod lost_disks;
 mod lost_metadata;
+mod lz4_frames;
 mod mini_cluster;
 mod museum;
 mod preparing;

@@ -20,7 +20,7 @@ use crate::mini_cluster::{CONTROLLER, MiniCluster};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Three brokers, and `orders` on all of them with these settings.
-fn cluster(broker: &[(&str, &str)], topic: &[(&str, &str)]) -> MiniCluster {
+pub(crate) fn cluster(broker: &[(&str, &str)], topic: &[(&str, &str)]) -> MiniCluster {
     let mut cluster = MiniCluster::new(3, 1, broker, ProtocolVariant::SAFE);
     for id in [CONTROLLER, 1, 2, 3] {
         cluster.start(id);
@@ -51,14 +51,14 @@ fn produce_request(acks: i16, topic: &str, records: Bytes) -> Request {
     ProduceRequest::new(acks, TIMEOUT, vec![ProducePartition { partition, records: Some(records) }]).into()
 }
 
-fn produce(cluster: &mut MiniCluster, to: i32, records: Bytes) -> ProducedPartition {
+pub(crate) fn produce(cluster: &mut MiniCluster, to: i32, records: Bytes) -> ProducedPartition {
     match cluster.ask(to, 9, produce_request(-1, "orders", records)) {
         Some(Response::Produce(mut response)) => response.partitions.remove(0),
         other => panic!("no answer: {other:?}"),
     }
 }
 
-fn fetch(cluster: &mut MiniCluster, to: i32, isolation_level: i8, from: i64) -> FetchedPartition {
+pub(crate) fn fetch(cluster: &mut MiniCluster, to: i32, isolation_level: i8, from: i64) -> FetchedPartition {
     let wanted = FetchPartition {
         partition: PartitionIndex(0),
         current_leader_epoch: LeaderEpoch::NONE,

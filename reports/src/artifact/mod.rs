@@ -24,7 +24,7 @@ pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBan
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use variant::{
     AxisValue, Costs, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles, RecoveryTime, Refusal,
-    Slowed, Spread, TransactionFigures, Variant, WorstSeed,
+    Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
 };
 pub use verdict::{
     Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, FailedRun, Guarantee,
@@ -164,10 +164,28 @@ struct FormatOnly {
 /// The code of warnings about settings that no Kafka works with.
 const KAFKA_REFUSES: &str = "T109";
 
+/// The codes of the warnings that a setting is not simulated, was not read, or is ignored by Kafka.
+const LEFT_OUT: [&str; 3] = ["T118", "T119", "T120"];
+
 impl RunArtifact {
     /// What is to be said before any result: settings that no Kafka works with, one sentence for each.
     pub fn refused_by_kafka(&self) -> impl Iterator<Item = &Warning> {
         self.warnings.iter().filter(|warning| warning.code == KAFKA_REFUSES)
+    }
+
+    /// The settings that come from settings files, not from the scenario or the files that it includes.
+    pub fn settings_from_files(&self) -> impl Iterator<Item = &Setting> {
+        self.configuration.iter().filter(|setting| {
+            let file = setting.origin.rsplit_once(':').filter(|(_, line)| line.parse::<u32>().is_ok());
+            file.is_some_and(|(file, _)| {
+                !file.ends_with(".toml") && file.rsplit(", ").next() != Some(&self.scenario.file)
+            })
+        })
+    }
+
+    /// The warnings about settings that matter and that the run does not have.
+    pub fn settings_left_out(&self) -> impl Iterator<Item = &Warning> {
+        self.warnings.iter().filter(|warning| LEFT_OUT.contains(&warning.code.as_str()))
     }
 
     /// Reads an artifact.

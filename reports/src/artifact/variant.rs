@@ -105,6 +105,37 @@ pub struct Costs {
     /// The longest time before any fault in which a follower was too far behind for the ISR; absent if none was, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub longest_out_of_sync: Option<LongestOutage>,
+    /// The spread of the other figures on which variants are ranked; empty in older files.
+    #[serde(default)]
+    pub spreads: Spreads,
+    /// The axes that change only the load, the hardware or the faults under which these costs were measured; empty in older files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub condition_axes: Vec<String>,
+}
+
+/// How far the runs of a variant lie apart, in figures that are taken from each run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Spreads {
+    /// Violations of each guarantee that was violated in some run, by its id.
+    pub violations: BTreeMap<String, Spread>,
+    /// The share of sends that failed or have an unknown outcome, except those whose client died.
+    pub failed_millionths: Spread,
+    /// The share of transactions that failed to commit.
+    pub uncommitted_millionths: Spread,
+    /// The share of records that were still queued when the load ended.
+    pub queued_millionths: Spread,
+    /// Records by which the slowest consumer fell behind, if it was too slow for the load.
+    pub behind: Spread,
+    /// The longest write outage.
+    pub outage_ns: Spread,
+    /// The share of time in which members were stopped, in the group with the highest.
+    pub stopped_millionths: Spread,
+    /// The longest time that records waited for a consumer.
+    pub read_wait_ns: Spread,
+    /// Records that groups processed again.
+    pub repeated: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

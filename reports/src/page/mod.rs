@@ -14,6 +14,7 @@ mod load;
 mod loss;
 mod outage;
 mod parts;
+mod settings_read;
 mod source;
 mod story;
 mod timeline;
@@ -118,6 +119,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
     html! {
         (verdict::section(artifact, headline))
         (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
+        (settings_read::section(artifact))
         (contents(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))

@@ -107,7 +107,10 @@ fn what_a_setting_of_all_variants_allows_is_nothing_to_choose_by() {
         assert_eq!(word_if_allowed_by(&mut artifact, feature), "ALLOWED", "no axis chooses it");
         let axis = AxisValue { axis: "protocol".to_owned(), value: protocol.to_owned(), of_faults: false };
         artifact.variants[last].axes.push(axis);
+        artifact.run.protocol_variant = format!("safe, {protocol}");
         assert_eq!(word_if_allowed_by(&mut artifact, feature), "ANSWER");
+        artifact.variants[last].axes.pop();
+        "safe".clone_into(&mut artifact.run.protocol_variant);
     }
 }
 
@@ -125,6 +128,9 @@ fn equally_good(p50: [(u64, u64); 3], seeds: u64) -> RunArtifact {
             middle: middle * sample::MS,
             most: (middle + apart) * sample::MS,
         };
+        let latency = &mut variant.figures.latency.outside_faults;
+        (latency.p50_ns, latency.p99_ns) = (middle * sample::MS, 2 * middle * sample::MS);
+        variant.verdicts[0].luck = None;
         let requests = Spread { seeds, least: 9_000, middle: 9_100, most: 9_200 };
         variant.figures.costs = Costs {
             p50_ns: spread(middle, apart),
@@ -142,21 +148,27 @@ fn variants_that_all_hold_are_compared_by_what_they_cost() {
     let said = headline(&equally_good([(20, 2), (30, 2), (80, 2)], 5));
     assert_eq!((said.word, said.outcome), ("ANSWER", Outcome::Held));
     let plain = said.sentence.replace(format::THIN_SPACE, " ");
-    assert_eq!(
-        plain,
-        "acks=0 has produce p50 20.0 ms, produce p99 40.0 ms; acks=1 has produce p50 30.0 ms, produce p99 \
-         60.0 ms; acks=all has produce p50 80.0 ms, produce p99 160 ms (median of the runs)."
+    assert!(
+        plain.starts_with("Use acks=0") && plain.ends_with("latency of 20.0 ms at p50 and 40.0 ms at p99."),
+        "{plain}"
     );
-    assert!(said.cause.starts_with("Every tested guarantee held"), "{}", said.cause);
+    let cause = said.cause.replace(format::THIN_SPACE, " ");
+    for part in [
+        "acks=1 had a produce latency of 30.0 ms",
+        "acks=all had a produce latency of 80.0 ms",
+        "Every tested guarantee held",
+    ] {
+        assert!(cause.contains(part), "{cause}");
+    }
 }
 
 #[test]
 fn what_lies_within_the_spread_of_the_seeds_is_no_difference() {
     let said = headline(&equally_good([(20, 9), (30, 9), (25, 9)], 5));
-    assert!(said.sentence.starts_with("No variant is clearly faster: "), "{}", said.sentence);
+    assert_eq!((said.word, said.also.as_str()), ("HELD", "No variant is clearly better than another."));
     let said = headline(&equally_good([(20, 1), (21, 1), (80, 1)], 2));
     assert_eq!(said.word, "HELD", "two seeds may differ by chance");
-    assert!(said.cause.ends_with("Run at least 3 seeds to compare the latency of the variants."));
+    assert!(said.also.ends_with("Run at least 3 seeds to compare their latency."));
 }
 
 #[test]
@@ -307,9 +319,12 @@ fn who_recommends_a_gamble_says_so() {
         (outage.start_ns, outage.end_ns) = (0, seconds * 1_000_000_000);
     }
     artifact.variants[0].verdicts[0].luck = Some("min.insync.replicas=1".to_owned());
+    artifact.variants[1].verdicts[0].luck = None;
+    assert!(headline(&artifact).sentence.starts_with("Use acks=1"), "safety ranks above the outage");
+    artifact.variants[1].verdicts[0].luck = Some("min.insync.replicas=1".to_owned());
     let headline = headline(&artifact);
     assert_eq!((headline.word, headline.outcome), ("ANSWER", Outcome::Allowed));
-    let warning = "With min.insync.replicas=1, acknowledged records can still be lost.";
+    let warning = "No record was lost here, but min.insync.replicas=1 does not guarantee this.";
     assert!(headline.cause.contains(warning), "{}", headline.cause);
 }
 
@@ -385,6 +400,8 @@ fn variants_that_lose_nothing_are_told_apart_by_what_groups_skip() {
     );
 }
 
+const TRADE_OFF: &str = "No variant is best: there is a trade-off between acks=0 and acks=1.";
+
 /// Two variants that lose nothing and whose sends do not fail. The second has the much shorter outage.
 fn two_that_differ_in_their_outage() -> RunArtifact {
     let mut artifact = calm();
@@ -413,7 +430,7 @@ fn who_fails_more_sends_is_not_recommended_for_waiting_less() {
         headline(&artifact)
     };
     assert_eq!(failing([0, 0]).word, "ANSWER");
-    assert_eq!(failing([10_000, 20_000]).word, "UNAVAILABLE");
+    assert_eq!(failing([10_000, 20_000]).sentence, TRADE_OFF);
     let alike = failing([10_000, 10_000]);
     let told = format!("failed {} of sends", format::share(1, 5));
     assert!(alike.word == "ANSWER" && alike.cause.contains(&told), "{alike:?}");
@@ -431,12 +448,10 @@ fn who_skips_many_more_records_is_not_recommended_for_waiting_less() {
         }
         headline(&artifact)
     };
-    assert_eq!(skipping([100, 900]).word, "ALLOWED");
+    assert!(skipping([100, 900]).sentence.starts_with("Use acks=0"), "{:?}", skipping([100, 900]));
     let alike = skipping([100, 110]);
-    assert!(
-        alike.word == "ANSWER" && alike.cause.contains("skipped records in 40 of 40 runs, 110 in total"),
-        "{alike:?}"
-    );
+    assert!(alike.word == "ALLOWED" && alike.also.contains("Use acks=1"), "{alike:?}");
+    assert!(alike.also.contains("skipped records in 40 of 40 runs, 110 in total"), "{alike:?}");
 }
 
 #[test]
@@ -463,9 +478,10 @@ fn writes_that_heap_up_beside_an_outage_have_not_kept_up() {
         outage.end_ns = outage.start_ns + 1_000;
         artifact.variants[0].figures.acked_late = late;
         artifact.variants[1].figures.acked_late = 10_000;
-        headline(&artifact).sentence
+        let said = headline(&artifact);
+        format!("{} {}", said.sentence, said.cause)
     };
-    assert!(sentence(0).contains("kept up"), "{}", sentence(0));
+    assert!(sentence(0).contains("acks=0 kept up"), "{}", sentence(0));
     assert!(!sentence(30_000).contains("kept up"), "{}", sentence(30_000));
 }
 
@@ -474,7 +490,10 @@ fn a_consumer_without_a_group_that_falls_behind_is_told() {
     let mut artifact = two_that_differ_in_their_outage();
     artifact.variants[1].figures.unread = [("audit".to_owned(), 900)].into();
     let answer = headline(&artifact);
-    assert!(answer.sentence.ends_with("kept up with the producers."), "{answer:?}");
+    assert!(
+        answer.sentence == TRADE_OFF && answer.cause.starts_with("acks=0 kept up with the producers"),
+        "{answer:?}"
+    );
     assert!(answer.cause.contains("fell 900 records behind"), "{answer:?}");
     artifact.variants.remove(0);
     let alone = headline(&artifact);
@@ -494,8 +513,7 @@ fn a_group_that_retention_overtakes_has_not_kept_up() {
     }
     let answer = headline(&artifact);
     assert!(
-        !answer.sentence.contains("kept up")
-            && answer.cause.contains("skipped records in 40 of 40 runs, 400 in total"),
+        !format!("{answer:?}").contains("kept up") && answer.sentence.starts_with("400 records were skipped"),
         "{answer:?}"
     );
 }

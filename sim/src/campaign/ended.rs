@@ -4,10 +4,13 @@
 //! machine wrote. The order does not matter: results stand at the place of their seed, figures are added, and the run that is shown
 //! in full is chosen by rank and seed.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tribunal_reports::artifact::Exhibit;
 
 use super::{Campaign, CampaignOptions, Rank, RunSummary, SeedResult, Totals, VariantResult};
+use crate::scenario::seeds::SeedSet;
 
 /// How much a run deserves to be shown, the smallest claim first: its rank, whether nothing was lost, and the place of its seed.
 pub(super) type Claim = (Rank, bool, usize);
@@ -42,10 +45,13 @@ pub enum End {
     Failed(String),
 }
 
-/// A campaign that is put together run by run.
+/// A campaign that is put together run by run. It takes no memory for the runs that have not ended.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Gathered {
-    seeds: Vec<u64>,
+    seeds: SeedSet,
+    /// The results so far, by the numbers of their runs.
+    results: BTreeMap<usize, SeedResult>,
+    /// The variants, still without their results.
     variants: Vec<VariantResult>,
     /// The claim of each variant's exhibit.
     shown: Vec<Option<Claim>>,
@@ -55,51 +61,73 @@ impl Gathered {
     /// A campaign of which no run has ended.
     #[must_use]
     pub fn new(options: &CampaignOptions) -> Gathered {
-        let seeds: Vec<u64> = options.seeds.iter().collect();
         let empty = |variant: &usize| VariantResult {
             variant: *variant,
-            seeds: vec![SeedResult::NotRun; seeds.len()],
+            seeds: Vec::new(),
             totals: Totals::default(),
             exhibit: None,
         };
         let variants: Vec<VariantResult> = options.variants.iter().map(empty).collect();
-        Gathered { shown: vec![None; variants.len()], variants, seeds }
+        Gathered {
+            shown: vec![None; variants.len()],
+            variants,
+            seeds: options.seeds.clone(),
+            results: BTreeMap::new(),
+        }
     }
 
     /// Whether a run has ended.
     #[must_use]
     pub fn has(&self, run: usize) -> bool {
-        let width = self.variants.len().max(1);
-        let result = self.variants.get(run % width).and_then(|variant| variant.seeds.get(run / width));
-        result.is_some_and(|result| *result != SeedResult::NotRun)
+        self.results.contains_key(&run)
+    }
+
+    /// The numbers of the runs that have ended.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = usize> {
+        self.results.keys().copied()
+    }
+
+    /// The number of runs in the whole campaign.
+    fn total(&self) -> usize {
+        self.seeds.len().saturating_mul(self.variants.len())
     }
 
     /// Takes a run. One that is known already, or that is not of this campaign, changes nothing.
     pub fn add(&mut self, ended: Ended) {
-        let width = self.variants.len().max(1);
-        let (place, slot) = (ended.run / width, ended.run % width);
-        let Some(variant) = self.variants.get_mut(slot) else { return };
-        let Some(result @ SeedResult::NotRun) = variant.seeds.get_mut(place) else { return };
-        match ended.end {
-            End::Failed(text) => *result = SeedResult::Failed(text),
+        if ended.run >= self.total() || self.has(ended.run) {
+            return;
+        }
+        let (place, slot) = (ended.run / self.variants.len(), ended.run % self.variants.len());
+        let variant = &mut self.variants[slot];
+        let result = match ended.end {
+            End::Failed(text) => SeedResult::Failed(text),
             End::Judged { summary, figures, exhibit } => {
                 variant.totals.add(&figures);
                 let claim = claim(place, &summary);
-                *result = SeedResult::Finished(summary);
                 if let Some(exhibit) = exhibit.filter(|_| self.shown[slot].is_none_or(|shown| claim < shown))
                 {
                     self.shown[slot] = Some(claim);
                     variant.exhibit = Some(*exhibit);
                 }
+                SeedResult::Finished(summary)
             }
-        }
+        };
+        self.results.insert(ended.run, result);
     }
 
-    /// The campaign of the runs that there are.
+    /// The campaign of the runs that there are. A partial one ends with the last seed of which a run has ended.
     #[must_use]
     pub fn campaign(self) -> Campaign {
-        let is_missing = |result: &SeedResult| *result == SeedResult::NotRun;
-        let partial = self.variants.iter().any(|variant| variant.seeds.iter().any(is_missing));
-        Campaign { seeds: self.seeds, variants: self.variants, partial, advice: Vec::new() }
+        let partial = self.results.len() < self.total();
+        let Gathered { seeds, results, mut variants, .. } = self;
+        let width = variants.len();
+        let reached = results.last_key_value().map_or(0, |(run, _)| run / width + 1);
+        for variant in &mut variants {
+            variant.seeds = vec![SeedResult::NotRun; reached];
+        }
+        for (run, result) in results {
+            variants[run % width].seeds[run / width] = result;
+        }
+        Campaign { seeds: seeds.iter().take(reached).collect(), variants, partial, advice: Vec::new() }
     }
 }

@@ -26,7 +26,10 @@ use tribunal_reports::artifact::{Advice, Exhibit};
 pub use crate::judge::summary::{ClaimAnswer, FaultFired, Judged, Rank, RunSummary, Seen};
 pub use advice::advise;
 pub use ended::{End, Ended, Gathered};
+pub(crate) use pool::run as run_pending;
+pub(crate) use shard::Pending;
 pub use shard::Shard;
+pub(crate) use totals::RunFigures;
 pub use totals::{OutageFound, SeedCosts, Totals};
 
 use crate::run::RunOutcome;
@@ -115,7 +118,7 @@ impl VariantResult {
 /// The result of a campaign.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Campaign {
-    /// The seeds.
+    /// The seeds; of a partial campaign, those up to the last that ran.
     pub seeds: Vec<u64>,
     /// The variants that were run, in the order of the matrix.
     pub variants: Vec<VariantResult>,
@@ -150,8 +153,8 @@ pub fn run(
     stop: &AtomicBool,
 ) -> Campaign {
     let mut gathered = Gathered::new(options);
-    let all: Vec<usize> = Shard::WHOLE.runs(options).collect();
-    run_some(scenario, options, &all, runner, progress, stop, &mut |ended| gathered.add(ended));
+    let all = Pending::of(Shard::WHOLE, options, &[]);
+    run_pending(scenario, options, all, runner, progress, stop, &mut |ended| gathered.add(ended));
     gathered.campaign()
 }
 
@@ -165,7 +168,8 @@ pub fn run_some(
     stop: &AtomicBool,
     take: &mut (dyn FnMut(Ended) + Send),
 ) {
-    pool::run(scenario, options, runs, runner, progress, stop, take);
+    let runs = Pending { count: runs.len(), numbers: Box::new(runs.iter().copied()) };
+    run_pending(scenario, options, runs, runner, progress, stop, take);
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The threads of a campaign: the only ones in this crate.
 //!
-//! Threads take the next pair of seed and variant from one counter, all variants of a seed before the next seed, so
+//! Threads take the next pair of seed and variant from one iterator, all variants of a seed before the next seed, so
 //! that a campaign that is stopped has seen every variant about equally often.
 #![expect(
     clippy::disallowed_types,
@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::ended::{Claim, claim};
-use super::{CampaignOptions, End, Ended, Progress, Rank, Runner, Totals};
+use super::{CampaignOptions, End, Ended, Pending, Progress, Rank, Runner, Totals};
 use crate::judge::{exhibit, summary};
 use crate::run::Interrupted;
 use crate::scenario::Scenario;
@@ -22,11 +22,8 @@ use crate::scenario::Scenario;
 struct Shared<'a> {
     scenario: &'a Scenario,
     options: &'a CampaignOptions,
-    seeds: Vec<u64>,
-    /// The numbers of the runs to do.
-    runs: &'a [usize],
+    runs: Mutex<Pending<'a>>,
     runner: &'a Runner<'a>,
-    next: AtomicUsize,
     stop: &'a AtomicBool,
     /// The smallest claim to be shown so far, of each variant: no other run needs its exhibit.
     shown: Vec<Mutex<Option<Claim>>>,
@@ -40,29 +37,29 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-pub(super) fn run(
+/// Does these runs of a campaign, and gives each to `take` when it ends.
+pub(crate) fn run(
     scenario: &Scenario,
     options: &CampaignOptions,
-    runs: &[usize],
+    runs: Pending<'_>,
     runner: &Runner<'_>,
     report: &(dyn Fn(Progress) + Sync),
     stop: &AtomicBool,
     take: &mut (dyn FnMut(Ended) + Send),
 ) {
+    let total = runs.count;
     let shared = Shared {
         scenario,
         options,
-        seeds: options.seeds.iter().collect(),
-        runs,
+        runs: Mutex::new(runs),
         runner,
-        next: AtomicUsize::new(0),
         stop,
         shown: options.variants.iter().map(|_| Mutex::default()).collect(),
         take: Mutex::new(take),
-        progress: Mutex::new(Progress { total: runs.len(), ..Progress::default() }),
+        progress: Mutex::new(Progress { total, ..Progress::default() }),
         report,
     };
-    let jobs = options.jobs.clamp(1, runs.len().max(1));
+    let jobs = options.jobs.clamp(1, total.max(1));
     std::thread::scope(|scope| {
         for _ in 1..jobs {
             scope.spawn(|| shared.work());
@@ -74,8 +71,7 @@ pub(super) fn run(
 impl Shared<'_> {
     fn work(&self) {
         while !self.stop.load(Ordering::Relaxed) {
-            let next = self.next.fetch_add(1, Ordering::Relaxed);
-            let Some(run) = self.runs.get(next).copied() else { return };
+            let Some(run) = lock(&self.runs).numbers.next() else { return };
             let Some(end) = unless_it_panics(|| self.run_one(run)) else { return };
             let end = end.unwrap_or_else(End::Failed);
             let judged = match &end {
@@ -99,7 +95,7 @@ impl Shared<'_> {
     fn run_one(&self, run: usize) -> End {
         let (place, slot) = (run / self.options.variants.len(), run % self.options.variants.len());
         let plan = &self.scenario.variants[self.options.variants[slot]];
-        let seed = self.seeds[place];
+        let seed = self.options.seeds.at(place);
         let outcome = (self.runner)(plan, seed);
         let (measured, judgements, summary) = summary::judge(self.scenario, plan, &outcome);
         let claim = claim(place, &summary);

@@ -1,5 +1,6 @@
 //! The share of a campaign that one machine runs.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -58,6 +59,40 @@ impl Shard {
         let width = options.variants.len();
         self.places(options).flat_map(move |place| place * width..(place + 1) * width)
     }
+
+    /// The number of its seeds.
+    pub(crate) fn seed_count(self, options: &CampaignOptions) -> usize {
+        options.seeds.len().saturating_sub(self.number - 1).div_ceil(self.of)
+    }
+
+    /// The number of its runs.
+    pub(crate) fn run_count(self, options: &CampaignOptions) -> usize {
+        self.seed_count(options).saturating_mul(options.variants.len())
+    }
+
+    /// Among the shards of its campaign, the one to which a run belongs.
+    pub(crate) fn sibling_with(self, run: usize, options: &CampaignOptions) -> Option<Shard> {
+        let place = run.checked_div(options.variants.len()).filter(|place| *place < options.seeds.len())?;
+        Some(Shard { number: place % self.of + 1, ..self })
+    }
+}
+
+/// The runs that are still to do. There can be hundreds of millions, so their numbers are not stored.
+pub(crate) struct Pending<'a> {
+    pub(crate) count: usize,
+    pub(super) numbers: Box<dyn Iterator<Item = usize> + Send + 'a>,
+}
+
+impl<'a> Pending<'a> {
+    /// The runs of a shard, except those that have ended.
+    pub(crate) fn of(shard: Shard, options: &CampaignOptions, ended: &[usize]) -> Pending<'a> {
+        let is_own = |run: &usize| shard.sibling_with(*run, options) == Some(shard);
+        let ended: BTreeSet<usize> = ended.iter().copied().filter(is_own).collect();
+        Pending {
+            count: shard.run_count(options) - ended.len(),
+            numbers: Box::new(shard.runs(options).filter(move |run| !ended.contains(run))),
+        }
+    }
 }
 
 impl fmt::Display for Shard {
@@ -102,6 +137,10 @@ mod tests {
         let options = CampaignOptions::of(&scenario(""), 1);
         for of in 1..=6 {
             let shards = (1..=of).map(|number| Shard::new(number, of).expect("a shard"));
+            for shard in shards.clone() {
+                assert_eq!(shard.run_count(&options), shard.runs(&options).count(), "{shard}");
+                assert!(shard.runs(&options).all(|run| shard.sibling_with(run, &options) == Some(shard)));
+            }
             let mut runs: Vec<usize> = shards.flat_map(|shard| shard.runs(&options)).collect();
             runs.sort_unstable();
             assert_eq!(runs, (0..8).collect::<Vec<_>>(), "{of} shards");

@@ -77,6 +77,8 @@ fn a_stopped_campaign_keeps_what_it_has() {
     assert!(campaign.partial);
     let finished: Vec<usize> = campaign.variants.iter().map(|variant| variant.summaries().count()).collect();
     assert_eq!(finished, [2, 1], "seed 2 of the first variant was the last run");
+    assert_eq!(campaign.seeds, [1, 2]);
+    assert_eq!(campaign.variants[1].seeds[1], SeedResult::NotRun);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tribunal_reports::heaped_up;
 
 use super::RunSummary;
 use crate::judge::measure::{
@@ -73,6 +74,53 @@ impl SeedCosts {
     }
 }
 
+/// The figures of one run on which variants are ranked, besides violations and latency. [`Spreads`] defines them.
+///
+/// [`Spreads`]: tribunal_reports::artifact::Spreads
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct RunFigures {
+    pub(crate) failed_millionths: u64,
+    pub(crate) uncommitted_millionths: u64,
+    pub(crate) queued_millionths: u64,
+    pub(crate) behind: u64,
+    pub(crate) outage_ns: u64,
+    pub(crate) stopped_millionths: u64,
+    pub(crate) read_wait_ns: u64,
+    pub(crate) repeated: u64,
+}
+
+impl RunFigures {
+    fn of(measured: &Measured, summary: &RunSummary) -> RunFigures {
+        let millionths = |part: u64, whole: u64| part.saturating_mul(1_000_000).div_ceil(whole.max(1));
+        let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
+        let (counts, transactions) = (&measured.counts, &measured.transactions);
+        let groups = || measured.groups.values();
+        let is_much = |records: &u64| heaped_up(*records, counts.acked);
+        let behind = groups()
+            .filter_map(|group| {
+                group.too_slow_for.filter(|records| group.overload.is_some() || is_much(records))
+            })
+            .chain(measured.unread.values().copied().filter(is_much));
+        let waits = groups()
+            .flat_map(|group| [group.longest_standstill, group.takeovers.max()])
+            .chain([measured.longest_read_outage().map(|(_, span)| span.length())]);
+        let uncommitted = transactions.failures();
+        RunFigures {
+            failed_millionths: millionths(summary.unsent, counts.sent),
+            uncommitted_millionths: millionths(uncommitted, uncommitted + transactions.committed),
+            queued_millionths: millionths(
+                counts.late + transactions.unsent,
+                counts.acked + transactions.unsent,
+            ),
+            behind: behind.max().unwrap_or(0),
+            outage_ns: nanos(summary.outage),
+            stopped_millionths: groups().filter_map(GroupFigures::stopped_share).max().unwrap_or(0).into(),
+            read_wait_ns: waits.flatten().max().map_or(0, nanos),
+            repeated: groups().map(|group| group.repeated).sum(),
+        }
+    }
+}
+
 /// The figures of a variant over all its seeds.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Totals {
@@ -112,6 +160,9 @@ pub struct Totals {
     /// What writes cost in each seed.
     #[serde(default)]
     pub costs: SeedCosts,
+    /// The figures of each run, in ascending order.
+    #[serde(default)]
+    pub(crate) runs: Vec<RunFigures>,
     /// Virtual time under load.
     pub load: Duration,
     /// Virtual time of all runs, in nanoseconds.
@@ -146,6 +197,7 @@ impl Totals {
         }
         Totals {
             costs: SeedCosts::of(&measured),
+            runs: vec![RunFigures::of(&measured, summary)],
             counts: measured.counts,
             lost: summary.lost,
             worst_loss: (summary.lost > 0).then_some((summary.seed, summary.lost)),
@@ -179,6 +231,9 @@ impl Totals {
         self.counts.late += counts.late;
         self.counts.afterwards += counts.afterwards;
         self.costs.add(&other.costs);
+        for run in &other.runs {
+            self.runs.insert(self.runs.partition_point(|known| known <= run), *run);
+        }
         self.latency.add(&other.latency);
         self.load += other.load;
         self.simulated_ns += other.simulated_ns;

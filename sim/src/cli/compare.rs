@@ -1,5 +1,6 @@
 //! `tribunal compare`: what is different between two runs: verdicts, settings, figures, and the first event.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -259,21 +260,20 @@ fn first_event(
         writeln!(streams.out, "\n{title}: skipped, because one report was written by tribunal {version}")?;
         return Ok(Exit::Met);
     }
-    let seed = before.campaign.seeds.iter().find(|seed| after.campaign.seeds.contains(seed));
+    let later: BTreeSet<&u64> = after.campaign.seeds.iter().collect();
+    let seed = before.campaign.seeds.iter().find(|seed| later.contains(seed));
     let Some(seed) = seed.copied() else {
         writeln!(streams.out, "\n{title}: skipped, because the reports have no seed in common")?;
         return Ok(Exit::Met);
     };
     let mut cases = Vec::new();
-    for (index, (artifact, label)) in [before, after].into_iter().zip(labels).enumerate() {
+    for (artifact, label) in [before, after].into_iter().zip(labels) {
         let Ok((scenario, _)) = scenario::parse(&artifact.scenario.file, &artifact.scenario.source) else {
             return super::refuse(streams, "the scenario in one of the reports can no longer be loaded");
         };
         let label = Some(label.as_str()).filter(|label| !label.is_empty());
         let variant = select::variant(&scenario, label).unwrap_or(0);
-        let file = std::env::temp_dir().join(format!("tribunal-compare-{}-{index}.toml", std::process::id()));
-        files::put(&file, &artifact.scenario.source)?;
-        cases.push((file, variant));
+        cases.push((files::put_temporary(&std::env::temp_dir(), &artifact.scenario.source)?, variant));
     }
     let files: Vec<&Path> = cases.iter().map(|(file, _)| file.as_path()).collect();
     let found = doctor::first_difference([(files[0], cases[0].1), (files[1], cases[1].1)], seed);

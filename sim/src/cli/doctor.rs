@@ -70,7 +70,7 @@ pub(super) fn trace(arguments: &TraceArguments, streams: &mut Streams<'_>) -> io
     let Some(plan) = scenario.variants.get(arguments.variant) else { return Ok(Exit::Usage) };
     streams.out.flush()?;
     let planted = arguments.plant_nondeterminism.then(std::process::id);
-    let mut out = BufWriter::with_capacity(1 << 16, io::stdout());
+    let mut out = super::printable::Printable(BufWriter::with_capacity(1 << 16, io::stdout()));
     let mut number = 0_u64;
     let sink: crate::runtime::LineSink = Box::new(move |line: &str| {
         number += 1;

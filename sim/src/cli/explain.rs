@@ -12,7 +12,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use tribunal_reports::glossary;
 
 use super::style::{Style, hanging, pad};
-use super::{Streams, error_meanings};
+use super::{Streams, error_meanings, limits};
 use crate::campaign::verdict::Exit;
 use crate::report;
 use crate::scenario::action::{ACTIONS, Hardware};
@@ -20,8 +20,12 @@ use crate::scenario::diagnostic::nearest;
 use crate::scenario::disk_fault::DiskFaultKind;
 use crate::scenario::expr::measures;
 use crate::scenario::library;
+use crate::scenario::limits::Limit;
 use crate::scenario::profile::PROFILES;
 use crate::scenario::{Guarantee, codes, key_meanings};
+
+/// Most characters of an unknown word that the error repeats.
+const REPEATED_MAX: usize = 100;
 
 /// The arguments of `tribunal explain`.
 #[derive(Args, Debug)]
@@ -39,6 +43,7 @@ Examples:
   tribunal explain faults                   all fault actions
   tribunal explain guarantees               all guarantees
   tribunal explain measures                 all measures
+  tribunal explain limits                   all limits
   tribunal explain exit codes               all exit codes")]
 pub(super) struct Arguments {
     /// What to explain
@@ -56,7 +61,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             Some(near) => format!("did you mean `{near}`?"),
             None => "see `tribunal explain --help` for examples".to_owned(),
         };
-        writeln!(streams.err, "tribunal: no entry for `{word}`; {help}")?;
+        let cut = word.char_indices().nth(REPEATED_MAX).map(|(end, _)| format!("{}...", &word[..end]));
+        writeln!(streams.err, "tribunal: no entry for `{}`; {help}", cut.unwrap_or(word))?;
         return Ok(Exit::Usage);
     }
     writeln!(streams.out, "{}", found.join("\n\n"))?;
@@ -92,6 +98,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
     if let Some(code) = codes::explain(word) {
         let kind = if code.id < "T100" { "error" } else { "warning" };
         found.push(entry(&format!("{}: {}", code.id, code.title), kind, code.explanation));
+        found.extend(limits_where(|limit| limit.codes.contains(&code), style));
     }
     let titled =
         || Guarantee::ALL.iter().copied().find(|guarantee| guarantee.title().eq_ignore_ascii_case(word));
@@ -138,6 +145,7 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         };
         found.push(entry(word, &place, &format!("{meaning}.")));
     }
+    found.extend(limits_where(|limit| word == "limits" || limit.keys.contains(&word), style));
     // As it is written in an expression, too: `lag(billing)`.
     let measure = word.split('(').next().unwrap_or(word);
     for (name, about, meaning) in measures().filter(|(name, ..)| *name == measure) {
@@ -186,6 +194,16 @@ fn explain(word: &str, style: Style) -> Vec<String> {
         found.push(format!("{}\n{}", style.bold("exit codes"), lines.join("\n")));
     }
     found
+}
+
+/// The table of the limits that are wanted, if there are any.
+fn limits_where(is_wanted: impl Fn(&Limit) -> bool, style: Style) -> Option<String> {
+    let limits: Vec<Limit> = limits::all().into_iter().filter(is_wanted).collect();
+    let column = limits.iter().map(|limit| limit.max.len()).max()?;
+    let line =
+        |limit: &Limit| format!("  {:>column$}  {}", limit.max, hanging(limit.what, column + 4, style.width));
+    let lines: Vec<String> = limits.iter().map(line).collect();
+    Some(format!("{}\n{}", style.bold("limits"), lines.join("\n")))
 }
 
 fn first_sentence(text: &str) -> &str {

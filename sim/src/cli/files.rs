@@ -6,8 +6,12 @@ use std::path::{Path, PathBuf};
 
 use tribunal_reports::artifact::RunArtifact;
 
+use super::limits;
+
 /// Where the files of a run go when nobody says otherwise.
 pub(super) const FOLDER: &str = "tribunal-out";
+/// The page in such a directory.
+pub(super) const REPORT: &str = "report.html";
 
 /// What a report or its `run.json` has; `None` if a file is neither by its name.
 pub(super) fn artifact(path: &Path) -> io::Result<Option<Result<RunArtifact, String>>> {
@@ -15,19 +19,12 @@ pub(super) fn artifact(path: &Path) -> io::Result<Option<Result<RunArtifact, Str
     let inside = path.join("report.html");
     let path = if inside.is_file() { &inside } else { path };
     let extension = path.extension().map(|extension| extension.to_string_lossy().to_lowercase());
-    let read = || fs::read_to_string(path).map_err(|error| named(path, &error));
+    let read = || limits::REPORT.read_text(path).map_err(|error| named(path, &error));
     Ok(match extension.as_deref() {
         Some("html" | "htm") => Some(tribunal_reports::extract(&read()?).map_err(|error| error.to_string())),
         Some("json") => Some(RunArtifact::from_json(&read()?).map_err(|error| error.to_string())),
         _ => None,
     })
-}
-
-/// What was written.
-#[derive(Debug)]
-pub(super) struct Written {
-    /// The page.
-    pub(super) report: PathBuf,
 }
 
 /// `tribunal-out/leader-crash-1a2b3c4d`.
@@ -47,19 +44,24 @@ pub(super) fn check_writable(folder: &Path) -> io::Result<()> {
         return Err(io::Error::other(format!("{} is a file, not a directory", folder.display())));
     }
     fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
-    let probe = folder.join(format!(".tribunal-{}", std::process::id()));
-    put(&probe, "")?;
+    let probe = put_temporary(folder, "")?;
     fs::remove_file(&probe).map_err(|error| named(&probe, &error))
 }
 
+/// Writes a file under a name that no other process uses, and returns its path. The process id is not enough: processes in
+/// containers that share a directory often have the same one.
+pub(super) fn put_temporary(folder: &Path, text: &str) -> io::Result<PathBuf> {
+    let random = tribunal_engine::driver::real::seed();
+    let path = folder.join(format!(".tribunal-{random:016x}"));
+    put_new(&path, text).map(|()| path)
+}
+
 /// Writes `report.html`, `run.json` and `junit.xml` into `folder`.
-pub(super) fn write(folder: &Path, artifact: &RunArtifact, junit: &str) -> io::Result<Written> {
+pub(super) fn write(folder: &Path, artifact: &RunArtifact, junit: &str) -> io::Result<()> {
     fs::create_dir_all(folder).map_err(|error| named(folder, &error))?;
-    let report = folder.join("report.html");
-    put(&report, &tribunal_reports::render(artifact))?;
+    put(&folder.join(REPORT), &tribunal_reports::render(artifact))?;
     put(&folder.join("run.json"), &artifact.to_json())?;
-    put(&folder.join("junit.xml"), junit)?;
-    Ok(Written { report })
+    put(&folder.join("junit.xml"), junit)
 }
 
 /// Writes one file.
@@ -87,4 +89,25 @@ pub(super) fn put_new(path: &Path, text: &str) -> io::Result<()> {
 /// An error that names its file.
 pub(super) fn named(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Threads have one process id, as the first processes of containers do.
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "the threads stand for processes")]
+    fn shards_with_the_same_process_id_can_share_a_directory() {
+        let folder = std::env::temp_dir().join(format!("tribunal-probe-{}", std::process::id()));
+        std::thread::scope(|scope| {
+            for _ in 0..8 {
+                scope.spawn(|| (0..500).for_each(|_| check_writable(&folder).expect("writable")));
+            }
+        });
+        let [one, other] = ["", ""].map(|text| put_temporary(&folder, text).expect("written"));
+        assert_ne!(one, other);
+        assert_eq!(fs::read_dir(&folder).expect("a directory").count(), 2, "no probe is left");
+        fs::remove_dir_all(folder).expect("removed");
+    }
 }

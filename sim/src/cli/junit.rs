@@ -1,9 +1,12 @@
 //! JUnit: a suite for each variant, a case for each guarantee and for each expectation of the scenario.
 //!
 //! Cases of guarantees never fail by themselves: whether a broken one is a failure is what expectations say, and a
-//! promise nobody spoke of has an expectation of its own. No times: they would be virtual.
+//! promise nobody spoke of has an expectation of its own. Times are zero: virtual ones would mislead, real ones would
+//! differ between runs, and some readers need one.
 //!
 //! A document is green only if the exit code is 0. If no expectation explains another code, a case with an error does.
+
+use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_reports::artifact::{Expectation, ExpectationStatus, GuaranteeVerdict, Outcome, RunArtifact};
@@ -43,6 +46,15 @@ pub(super) fn not_run(file: &str, exit: Exit) -> TestSuite {
     suite
 }
 
+/// The suite of a `merge` that refuses its shards.
+pub(super) fn not_merged(problem: &str) -> TestSuite {
+    let mut case = without_verdict(Exit::Usage);
+    case.status.set_description(problem);
+    let mut suite = TestSuite::new("tribunal merge");
+    suite.add_test_case(case);
+    suite
+}
+
 fn without_verdict(exit: Exit) -> TestCase {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
     status.set_message(format!("exit {}: {}", exit.code(), exit.meaning()));
@@ -50,10 +62,21 @@ fn without_verdict(exit: Exit) -> TestCase {
 }
 
 /// The document of all suites.
-pub(super) fn document(suites: Vec<TestSuite>) -> String {
+pub(super) fn document(mut suites: Vec<TestSuite>) -> String {
+    for suite in &mut suites {
+        suite.set_time(Duration::ZERO);
+        for case in &mut suite.test_cases {
+            // GitLab shows the class, and never the name of the suite.
+            case.set_classname(suite.name.clone()).set_time(Duration::ZERO);
+        }
+    }
     let mut report = Report::new("tribunal");
-    report.add_test_suites(suites);
-    report.to_string().unwrap_or_else(|error| format!("<!-- {error} -->\n"))
+    report.set_time(Duration::ZERO).add_test_suites(suites);
+    // The schema of Jenkins' xUnit plugin allows this count on a suite, but not on the root, which comes first.
+    let skipped = format!(" skipped=\"{}\"", report.skipped);
+    report
+        .to_string()
+        .map_or_else(|error| format!("<!-- {error} -->\n"), |text| text.replacen(&skipped, "", 1))
 }
 
 fn of_expectation(artifact: &RunArtifact, expectation: &Expectation, replayed: Option<&str>) -> TestCase {

@@ -2,15 +2,18 @@
 //!
 //! The runs come from files and not from threads; what is made of them is the same code.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 
 use clap::Args;
 
+use super::limits::SHARD_DEPTH_MAX;
 use super::outcome::{self, Output, Places};
-use super::shard_file::{Reader, shard_of};
-use super::{Streams, files};
+use super::shard_file::{Head, Reader, shard_of};
+use super::{Loaded, Streams, files, junit};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{CampaignOptions, Gathered, Shard};
 use crate::scenario;
@@ -29,46 +32,80 @@ The report, files, output and exit code are byte for byte those of a single `tri
 it repeats some failing seeds with other settings to suggest a fix, unless --no-advice is given. With --no-report,
 the suggested replay commands refer to a shard file if the scenario is not on this machine.")]
 pub(super) struct Arguments {
-    /// Directories with the files written by `tribunal run --shard`
+    /// Directories with the files written by `tribunal run --shard`. If one has none, its subdirectories are searched
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     #[command(flatten)]
     output: Output,
 }
 
+/// The runs of all shards.
+struct Merged {
+    /// The first shard, which says how the scenario was called.
+    first: Head,
+    first_path: PathBuf,
+    loaded: Loaded,
+    gathered: Gathered,
+}
+
 /// Puts the campaign together and judges it.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
+    let output = &arguments.output;
+    let merged = merge(&arguments.folders, streams);
+    let merged = merged.and_then(|merged| output.check(output.out.as_deref()).map(|()| merged));
+    let Merged { first, first_path, loaded, gathered } = match merged {
+        Ok(merged) => merged,
+        Err(problem) => {
+            let problem = problem.to_string();
+            let exit = super::refuse(streams, &problem)?;
+            return outcome::conclude(
+                output,
+                exit,
+                &AtomicBool::new(false),
+                vec![junit::not_merged(&problem)],
+            );
+        }
+    };
+    let stop = outcome::stop_on_interrupt();
+    let mut suites = Vec::new();
+    // This machine may have another file of that name, or none.
+    let is_here = first.scenario != "-"
+        && scenario::find(Path::new(&first.scenario)).is_ok_and(|(here, _)| here.source == first.source);
+    let file = if is_here { first.scenario } else { first_path.display().to_string() };
+    let places = Places { folder: output.out.clone(), scenario: Some(file) };
+    let exit = outcome::judge(output, places, &loaded, &gathered.campaign(), &stop, &mut suites, streams)?;
+    outcome::conclude(output, exit, &stop, suites)
+}
+
+/// Reads the shards in these folders. It is an error if they are not one whole campaign.
+fn merge(folders: &[PathBuf], streams: &mut Streams<'_>) -> io::Result<Merged> {
     let mut shards = Vec::new();
-    for path in files_in(&arguments.folders)? {
-        // Not kept open: a process may have fewer files than a campaign has shards.
-        let (head, _) = Reader::open(&path)?;
-        shards.push((head, path));
+    for folder in folders {
+        for path in files_in(folder, SHARD_DEPTH_MAX)? {
+            // Not kept open: a process may have fewer files than a campaign has shards.
+            let (head, _) = Reader::open(&path)?;
+            shards.push((head, path));
+        }
     }
     // Whatever the order of the folders, the first shard says how the scenario was called.
     shards.sort_by(|(one, path), (other, other_path)| {
         (one.shard, &one.scenario, path).cmp(&(other.shard, &other.scenario, other_path))
     });
-    let Some((first, first_path)) = shards.first() else {
-        return super::refuse(streams, &nothing_in(&arguments.folders));
-    };
+    let (first, first_path) = shards.first().cloned().ok_or_else(|| io::Error::other(nothing_in(folders)))?;
+    let one = first_path.display();
     for (head, path) in &shards {
         if let Some(difference) = first.difference(head) {
-            let (one, other) = (first_path.display(), path.display());
-            return super::refuse(
-                streams,
-                &format!("{one} and {other} belong to different campaigns: {difference}"),
-            );
+            let other = path.display();
+            return Err(io::Error::other(format!(
+                "{one} and {other} belong to different campaigns: {difference}"
+            )));
         }
     }
-    let Some(loaded) = super::said(scenario::parse(&first.scenario, &first.source), streams)? else {
-        return Ok(Exit::Usage);
-    };
+    let loaded = super::said(scenario::parse(&first.scenario, &first.source), streams)?;
+    let loaded = loaded.ok_or_else(|| io::Error::other(format!("{one}: its scenario is invalid")))?;
     let options = CampaignOptions { seeds: first.seeds.clone(), variants: first.variants.clone(), jobs: 1 };
     if options.variants.iter().any(|variant| *variant >= loaded.0.variants.len()) {
-        return super::refuse(
-            streams,
-            &format!("{}: its variants do not match its scenario", first_path.display()),
-        );
+        return Err(io::Error::other(format!("{one}: its variants do not match its scenario")));
     }
     let mut gathered = Gathered::new(&options);
     let mut damaged = Vec::new();
@@ -81,35 +118,35 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             damaged.push(path.display().to_string());
         }
     }
-    if let Some(problem) = missing(first.shard.of(), &options, &gathered, &damaged) {
-        return super::refuse(streams, &problem);
+    match missing(first.shard, &options, &gathered, &damaged) {
+        Some(problem) => Err(io::Error::other(problem)),
+        None => Ok(Merged { first, first_path, loaded, gathered }),
     }
-    let output = &arguments.output;
-    let stop = outcome::stop_on_interrupt();
-    output.check(output.out.as_deref())?;
-    let mut suites = Vec::new();
-    // This machine may have another file of that name, or none.
-    let is_here = first.scenario != "-"
-        && scenario::find(Path::new(&first.scenario)).is_ok_and(|(here, _)| here.source == first.source);
-    let file = if is_here { first.scenario.clone() } else { first_path.display().to_string() };
-    let places = Places { folder: output.out.clone(), scenario: Some(file) };
-    let exit = outcome::judge(output, places, &loaded, gathered.campaign(), &stop, &mut suites, streams)?;
-    outcome::conclude(output, exit, &stop, suites)
 }
 
-/// The files of shards in these folders; a file may be named itself.
-fn files_in(folders: &[PathBuf]) -> io::Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for folder in folders {
-        if folder.is_file() {
-            found.push(folder.clone());
-            continue;
+/// The files of shards in a folder; a file may be named itself. If the folder has none, those in its subdirectories, down to
+/// `depth` levels: CI systems unpack each artifact into its own.
+fn files_in(folder: &Path, depth: usize) -> io::Result<Vec<PathBuf>> {
+    if folder.is_file() {
+        return Ok(vec![folder.to_owned()]);
+    }
+    let named = |error: io::Error| files::named(folder, &error);
+    let (mut found, mut below) = (Vec::new(), Vec::new());
+    for entry in fs::read_dir(folder).map_err(named)? {
+        let entry = entry.map_err(named)?;
+        // Links to directories are not followed: they can form a cycle.
+        if entry.file_type().map_err(named)?.is_dir() {
+            below.push(entry.path());
+        } else if shard_of(&entry.file_name().to_string_lossy()).is_some() {
+            found.push(entry.path());
         }
-        for entry in fs::read_dir(folder).map_err(|error| files::named(folder, &error))? {
-            let path = entry.map_err(|error| files::named(folder, &error))?.path();
-            let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-            if name.and_then(|name| shard_of(&name)).is_some() {
-                found.push(path);
+    }
+    if found.is_empty() && depth > 0 {
+        for folder in below {
+            match files_in(&folder, depth - 1) {
+                // Such as `lost+found`. If it has shards, they are reported as missing.
+                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+                files => found.extend(files?),
             }
         }
     }
@@ -126,11 +163,19 @@ fn nothing_in(folders: &[PathBuf]) -> String {
 }
 
 /// Which shards are missing or not finished, if some are.
-fn missing(of: usize, options: &CampaignOptions, gathered: &Gathered, damaged: &[String]) -> Option<String> {
+fn missing(
+    first: Shard,
+    options: &CampaignOptions,
+    gathered: &Gathered,
+    damaged: &[String],
+) -> Option<String> {
+    let mut counts: BTreeMap<Shard, usize> = BTreeMap::new();
+    for shard in gathered.runs().filter_map(|run| first.sibling_with(run, options)) {
+        *counts.entry(shard).or_default() += 1;
+    }
     let mut open = Vec::new();
-    for shard in (1..=of).filter_map(|number| Shard::new(number, of).ok()) {
-        let (asked, ended) =
-            (shard.runs(options).count(), shard.runs(options).filter(|run| gathered.has(*run)).count());
+    for shard in (1..=first.of()).filter_map(|number| Shard::new(number, first.of()).ok()) {
+        let (asked, ended) = (shard.run_count(options), counts.get(&shard).copied().unwrap_or(0));
         match ended {
             _ if ended == asked => {}
             0 => open.push(shard.to_string()),

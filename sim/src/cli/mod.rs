@@ -15,6 +15,7 @@ mod error_meanings;
 mod explain;
 mod files;
 mod junit;
+pub mod limits;
 mod list;
 mod merge;
 mod new;
@@ -29,6 +30,7 @@ mod serve;
 mod shard;
 mod shard_file;
 mod shrink;
+mod starter;
 mod style;
 mod text;
 mod words;
@@ -132,6 +134,16 @@ struct Streams<'a> {
     err_style: Style,
 }
 
+impl Streams<'_> {
+    /// Writes to stdout at once. A reader that has closed the pipe, such as `head`, does not change the exit code.
+    fn show(&mut self, text: &str) -> io::Result<()> {
+        match self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush()) {
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            written => written,
+        }
+    }
+}
+
 /// Runs the command line of this process.
 #[must_use]
 pub fn main() -> ExitCode {
@@ -177,7 +189,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Completions(arguments) => completions::execute(&arguments, streams),
         Command::Trace(arguments) => doctor::trace(&arguments, streams),
     }?;
-    streams.out.flush()?;
+    streams.show("")?;
     Ok(exit)
 }
 
@@ -211,12 +223,12 @@ fn said(found: Result<Loaded, Diagnostics>, streams: &mut Streams<'_>) -> io::Re
                     source: scenario.source.clone(),
                     problems: warnings.clone(),
                 };
-                write!(streams.err, "{}", drawn.render(style.colour, style.width))?;
+                write!(streams.err, "{}", style.diagnostics(&drawn))?;
             }
             Ok(Some((scenario, warnings)))
         }
         Err(problems) => {
-            write!(streams.err, "{}", problems.render(style.colour, style.width))?;
+            write!(streams.err, "{}", style.diagnostics(&problems))?;
             Ok(None)
         }
     }

@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, ValueEnum};
-use tribunal_reports::artifact::Advice;
+use tribunal_reports::artifact::{Advice, RunArtifact};
 use tribunal_reports::format;
 
 use super::progress::Trying;
+use super::style::Style;
 use super::{Loaded, Streams, files, junit, new, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
@@ -103,53 +104,55 @@ pub(super) fn judge(
     output: &Output,
     places: Places,
     (scenario, warnings): &Loaded,
-    mut campaign: Campaign,
+    campaign: &Campaign,
     stop: &AtomicBool,
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let mut is_cut_short = false;
-    if !output.no_advice && !campaign.partial {
-        let advice = advice(scenario, output.jobs(), &campaign, stop, streams.err_style.terminal);
-        // Half of the trials would give other advice than all of them.
-        is_cut_short = stop.load(Ordering::Relaxed);
-        campaign.advice = if is_cut_short { Vec::new() } else { advice };
-    }
-    let artifact = report::artifact(scenario, warnings, &campaign);
-    let exit = verdict::exit(scenario, &campaign, &artifact.expectations);
-    let exit = if is_cut_short { exit.gravest(Exit::Interrupted) } else { exit };
-    let mut report = None;
-    if !output.no_report {
-        let folder = places.folder.unwrap_or_else(|| files::folder_of(&artifact));
-        let beside_it = junit::document(junit::suites(&artifact, exit, Some("report.html")));
-        report = Some(files::write(&folder, &artifact, &beside_it)?.report);
-    }
+    let mut artifact = report::artifact(scenario, warnings, campaign);
+    let mut exit = verdict::exit(scenario, campaign, &artifact.expectations);
+    let folder = (!output.no_report).then(|| places.folder.unwrap_or_else(|| files::folder_of(&artifact)));
+    let report = folder.as_ref().map(|folder| folder.join(files::REPORT));
     let replayed = report.as_ref().map(|report| report.display().to_string()).or(places.scenario);
-    report_failures(scenario, &campaign, replayed.as_deref(), streams)?;
+    report_failures(scenario, campaign, replayed.as_deref(), streams)?;
+    let (style, file, warnings) = (streams.style, scenario.file_name.as_str(), warnings.len());
+    let draw = |part: fn(&text::Page<'_>, Style) -> String, artifact: &RunArtifact, exit, meaning| {
+        let (report, replayed) = (report.as_deref(), replayed.as_deref());
+        part(&text::Page { artifact, file, report, replayed, exit, meaning, warnings }, style)
+    };
+    // The search for advice can take longer than the campaign, so the verdict comes first. The files are written even if it
+    // cannot be shown.
+    let mut shown = Ok(());
+    if !output.json {
+        shown = streams.show(&draw(|page, style| page.verdict(style), &artifact, exit, None));
+    }
+    // Nobody wrote the expectations of a trial.
+    let mut meaning = (exit == Exit::Met && file == new::TRIAL)
+        .then_some("the cluster kept the guarantees of its settings");
+    if !output.no_advice && !campaign.partial {
+        let advice = advice(scenario, output.jobs(), campaign, stop, streams.err_style.terminal);
+        // Half of the trials would give other advice than all of them.
+        if stop.load(Ordering::Relaxed) {
+            exit = exit.gravest(Exit::Interrupted);
+            meaning = (exit == Exit::Interrupted)
+                .then_some("interrupted; the verdict is complete, but no fixes are suggested");
+        } else {
+            artifact.advice = advice;
+        }
+    }
+    if let Some(folder) = &folder {
+        files::write(
+            folder,
+            &artifact,
+            &junit::document(junit::suites(&artifact, exit, Some(files::REPORT))),
+        )?;
+    }
     suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
+    shown?;
     if output.json {
-        streams.out.write_all(artifact.to_json().as_bytes())?;
+        streams.show(&artifact.to_json())?;
     } else {
-        let meaning = match exit {
-            Exit::Interrupted if is_cut_short => {
-                Some("interrupted; the verdict is complete, but no fixes are suggested")
-            }
-            // Nobody wrote the expectations of a trial.
-            Exit::Met if scenario.file_name == new::TRIAL => {
-                Some("the cluster kept the guarantees of its settings")
-            }
-            _ => None,
-        };
-        let page = text::Page {
-            artifact: &artifact,
-            file: &scenario.file_name,
-            report: report.as_deref(),
-            replayed: replayed.as_deref(),
-            exit,
-            meaning,
-            warnings: warnings.len(),
-        };
-        write!(streams.out, "{}", page.draw(streams.style))?;
+        streams.show(&draw(|page, style| page.conclusion(style), &artifact, exit, meaning))?;
     }
     if let Some(report) = report.filter(|_| output.open == Open::Yes) {
         open(&report, streams)?;

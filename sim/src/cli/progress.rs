@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
+use super::printable::Printable;
 use crate::campaign::Progress;
+use crate::scenario::one_line;
 
 /// Shows how far a campaign is.
 pub(super) struct Shown {
@@ -47,7 +49,7 @@ impl Shown {
         if self.tenth.fetch_max(tenth, Ordering::Relaxed) < tenth {
             // Progress that nobody reads is no reason to stop.
             let _ = writeln!(
-                std::io::stderr(),
+                Printable(std::io::stderr()),
                 "{}: {} of {} runs, {message}",
                 self.name,
                 progress.done,
@@ -89,7 +91,7 @@ impl Trying {
     pub(super) fn say(&self, runs: usize, result: &dyn Display) {
         if let Some(bar) = &self.0 {
             bar.set_position(runs as u64);
-            bar.set_message(format!("; {result}"));
+            bar.set_message(format!("; {}", one_line(&result.to_string())));
         }
     }
 

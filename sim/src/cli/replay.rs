@@ -9,10 +9,11 @@ use std::sync::atomic::AtomicBool;
 
 use clap::{Args, ValueEnum};
 use tribunal_engine::event::Event;
-use tribunal_reports::artifact::{Exhibit, RunArtifact};
+use tribunal_reports::artifact::{Exhibit, Expectation, ExpectationStatus, Outcome, RunArtifact};
 use tribunal_reports::{format, headline};
 
 use super::case::{Opened, Which};
+use super::printable::Printable;
 use super::{Streams, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, CampaignOptions};
@@ -20,6 +21,7 @@ use crate::evidence::fault::listed;
 use crate::evidence::view::{Happening, What};
 use crate::report;
 use crate::run::RunOptions;
+use crate::scenario::expect::{Claim, Seeds};
 use crate::scenario::seeds::SeedSet;
 use crate::scenario::{Diagnostic, Scenario};
 
@@ -61,6 +63,8 @@ struct Case {
     warnings: Vec<Diagnostic>,
     variant: usize,
     seed: u64,
+    /// The seeds of its campaign.
+    seeds: SeedSet,
     /// Hash over every event of the run in the report.
     hash: Option<String>,
     from_report: bool,
@@ -83,14 +87,14 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         let trace: Option<crate::runtime::LineSink> = (log == Log::Full).then(|| {
             let sink: crate::runtime::LineSink = Box::new(|line: &str| {
                 // Whoever closed the pipe has seen enough; the run goes on to its verdict.
-                let _ = writeln!(io::stdout(), "{line}");
+                let _ = writeln!(Printable(io::stdout()), "{line}");
             });
             sink
         });
         let outcome = crate::run::run(plan, seed, RunOptions { trace });
         if log == Log::Short {
             for happening in outcome.view.happenings.iter().filter(|happening| says_something(happening)) {
-                let _ = writeln!(io::stdout(), "{}", line(happening));
+                let _ = writeln!(Printable(io::stdout()), "{}", line(happening));
             }
         }
         outcome
@@ -104,9 +108,27 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         )?;
         return Ok(Exit::Internal);
     }
-    let artifact = report::artifact(&case.scenario, &case.warnings, &campaign);
+    let mut artifact = report::artifact(&case.scenario, &case.warnings, &campaign);
+    let is_only_seed = case.seeds.iter().eq([case.seed]);
+    let (open, judged): (Vec<_>, Vec<_>) = std::mem::take(&mut artifact.expectations)
+        .into_iter()
+        .partition(|expectation| !is_only_seed && another_seed_can_meet(expectation, &artifact));
+    artifact.expectations = judged;
     let exit = verdict::exit(&case.scenario, &campaign, &artifact.expectations);
-    finish(&case, &artifact, exit, streams)
+    finish(&case, &artifact, &open, exit, streams)
+}
+
+/// Whether an expectation that this run does not meet needs only one run of the campaign to meet it.
+fn another_seed_can_meet(expectation: &Expectation, artifact: &RunArtifact) -> bool {
+    let mut verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
+    match Claim::parse(&expectation.text) {
+        _ if expectation.status == ExpectationStatus::Met => false,
+        Ok(Claim::Breaks { seeds: Seeds::Some, .. } | Claim::Happens(_)) => true,
+        // Some run has to test the guarantee.
+        Ok(Claim::Holds(guarantee)) if expectation.status == ExpectationStatus::NotMet => verdicts
+            .any(|verdict| verdict.guarantee == guarantee.name() && verdict.outcome == Outcome::NotTested),
+        _ => false,
+    }
 }
 
 /// Brokers load the fifty partitions of `__consumer_offsets` when they begin to lead them, groups or not.
@@ -117,7 +139,14 @@ fn says_something(happening: &Happening) -> bool {
     )
 }
 
-fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams<'_>) -> io::Result<Exit> {
+/// Prints the run; `open` are the expectations that it cannot decide.
+fn finish(
+    case: &Case,
+    artifact: &RunArtifact,
+    open: &[Expectation],
+    exit: Exit,
+    streams: &mut Streams<'_>,
+) -> io::Result<Exit> {
     if let Some(exhibit) = artifact.variants.first().and_then(|variant| variant.exhibit.as_ref()) {
         for step in &exhibit.story {
             writeln!(streams.out, "{}  {}", format::moment(step.at_ns), step.text)?;
@@ -157,16 +186,28 @@ fn finish(case: &Case, artifact: &RunArtifact, exit: Exit, streams: &mut Streams
         (None, None) => (format!("event hash {}", artifact.run.event_hash), exit),
     };
     let is_same = case.hash.as_ref() == Some(&artifact.run.event_hash);
+    let meaning = match exit {
+        _ if is_same => Some("the run is the same as in the report"),
+        Exit::Met if !open.is_empty() => Some("this run contradicts no expectation"),
+        _ => None,
+    };
     let page = text::Page {
         artifact,
         file: &case.file,
         report: None,
         replayed: Some(&case.file),
         exit,
-        meaning: is_same.then_some("the run is the same as in the report"),
+        meaning,
         warnings: case.warnings.len(),
     };
     write!(streams.out, "{}", page.draw(streams.style))?;
+    for expectation in open {
+        writeln!(
+            streams.out,
+            "skipped  {}: not in this run, but another seed can meet it",
+            expectation.text
+        )?;
+    }
     writeln!(streams.out, "replay   {answer}")?;
     Ok(exit)
 }
@@ -184,6 +225,7 @@ fn find(which: &Which, opened: Opened) -> io::Result<Case> {
             warnings,
             variant,
             seed,
+            seeds,
             hash: None,
             from_report: false,
             made_by: None,
@@ -200,7 +242,7 @@ fn find(which: &Which, opened: Opened) -> io::Result<Case> {
     let mut failed = artifact.expectations.iter().filter_map(|expectation| expectation.case.as_ref());
     let failed = failed.find(|case| case.variant == label && case.seed == seed);
     let hash = hash.or_else(|| Some(failed?.event_hash.clone())).filter(|_| made_by.is_none());
-    Ok(Case { file, scenario, warnings, variant, seed, hash, from_report: true, made_by })
+    Ok(Case { file, scenario, warnings, variant, seed, seeds, hash, from_report: true, made_by })
 }
 
 fn exhibit<'a>(artifact: &'a RunArtifact, label: &str) -> Option<&'a Exhibit> {

@@ -73,7 +73,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let mut suites = Vec::new();
     for (index, file) in arguments.files.iter().enumerate() {
         if index > 0 && !output.json {
-            writeln!(streams.out)?;
+            streams.show("\n")?;
         }
         // Each of several keeps its files.
         let folder = output.out.as_ref().map(|out| match arguments.files.len() {
@@ -104,7 +104,8 @@ fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<
             "--shard splits the runs of one scenario, so it accepts only one file",
         );
     };
-    let shard = match asked.shard(&|name| std::env::var(name).ok()) {
+    let resumed = arguments.resume.then(|| shard::count_in(out)).flatten();
+    let shard = match asked.shard(resumed, &|name| std::env::var(name).ok()) {
         Ok(shard) => shard,
         Err(problem) => return super::refuse(streams, &problem),
     };
@@ -152,7 +153,7 @@ fn judge(
         folder,
         scenario: Some(scenario.file_name.clone()).filter(|name| name != new::TRIAL && name != "-"),
     };
-    outcome::judge(&how.output, places, loaded, campaign, stop, suites, streams)
+    outcome::judge(&how.output, places, loaded, &campaign, stop, suites, streams)
 }
 
 fn options(how: &How, scenario: &Scenario) -> Result<CampaignOptions, select::BadSelection> {

@@ -67,6 +67,7 @@ pub(super) fn variant(scenario: &Scenario, wanted: Option<&str>) -> Result<usize
 }
 
 fn matching(scenario: &Scenario, label: &str) -> Vec<usize> {
+    let label = crate::scenario::one_line(label);
     let exact = scenario.variants.iter().position(|plan| plan.label == label);
     if let Some(exact) = exact {
         return vec![exact];

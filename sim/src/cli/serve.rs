@@ -1,12 +1,12 @@
 //! `tribunal serve`: a cluster for real clients.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 
 use clap::Args;
 use tribunal_engine::config::properties::decode;
+use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::NodeId;
 
 use super::Streams;
@@ -165,7 +165,13 @@ fn properties(arguments: &Arguments, problems: &mut Vec<Problem>) -> io::Result<
     let is_setting = |text: &&String| text.contains('=') && !Path::new(text).exists();
     let named = arguments.config.iter().filter(|text| !is_setting(text)).map(PathBuf::from);
     for path in named.chain(arguments.properties.iter().cloned()) {
-        let bytes = fs::read(&path).map_err(|error| super::files::named(&path, &error))?;
+        let bytes = FileLimit::SETTINGS.read(&path).map_err(|error| super::files::named(&path, &error))?;
+        if let Some(what) = tribunal_settings::ignored_by_java(&bytes) {
+            tracing::warn!(
+                "{}: {what}, but Tribunal does not; save the file as UTF-8 without the mark",
+                path.display()
+            );
+        }
         let added = properties.add_file(&path.display().to_string(), &decode(&bytes));
         problems.extend(added.err().unwrap_or_default());
     }

@@ -14,7 +14,7 @@ use super::progress::Shown;
 use super::shard_file::{Head, Writer, name_of, shard_of};
 use super::{Loaded, Streams, files};
 use crate::campaign::verdict::Exit;
-use crate::campaign::{self, CampaignOptions, End, Ended, Shard};
+use crate::campaign::{self, CampaignOptions, End, Ended, Pending, Shard};
 use crate::report::quoted;
 use crate::scenario::seeds::SeedSet;
 use crate::scenario::{self, Scenario};
@@ -31,11 +31,11 @@ pub(super) fn execute(
 ) -> io::Result<Exit> {
     // Merge has only this text: better to hear now that it cannot be read than in an hour.
     if let Err(problems) = scenario::parse(&scenario.file_name, &scenario.source) {
-        write!(streams.err, "{}", problems.render(streams.err_style.colour, streams.err_style.width))?;
+        write!(streams.err, "{}", streams.err_style.diagnostics(&problems))?;
         return Ok(Exit::Usage);
     }
     files::check_writable(folder)?;
-    if let Some(other) = divided_otherwise(folder, shard)? {
+    if let Some(other) = shards_in(folder)?.into_iter().find(|other| other.of() != shard.of()) {
         return super::refuse(
             streams,
             &format!(
@@ -45,11 +45,11 @@ pub(super) fn execute(
             ),
         );
     }
-    let (mut writer, mut known) = Writer::open(folder, &Head::new(scenario, options, shard), resume)?;
-    known.sort_unstable();
-    let runs: Vec<usize> = shard.runs(options).filter(|run| known.binary_search(run).is_err()).collect();
-    let seeds = options.seeds.iter().collect::<Vec<u64>>();
-    let own = SeedSet::List(shard.places(options).map(|place| seeds[place]).collect());
+    let (mut writer, known) = Writer::open(folder, &Head::new(scenario, options, shard), resume)?;
+    let runs = Pending::of(shard, options, &known);
+    let asked = runs.count;
+    // Only the number of seeds matters to the estimate.
+    let own = SeedSet::Range(1, shard.seed_count(options) as u64);
     if let Some(warning) = Cost::of(scenario, &CampaignOptions { seeds: own, ..options.clone() }).warning() {
         writeln!(streams.err, "tribunal: {warning}")?;
     }
@@ -66,10 +66,9 @@ pub(super) fn execute(
             stop.store(true, Ordering::Relaxed);
         }
     };
-    let shown =
-        Shown::new(&format!("{} {shard}", scenario.file_name), runs.len(), streams.err_style.terminal);
+    let shown = Shown::new(&format!("{} {shard}", scenario.file_name), asked, streams.err_style.terminal);
     let runner = crate::run::run_for_campaign;
-    campaign::run_some(scenario, options, &runs, &runner, &|done| shown.show(done), stop, &mut take);
+    campaign::run_pending(scenario, options, runs, &runner, &|done| shown.show(done), stop, &mut take);
     shown.finish();
     written?;
     writer.finish()?;
@@ -77,20 +76,25 @@ pub(super) fn execute(
         let failed = format::plural(failed, "run");
         writeln!(streams.err, "tribunal: a bug in tribunal ended {failed}; `tribunal merge` shows which")?;
     }
-    let exit = if ended < runs.len() { Exit::Interrupted } else { Exit::Met };
-    print(folder, shard, (known.len(), ended, runs.len()), scenario, exit, streams)?;
+    let exit = if ended < asked { Exit::Interrupted } else { Exit::Met };
+    print(folder, shard, (known.len(), ended, asked), scenario, exit, streams)?;
     Ok(exit)
 }
 
-/// A shard in the folder that is one of another number of shards.
-fn divided_otherwise(folder: &Path, shard: Shard) -> io::Result<Option<Shard>> {
+/// The shards that have a file in the folder.
+fn shards_in(folder: &Path) -> io::Result<Vec<Shard>> {
+    let mut shards = Vec::new();
     for entry in fs::read_dir(folder).map_err(|error| files::named(folder, &error))? {
         let name = entry.map_err(|error| files::named(folder, &error))?.file_name();
-        if let Some(other) = shard_of(&name.to_string_lossy()).filter(|other| other.of() != shard.of()) {
-            return Ok(Some(other));
-        }
+        shards.extend(shard_of(&name.to_string_lossy()));
     }
-    Ok(None)
+    shards.sort_unstable();
+    Ok(shards)
+}
+
+/// The number of shards of the campaign that has begun in the folder, if one has.
+pub(super) fn count_in(folder: &Path) -> Option<usize> {
+    shards_in(folder).ok()?.first().map(|shard| shard.of())
 }
 
 /// Says what was done, and what to do next.

@@ -6,7 +6,7 @@
 //! member, and is read, too.
 
 use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, BufRead as _, BufReader, Cursor, Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{self, BufRead as _, BufReader, Cursor, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
@@ -16,10 +16,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::files::named;
+use super::limits::{SHARD, SHARD_MEMBER};
 use crate::campaign::{CampaignOptions, Ended, Shard};
 use crate::report::ENGINE_VERSION;
 use crate::scenario::Scenario;
-use crate::scenario::seeds::SeedSet;
+use crate::scenario::limits::VARIANTS_MAX;
+use crate::scenario::seeds::{SEEDS_MAX, SeedSet};
 
 /// The version of the format. What a line has may change with every build; a build reads only its own.
 const FORMAT: u64 = 1;
@@ -51,6 +53,11 @@ impl Head {
             seeds: options.seeds.clone(),
             variants: options.variants.clone(),
         }
+    }
+
+    fn is_within_limits(&self) -> bool {
+        (1..=SEEDS_MAX).contains(&(self.seeds.len() as u64))
+            && (1..=VARIANTS_MAX).contains(&self.variants.len())
     }
 
     /// Why two shards are not of one campaign; `None` if they are.
@@ -97,7 +104,7 @@ pub(super) struct Reader {
 impl Reader {
     /// Opens a file that another process has written.
     pub(super) fn open(path: &Path) -> io::Result<(Head, Reader)> {
-        let file = File::open(path).map_err(|error| named(path, &error))?;
+        let file = SHARD.open(path).map_err(|error| named(path, &error))?;
         let mut reader = Reader::of(path, file);
         let head = reader.head()?;
         let head = head.ok_or_else(|| {
@@ -127,7 +134,7 @@ impl Reader {
                 self.path.display()
             )));
         }
-        Ok(serde_json::from_value(head).ok())
+        Ok(serde_json::from_value(head).ok().filter(Head::is_within_limits))
     }
 
     /// The next run; `None` behind the last that can be read.
@@ -153,11 +160,10 @@ impl Reader {
             if self.is_damaged || self.file.fill_buf().map_err(failed)?.is_empty() {
                 return Ok(None);
             }
-            let mut text = Vec::new();
             let damage =
                 [io::ErrorKind::UnexpectedEof, io::ErrorKind::InvalidInput, io::ErrorKind::InvalidData];
-            match GzDecoder::new(&mut self.file).read_to_end(&mut text) {
-                Ok(_) => self.ahead = Cursor::new(text),
+            match SHARD_MEMBER.read_from(GzDecoder::new(&mut self.file)) {
+                Ok(text) => self.ahead = Cursor::new(text),
                 Err(error) if damage.contains(&error.kind()) => {}
                 Err(error) => return Err(failed(error)),
             }
@@ -253,6 +259,7 @@ impl Writer {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::io::Read as _;
 
     use super::*;
     use crate::campaign::End;

@@ -6,6 +6,9 @@ use std::io::IsTerminal;
 
 use tribunal_reports::artifact::Outcome;
 
+use super::printable::trusted;
+use crate::scenario::Diagnostics;
+
 /// Width of what is no terminal.
 const WIDTH_DEFAULT: usize = 100;
 const WIDTH_MIN: usize = 60;
@@ -34,7 +37,13 @@ impl Style {
     }
 
     fn paint(self, code: &str, text: &str) -> String {
-        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_owned() }
+        let escape = |code: &str| trusted(&format!("\u{1b}[{code}m"));
+        if self.colour { format!("{}{text}{}", escape(code), escape("0")) } else { text.to_owned() }
+    }
+
+    /// The problems of a scenario, each with its line.
+    pub(super) fn diagnostics(self, problems: &Diagnostics) -> String {
+        trusted(&problems.render(self.colour, self.width))
     }
 
     /// Important.

@@ -7,7 +7,7 @@ use tribunal_reports::artifact::{
     Advice, Expectation, ExpectationStatus, GroupFigures, GuaranteeVerdict, Outcome, RunArtifact, Variant,
     Warning,
 };
-use tribunal_reports::{GROUP_FIGURES, format, headline};
+use tribunal_reports::{GROUP_FIGURES, first_unmet, format, headline};
 
 use super::style::{Style, hanging, pad};
 use crate::campaign::verdict::Exit;
@@ -37,19 +37,28 @@ pub(super) struct Page<'a> {
 impl Page<'_> {
     /// The whole text.
     pub(super) fn draw(&self, style: Style) -> String {
+        self.verdict(style) + &self.conclusion(style)
+    }
+
+    /// The first part, which does not depend on advice and can be shown before the search for it.
+    pub(super) fn verdict(&self, style: Style) -> String {
         let sections = [
             self.head(style),
+            self.settings_read(style),
             self.refused(style),
             self.headline(style),
-            self.advice(style),
             self.expectations(style),
             self.table(style),
             self.not_tested(style),
         ];
-        let mut drawn: Vec<String> = sections.into_iter().filter(|section| !section.is_empty()).collect();
-        let lines: usize = drawn.iter().map(|section| section.lines().count()).sum();
-        drawn.push(self.next(style, lines > SCREEN_LINES));
-        drawn.join("\n")
+        paragraphs(sections)
+    }
+
+    /// The second part: advice, and what to do next.
+    pub(super) fn conclusion(&self, style: Style) -> String {
+        let advice = paragraphs([self.advice(style)]);
+        let lines = self.verdict(style).lines().chain(advice.lines()).filter(|line| !line.is_empty()).count();
+        advice + &self.next(style, lines > SCREEN_LINES)
     }
 
     fn head(&self, style: Style) -> String {
@@ -73,6 +82,34 @@ impl Page<'_> {
         let fits = name.chars().count() + facts.chars().count() + partial.len() + 2 <= style.width;
         let between = if fits { "  " } else { "\n" };
         format!("{}{between}{}{partial}\n", style.bold(name), style.faint(&facts))
+    }
+
+    /// The settings that came from the user's files, with their lines.
+    fn settings_read(&self, style: Style) -> String {
+        let rows = self.artifact.settings_from_files().map(|setting| {
+            let variant =
+                setting.variant.as_ref().map_or_else(String::new, |variant| format!(" ({variant})"));
+            (
+                format!("{}{variant}", setting.scope),
+                format!("{}={}", setting.name, setting.value),
+                &setting.origin,
+            )
+        });
+        let rows: Vec<(String, String, &String)> = rows.collect();
+        let scopes = rows.iter().map(|row| row.0.chars().count()).max().unwrap_or(0);
+        // One long value does not push all sources to the right.
+        let settings =
+            rows.iter().map(|row| row.1.chars().count()).filter(|width| *width <= style.width / 2).max();
+        let row = |(scope, setting, origin): &(String, String, &String)| {
+            format!(
+                "  {}  {}  {}\n",
+                pad(scope, scopes),
+                pad(setting, settings.unwrap_or(0)),
+                style.faint(origin)
+            )
+        };
+        let title = (!rows.is_empty()).then(|| "Settings read:\n".to_owned());
+        title.into_iter().chain(rows.iter().map(row)).collect()
     }
 
     /// Settings with which nobody will see this result.
@@ -111,6 +148,7 @@ impl Page<'_> {
             ExpectationStatus::Inconclusive => 1,
             ExpectationStatus::Met => 2,
         });
+        let leading = first_unmet(self.artifact).map(|(expectation, _)| expectation);
         let mut drawn = String::new();
         for expectation in sorted {
             let (outcome, mark) = match expectation.status {
@@ -118,8 +156,8 @@ impl Page<'_> {
                 ExpectationStatus::NotMet => (Outcome::Broken, "✖ UNEXPECTED"),
                 ExpectationStatus::Inconclusive => (Outcome::NotTested, "? undecided"),
             };
-            let sentence =
-                hanging(&expectation.sentence, 2, style.width.saturating_sub(mark.chars().count()));
+            let sentence = if leading == Some(expectation) { "see above." } else { &expectation.sentence };
+            let sentence = hanging(sentence, 2, style.width.saturating_sub(mark.chars().count()));
             drawn.push_str(&format!("{}: {sentence}\n", style.outcome(outcome, mark)));
             let place = if expectation.line > 0 {
                 let location =
@@ -201,7 +239,7 @@ impl Page<'_> {
         self.replayed.map(|file| report::replay_command(file, label, *seed))
     }
 
-    /// What to do next; with the answer once more if its first lines have scrolled away.
+    /// What to do next; with the verdict in short if its first lines have scrolled away.
     fn next(&self, style: Style, again: bool) -> String {
         let mut drawn = String::new();
         if let Some(report) = self.report {
@@ -216,13 +254,22 @@ impl Page<'_> {
         }
         if again {
             let headline = headline(self.artifact);
-            let sentence = hanging(&headline.sentence, 9, style.width);
-            drawn.push_str(&format!("{:<8} {sentence}\n", headline.word.to_lowercase()));
+            let recommended = headline.sentence.strip_prefix("Use ").and_then(|rest| rest.split_once(": "));
+            let short = match recommended {
+                Some((variant, _)) => format!("use {variant}"),
+                None => format!("{} {}, explained at the top", headline.glyph, headline.word),
+            };
+            drawn.push_str(&format!("verdict  {}\n", hanging(&short, 9, style.width)));
         }
         let exit = format!("exit {}: {}", self.exit.code(), self.meaning.unwrap_or(self.exit.meaning()));
         drawn.push_str(&format!("{}\n", style.bold(&exit)));
         drawn
     }
+}
+
+/// The sections that are not empty, each followed by an empty line.
+fn paragraphs(sections: impl IntoIterator<Item = String>) -> String {
+    sections.into_iter().filter(|section| !section.is_empty()).map(|section| section + "\n").collect()
 }
 
 struct Row {

@@ -44,6 +44,7 @@ fn one(setting: &Setting, (file, places): (&str, &Places<'_>), variant: Option<S
             Origin::Default => "default".to_owned(),
             Origin::File { line } => written(places, file, *line),
             Origin::Matrix { axis, line } => format!("matrix {axis}, {}", written(places, file, *line)),
+            Origin::Library { by, line } => format!("default of {by}, {}", written(places, file, *line)),
             Origin::Cluster { name } => format!("cluster {name}"),
         },
         changed: !matches!(setting.origin, Origin::Default),

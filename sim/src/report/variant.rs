@@ -4,48 +4,74 @@ use std::time::Duration;
 
 use tribunal_reports::artifact::{
     AxisValue, Costs, Curve, CurvePoint, Figures, Latency, LongestOutage, RecoveryTime, Refusal, Slowed,
-    Spread, TransactionFigures, Variant, WorstSeed,
+    Spread, Spreads, TransactionFigures, Variant, WorstSeed,
 };
 
 use crate::campaign::verdict;
-use crate::campaign::{OutageFound, Totals, VariantResult};
+use crate::campaign::{OutageFound, RunFigures, Totals, VariantResult};
 use crate::evidence::history::WAITED;
 use crate::judge::exhibit::{group_figures, percentiles};
 use crate::judge::measure::{Latencies, ProduceLatency};
-use crate::scenario::{Plan, Scenario};
+use crate::scenario::{Guarantee, Plan, Scenario};
 
 pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
     let plan = &scenario.variants[result.variant];
     let axes = scenario.axes.iter().filter_map(|axis| {
         let value = plan.axis_values.get(&axis.name)?;
-        let of_faults = is_of_faults(scenario, &axis.name);
+        let of_faults = changes_nothing_in(scenario, &axis.name, same_but_for_faults);
         Some(AxisValue { axis: axis.name.clone(), value: value.clone(), of_faults })
     });
     let faults: Vec<&str> = plan.faults.iter().map(|fault| fault.name.as_str()).collect();
+    let conditions =
+        scenario.axes.iter().filter(|axis| changes_nothing_in(scenario, &axis.name, same_choices));
+    let costs = Costs {
+        spreads: spreads(result),
+        condition_axes: conditions.map(|axis| axis.name.clone()).collect(),
+        ..costs(&result.totals, plan)
+    };
     Variant {
         label: plan.label.clone(),
         axes: axes.collect(),
         seeds: result.summaries().count() as u64,
         simulated_ns: result.totals.simulated_ns,
         verdicts: verdict::guarantees(result),
-        figures: Figures { costs: costs(&result.totals, plan), ..figures(&result.totals, &faults) },
+        figures: Figures { costs, ..figures(&result.totals, &faults) },
         exhibit: result.exhibit.clone(),
     }
 }
 
-/// Whether variants that differ on this axis only differ in their faults only.
-fn is_of_faults(scenario: &Scenario, axis: &str) -> bool {
+fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
+    one.cluster == other.cluster
+        && one.topics == other.topics
+        && one.producers == other.producers
+        && one.consumers == other.consumers
+        && one.protocol == other.protocol
+}
+
+/// Whether two plans differ only in conditions: the load, the hardware and the faults.
+fn same_choices(one: &Plan, other: &Plan) -> bool {
+    let mut other = other.clone();
+    let (cluster, like) = (&mut other.cluster, one.cluster.clone());
+    (cluster.profile, cluster.network, cluster.cpu) = (like.profile, like.network, like.cpu);
+    (cluster.disk, cluster.on_power_loss) = (like.disk, like.on_power_loss);
+    for (producer, like) in other.producers.iter_mut().zip(&one.producers) {
+        (producer.count, producer.rate, producer.keys) = (like.count, like.rate, like.keys);
+        (producer.value_size, producer.compresses_to) = (like.value_size, like.compresses_to);
+    }
+    for (consumer, like) in other.consumers.iter_mut().zip(&one.consumers) {
+        if let Some((group, like)) = consumer.group.as_mut().zip(like.group.as_ref()) {
+            (group.work, group.added_max) = (like.work, like.added_max);
+        }
+    }
+    same_but_for_faults(one, &other)
+}
+
+/// Whether all variants that differ only on this axis are the same by `is_same`.
+fn changes_nothing_in(scenario: &Scenario, axis: &str, is_same: fn(&Plan, &Plan) -> bool) -> bool {
     let others = |plan: &Plan| {
         let mut values = plan.axis_values.clone();
         values.remove(axis);
         values
-    };
-    let is_same = |one: &Plan, other: &Plan| {
-        one.cluster == other.cluster
-            && one.topics == other.topics
-            && one.producers == other.producers
-            && one.consumers == other.consumers
-            && one.protocol == other.protocol
     };
     let pairs = scenario.variants.iter().enumerate().flat_map(|(place, one)| {
         let later = scenario.variants.iter().skip(place + 1);
@@ -85,13 +111,43 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
     }
 }
 
-fn costs(totals: &Totals, plan: &Plan) -> Costs {
-    let spread = |values: &[u64]| Spread {
+/// Of values in ascending order.
+fn spread(values: &[u64]) -> Spread {
+    Spread {
         seeds: values.len() as u64,
         least: values.first().copied().unwrap_or(0),
         middle: values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or(0),
         most: values.last().copied().unwrap_or(0),
+    }
+}
+
+fn spreads(result: &VariantResult) -> Spreads {
+    let sorted = |mut values: Vec<u64>| {
+        values.sort_unstable();
+        spread(&values)
     };
+    let of = |pick: fn(&RunFigures) -> u64| sorted(result.totals.runs.iter().map(pick).collect());
+    let mut spreads = Spreads::default();
+    for guarantee in Guarantee::ALL.iter().copied() {
+        let violated =
+            result.summaries().map(|run| run.judged(guarantee).map_or(0, |judged| judged.violated));
+        let violated = sorted(violated.collect());
+        if violated.most > 0 {
+            spreads.violations.insert(guarantee.name().to_owned(), violated);
+        }
+    }
+    spreads.failed_millionths = of(|run| run.failed_millionths);
+    spreads.uncommitted_millionths = of(|run| run.uncommitted_millionths);
+    spreads.queued_millionths = of(|run| run.queued_millionths);
+    spreads.behind = of(|run| run.behind);
+    spreads.outage_ns = of(|run| run.outage_ns);
+    spreads.stopped_millionths = of(|run| run.stopped_millionths);
+    spreads.read_wait_ns = of(|run| run.read_wait_ns);
+    spreads.repeated = of(|run| run.repeated);
+    spreads
+}
+
+fn costs(totals: &Totals, plan: &Plan) -> Costs {
     let slow =
         plan.faults.iter().filter(|fault| fault.strikes.iter().all(|strike| strike.action.only_slows()));
     let slowed = slow.filter_map(|fault| {
@@ -106,6 +162,7 @@ fn costs(totals: &Totals, plan: &Plan) -> Costs {
         slowed: slowed.collect(),
         longest_out_of_sync: totals.longest_out_of_sync.as_ref().map(outage),
         longest_client_outage: totals.longest_client_outage.as_ref().map(outage),
+        ..Costs::default()
     }
 }
 

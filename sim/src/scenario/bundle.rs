@@ -8,14 +8,17 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use tribunal_settings::split_choice;
+
 use super::diagnostic::Sink;
+use super::limits::{FILE, FILES_MAX, VARIANTS_MAX};
 use super::tree::{self, Entry, Kind, Node, Table};
 use super::{FILE_MAX, secrets};
 
 /// What a line starts with that another file follows.
 const MARK: &str = "#:file ";
-/// Most files of one scenario.
-const FILES_MAX: usize = 64;
+/// No file has a longer name.
+const PATH_MAX: usize = 4_096;
 
 /// The tables whose objects may have a `properties-file`.
 const WITH_PROPERTIES: &[&str] = &["cluster", "topic", "producer", "consumer", "matrix"];
@@ -88,8 +91,13 @@ impl Bundle {
         while let Some(file) = bundle.files.get(next).cloned() {
             next += 1;
             for name in bundle.named_by(&file) {
-                if bundle.file(&name).is_none() && !bundle.missing.contains_key(&name) {
-                    bundle.add(name, read);
+                // A file can have `#` in its name.
+                let without_choice =
+                    split_choice(&name).map(|(file, _)| file.to_owned()).filter(|file| !is_scenario(file));
+                for candidate in [Some(name.clone()), without_choice].into_iter().flatten() {
+                    if bundle.with_choice(&name).is_err() && !bundle.missing.contains_key(&candidate) {
+                        bundle.add(candidate, read);
+                    }
                 }
             }
         }
@@ -112,7 +120,7 @@ impl Bundle {
                 return Err(format!("it has a line that starts with `{}`", MARK.trim()));
             }
             if self.text.len() + content.len() > FILE_MAX {
-                return Err("the files of a scenario cannot exceed 256 KiB in total".to_owned());
+                return Err(format!("the files of a scenario cannot exceed {} in total", FILE.size()));
             }
             Ok(content)
         });
@@ -135,6 +143,14 @@ impl Bundle {
     /// The file of that name.
     pub(crate) fn file(&self, name: &str) -> Option<&File> {
         self.files.iter().find(|file| file.name == name)
+    }
+
+    /// The file that `FILE` or `FILE#CHOICE` names, and the choice; or why there is none.
+    pub(crate) fn with_choice<'n>(&self, name: &'n str) -> Result<(&File, &'n str), &str> {
+        let is_split =
+            |(file, _): &(&str, &str)| self.file(name).is_none() && !is_scenario(file) && !is_scenario(name);
+        let (name, choice) = split_choice(name).filter(is_split).unwrap_or((name, ""));
+        self.file(name).map(|file| (file, choice)).ok_or_else(|| self.why_missing(name))
     }
 
     /// The scenario itself.
@@ -190,12 +206,14 @@ fn of_variants(written: &str, matrix: Option<&Entry>) -> Vec<String> {
     let mut names = vec![written.to_owned()];
     for axis in axes {
         let reference = format!("${{{}}}", axis.key);
-        let values: Vec<&str> = axis.node.array().into_iter().flatten().filter_map(Node::text).collect();
+        let values = axis.node.array().into_iter().flatten().filter_map(Node::text);
+        let values: Vec<&str> = values.filter(|value| value.len() <= PATH_MAX).collect();
         if written.contains(&reference) {
-            let with = |name: &String| {
-                values.iter().map(|value| name.replace(&reference, value)).collect::<Vec<_>>()
-            };
-            names = names.iter().flat_map(with).collect();
+            let (reference, values) = (&reference, &values);
+            let with = |name: String| values.iter().map(move |value| name.replace(reference, value));
+            // A matrix with more combinations is rejected.
+            let each = names.into_iter().filter(|name| name.len() <= PATH_MAX).flat_map(with);
+            names = each.take(VARIANTS_MAX).filter(|name| name.len() <= PATH_MAX).collect();
         }
     }
     names

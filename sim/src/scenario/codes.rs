@@ -40,7 +40,7 @@ macro_rules! codes {
 
 codes! {
     FILE = "T001" local "the file cannot be read":
-        "A scenario is one UTF-8 text file of at most 256 KiB. Save it as UTF-8, and check its path and permissions.";
+        "A scenario is one UTF-8 text file of limited size. Save it as UTF-8, and check its path and permissions.";
     SYNTAX = "T002" local "invalid TOML":
         "Common causes: an unquoted string (durations and targets are strings), a missing `]` or `}`, or a \
          key without a value. All syntax errors are listed at once.";
@@ -104,7 +104,9 @@ codes! {
         "`\"${acks}\"` is replaced by the value of the matrix axis `acks` and must be the whole string. It \
          works in [cluster], [topic], [producer], [consumer] and [fault].";
     UNKNOWN_SETTING = "T023" local "unknown Kafka setting":
-        "Tribunal knows no Kafka setting of this name for this scope (broker, topic, producer or consumer).";
+        "Tribunal knows no Kafka setting of this name for this scope (broker, topic, producer or consumer). In a \
+         settings file, a known setting with an unknown prefix or spelling is rejected too, because it may be \
+         meant to apply. `FILE#PREFIX` reads the settings under a prefix.";
     WRONG_SCOPE = "T024" local "a Kafka setting in the wrong table":
         "Broker settings belong in [cluster], topic settings in [topic.X], producer settings in [producer.X], \
          consumer settings in [consumer.X].";
@@ -129,8 +131,8 @@ codes! {
          standalone consumer reads every partition.";
     BAD_FILE = "T031" local "a referenced file cannot be used":
         "Paths in `include` and `properties-file` use `/` and are relative to the containing file, so \
-         scenarios are portable. A scenario can total 64 files and 256 KiB, without circular includes. \
-         Reports embed all files for replay.";
+         scenarios are portable. The files are limited in number and total size, and includes cannot be \
+         circular. Reports embed all files for replay.";
     BAD_PROPERTIES = "T032" local "invalid line in a properties file":
         "Java's format applies: `name=value`, comments start with `#` or `!`, and a trailing backslash \
          continues the line. `\\n`, `\\t` and `\\u0041` are escapes; any other backslash is dropped.";
@@ -139,6 +141,9 @@ codes! {
          one output record per input record; commit = \"transaction\" commits output and offsets atomically. \
          Each client appends its number to `transactional.id`, unless `same-id = true` makes them fence each \
          other.";
+    NOTHING_READ = "T034" local "a settings file without settings for this table":
+        "The verdict would describe Kafka's defaults instead of the file. The file is for another program, has an \
+         unsupported form, or lacks the service, channel, topic or profile named after `#`.";
     NO_LOAD = "T101" whole "nothing is produced":
         "Without a producer no record is written, and most guarantees end as `not tested`.";
     MIN_INSYNC_UNUSED = "T102" whole "min.insync.replicas protects no write":
@@ -164,7 +169,9 @@ codes! {
     OTHER_NAME = "T110" local "an alternative name for a Kafka setting":
         "librdkafka's setting names and the prefixes of Spring and Connect are translated to Kafka's names. \
          librdkafka's names also select its defaults: without enable.idempotence=true, a record may be \
-         stored twice.";
+         stored twice, and a client waits socket.timeout.ms for a response. librdkafka only supports the older \
+         transaction protocol, so its transactions run with protocol = \"transactions-without-epochs\" unless \
+         [cluster] sets `protocol`.";
     BROKERS_REFUSE = "T111" whole "requests that the brokers reject":
         "The settings are valid, but brokers reject the client, so nothing is tested. Causes: keyless \
          records in a compacted topic (INVALID_RECORD), oversized records (MESSAGE_TOO_LARGE), an \
@@ -192,6 +199,15 @@ codes! {
     RTO_OF_READERS = "T117" whole "a limit on `rto` for a fault that only affects consumers":
         "`rto` is the time until writes resume. Writes do not wait for consumers, so the limit is met even \
          if nothing is consumed. Limit `max(end-to-end)` or `max(lag(GROUP))` instead.";
+    NOT_SIMULATED = "T118" local "a setting whose effect is not simulated":
+        "Thread counts, socket buffers, racks and some timeouts change throughput or timing in production. The run \
+         does not model them, so its figures may differ.";
+    PARTLY_READ = "T119" local "only part of a settings file was read":
+        "A table takes one service, channel, topic, client or profile. `FILE#NAME` chooses it; separate several \
+         choices with commas. Files that a settings file refers to are not read.";
+    KAFKA_IGNORES = "T120" local "a setting after a byte-order mark":
+        "Java reads a byte-order mark as part of the first name in a properties file, so Kafka ignores that \
+         setting. The run ignores it too. Save the file as UTF-8 without the mark.";
 }
 
 #[cfg(test)]

@@ -212,7 +212,8 @@ impl<'a> Sink<'a> {
         let start = floor_boundary(source, span.start);
         let end = floor_boundary(source, span.end).max(start);
         let severity = if problem.code.id < "T100" { Severity::Error } else { Severity::Warning };
-        let help_max = if problem.code.id == super::codes::NO_EFFECT.id { LIST_MAX } else { MESSAGE_MAX };
+        let is_list = [super::codes::NO_EFFECT.id, super::codes::NOT_SIMULATED.id].contains(&problem.code.id);
+        let help_max = if is_list { LIST_MAX } else { MESSAGE_MAX };
         let diagnostic = Diagnostic {
             code: problem.code.id,
             severity,

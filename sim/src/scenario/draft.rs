@@ -10,6 +10,7 @@ use tribunal_engine::config::Properties;
 use super::bundle::Bundle;
 use super::diagnostic::{Sink, Span};
 use super::matrix::{CHANGEABLE, Matrix};
+use super::plan::Commit;
 use super::read::Section;
 use super::tree::{self, Kind, Node};
 use super::{Plan, Scenario, include};
@@ -51,6 +52,7 @@ impl Draft {
             let (file, text) = (table.remove("properties-file"), table.remove("properties"));
             if file.or(text).is_some() {
                 table.insert("config".to_owned(), config(properties));
+                restate(table, &path, plan);
             }
         }
     }
@@ -103,6 +105,22 @@ fn value(node: &Node) -> Option<Value> {
         Kind::Table(inner) => Some(table(inner).into()),
         Kind::Datetime | Kind::Unresolved => None,
     }
+}
+
+/// Writes what a settings file said about a topic or a group as the keys that a scenario has for it.
+fn restate(table: &mut Table, path: &Path<'_>, plan: &Plan) {
+    if let Some(topic) = plan.topics.iter().find(|topic| path == ["topic", topic.name.as_str()]) {
+        table.insert("partitions".to_owned(), topic.partitions.into());
+        table.insert("replication".to_owned(), i32::from(topic.replication).into());
+    }
+    let consumer = plan.consumers.iter().find(|consumer| path == ["consumer", consumer.name.as_str()]);
+    let Some(group) = consumer.and_then(|consumer| consumer.group.as_ref()) else { return };
+    if let Some(Value::Table(config)) = table.get_mut("config") {
+        config.retain(|name, _| !["group.id", "enable.auto.commit"].contains(&name));
+    }
+    table.insert("group".to_owned(), group.id.as_str().into());
+    let commit = Commit::NAMED.iter().find(|(_, commit)| *commit == group.commit);
+    table.extend(commit.map(|(name, _)| ("commit".to_owned(), Value::from(*name))));
 }
 
 fn config(properties: &Properties) -> Value {
@@ -210,5 +228,25 @@ queue.buffering.max.ms=20
             "{written}"
         );
         assert!(!written.contains("properties") && !written.contains("password"), "{written}");
+    }
+
+    #[test]
+    fn what_a_file_says_of_a_topic_or_a_group_becomes_keys() {
+        let text = r#"
+format = 1
+name = "Files"
+run.duration = "10s"
+topic.orders.properties = "Topic: orders PartitionCount: 5 ReplicationFactor: 2 Configs: retention.ms=60000"
+producer.shop = { topic = "orders", rate = "1/s" }
+consumer.a = { topics = ["orders"], members = 1, commit = "auto", properties = "max.poll.records=5" }
+consumer.b = { topics = ["orders"], members = 1, properties = "mp.messaging.incoming.in.enable.auto.commit=true" }
+"#;
+        let (scenario, _) = parse("files.toml", text).unwrap_or_else(|problems| panic!("{problems}"));
+        reads_back(&scenario);
+        let written = Draft::of(&scenario, 0, "Again").to_string();
+        assert!(
+            written.contains("partitions = 5") && written.contains("commit = \"auto-async\""),
+            "{written}"
+        );
     }
 }

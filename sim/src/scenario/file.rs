@@ -1,12 +1,11 @@
 //! Scenarios in files.
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read as _};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::config::properties;
 
-use super::{Diagnostic, Diagnostics, FILE_MAX, Scenario, library, parse_with, unreadable};
+use super::{Diagnostic, Diagnostics, Scenario, library, limits, parse_with, unreadable};
 
 /// Reads a file, whose `.toml` may be left out, or the scenario of the library that has this name.
 ///
@@ -57,20 +56,7 @@ pub fn load(path: &Path) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
 
 /// Reads a file of a scenario, or standard input if it is called `-`.
 fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let most = FILE_MAX as u64 + 1;
-    if path == Path::new("-") {
-        io::stdin().lock().take(most).read_to_end(&mut bytes)?;
-    } else if fs::metadata(path)?.is_file() {
-        File::open(path)?.take(most).read_to_end(&mut bytes)?;
-    } else {
-        // Opening a FIFO would wait for whoever writes to it, and a device may never end.
-        return Err(io::Error::other("it is not a regular file"));
-    }
-    if bytes.len() > FILE_MAX {
-        return Err(io::Error::other("it is larger than 256 KiB"));
-    }
-    Ok(bytes)
+    if path == Path::new("-") { limits::FILE.read_from(io::stdin().lock()) } else { limits::FILE.read(path) }
 }
 
 /// Reads a scenario from `text`, and the files it names from `folder`; `file_name` is what problems call it.
@@ -90,7 +76,8 @@ pub fn parse_in(
             })
             .and_then(|bytes| match std::str::from_utf8(&bytes) {
                 Err(_) if file.ends_with(".toml") => Err("it is not UTF-8".to_owned()),
-                _ => Ok(properties::decode(&bytes)),
+                Ok(_) if file.ends_with(".toml") => Ok(properties::decode(&bytes)),
+                _ => tribunal_settings::decode(file, &bytes),
             })
     })
 }

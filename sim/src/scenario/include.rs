@@ -1,7 +1,10 @@
 //! `include`: the tables of other files under those of this one.
 //!
 //! Tables are merged key by key, any other value is replaced: what is included later wins over what was included
-//! earlier, and the file itself over everything it includes.
+//! earlier, and the file itself over everything it includes. A file is parsed and merged with its own includes once, however
+//! often it is named.
+
+use std::collections::BTreeMap;
 
 use super::bundle::{Bundle, File};
 use super::codes;
@@ -10,28 +13,35 @@ use super::tree::{Entry, Kind, Node, Table};
 
 /// The scenario with everything it includes.
 pub(crate) fn merged(bundle: &Bundle, sink: &mut Sink<'_>) -> Table {
-    let mut chain = Vec::new();
-    merged_file(bundle, bundle.main(), &mut chain, sink)
+    merged_file(bundle, bundle.main(), &mut Vec::new(), &mut BTreeMap::new(), sink)
 }
 
-/// A file over what it includes; `chain` are the files that include it.
+/// A file over what it includes; `chain` are the files that include it, and `done` has the files that are merged already.
 fn merged_file<'b>(
     bundle: &'b Bundle,
     file: &'b File,
     chain: &mut Vec<&'b str>,
+    done: &mut BTreeMap<&'b str, Table>,
     sink: &mut Sink<'_>,
 ) -> Table {
     let mut own = bundle.tree(file, sink);
     let Some(at) = own.entries.iter().position(|entry| entry.key == "include") else { return own };
     let include = own.entries.remove(at).node;
     chain.push(&file.name);
+    let nodes = included(&include, sink);
+    let files: Vec<&File> = nodes.iter().filter_map(|node| found(bundle, node, chain, sink)).collect();
+    sink.incomplete |= files.len() < nodes.len();
     let mut merged = Table::default();
-    for node in included(&include, sink) {
-        let Some(file) = found(bundle, node, chain, sink) else {
-            sink.incomplete = true;
+    for (at, file) in files.iter().copied().enumerate() {
+        // The first mention of a file decides the order of its keys, and the last one their values.
+        if files[..at].iter().rev().any(|other| *other == file) && files[at + 1..].contains(&file) {
             continue;
-        };
-        lay_over(&mut merged, merged_file(bundle, file, chain, sink));
+        }
+        if !done.contains_key(file.name.as_str()) {
+            let table = merged_file(bundle, file, chain, done, sink);
+            done.insert(&file.name, table);
+        }
+        lay_over(&mut merged, done[file.name.as_str()].clone());
     }
     chain.pop();
     lay_over(&mut merged, own);

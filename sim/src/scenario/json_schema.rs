@@ -1,14 +1,22 @@
 //! The format of scenario files as a JSON schema: with it editors complete keys and settings, and underline what is wrong.
 //!
-//! Any value may be a reference to an axis of the matrix, `"${acks}"`, so every key also takes a text.
+//! The schema accepts every file that `check` accepts, and the parts that such a file includes. It rejects unknown keys and words,
+//! wrong types, numbers out of range and missing keys; what depends on the rest of a scenario is left to `check`.
+//! `sim/tests/schema.py` compares the two. Any value may be a reference to an axis of the matrix, `"${acks}"`.
+
+mod settings;
 
 use serde_json::{Map, Value, json};
-use tribunal_engine::config::{KEYS, Kind, Scope};
+use tribunal_engine::config::Scope;
+use tribunal_engine::variant::ProtocolVariant;
 
 use super::action::{self, ACTIONS};
-use super::plan::Commit;
+use super::disk_fault::FileKind;
+use super::limits;
+use super::plan::{Commit, FORMAT, Mode, OnPowerLoss};
 use super::profile::PROFILES;
 use super::schema::{self, Keys};
+use super::seeds::SEEDS_MAX;
 
 /// What each key takes: the table it stands in, its name, the type besides text, and what it means.
 const MEANINGS: &[(&str, &str, &str, &str)] = &[
@@ -59,6 +67,8 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
         "Makes the producer transactional: { records = \"1..10\", abort = \"10%\" }",
     ),
     ("producer", "quota", "string", "Produce quota per client and broker: \"200kB/s\""),
+    ("keys", "distinct", "integer", "Number of distinct keys"),
+    ("keys", "skew", "string", "How often each key is used: \"even\", or \"zipf 1.1\""),
     ("transaction", "records", "string", "Number of records per transaction"),
     ("transaction", "abort", "string", "Percentage of transactions that are aborted"),
     ("transaction", "wait", "string", "Time between the last record and the commit or abort"),
@@ -103,82 +113,174 @@ pub fn key_meanings(key: &str) -> impl Iterator<Item = (&'static str, &'static s
 #[must_use]
 pub fn json_schema() -> Value {
     let each = |table: Value| json!({ "type": "object", "additionalProperties": table });
-    let mut top = table("top", schema::TOP, None);
-    let pick = json!({ "type": "array", "items": table("fault", schema::STRIKE, None) });
-    let mut fault = table("fault", schema::FAULT, None);
-    fault["properties"]["pick"] = pick;
-    let mut cluster = table("cluster", schema::CLUSTER, Some(Scope::Broker));
-    cluster["properties"]["disk"] = table("disk", schema::DISK, None);
+    let producer_config = settings::config(Scope::Producer);
+    let configured = |name: &str, keys: &Keys, config: Value| {
+        let mut table = table(name, keys);
+        extend(&mut table["properties"]["config"], config);
+        table
+    };
+    let mut cluster = configured("cluster", schema::CLUSTER, settings::config(Scope::Broker));
+    extend(&mut cluster["properties"]["disk"], table("disk", schema::DISK));
+    let topic = configured("topic", schema::TOPIC, settings::config(Scope::Topic));
+    let mut producer = configured("producer", schema::PRODUCER, producer_config.clone());
+    extend(&mut producer["properties"]["transaction"], table("transaction", schema::TRANSACTION));
+    extend(&mut producer["properties"]["keys"], table("keys", schema::KEYS));
+    producer["properties"]["keys"]["type"] = json!(["object", "integer", "string"]);
+    let mut consumer = configured("consumer", schema::CONSUMER, settings::config(Scope::Consumer));
+    extend(&mut consumer["properties"]["to"], configured("to", schema::TO, producer_config));
+    consumer["properties"]["to"]["type"] = json!(["object", "string"]);
+    let mut fault = table("fault", schema::FAULT);
+    fault["properties"]["pick"]["items"] = table("fault", schema::STRIKE);
+    fault["properties"]["pick"]["items"]["required"] = json!(["action"]);
+    let mut top = table("top", schema::TOP);
+    top["properties"]["expect"]["items"] = table("expect", schema::EXPECT);
+    top["properties"]["expect"]["items"]["required"] = json!(["that"]);
     let tables = [
-        ("expect", json!({ "type": "array", "items": table("expect", schema::EXPECT, None) })),
-        ("run", table("run", schema::RUN, None)),
+        ("run", table("run", schema::RUN)),
         ("cluster", cluster),
-        ("topic", each(table("topic", schema::TOPIC, Some(Scope::Topic)))),
-        ("producer", each(table("producer", schema::PRODUCER, Some(Scope::Producer)))),
-        ("consumer", each(table("consumer", schema::CONSUMER, Some(Scope::Consumer)))),
+        ("topic", each(topic)),
+        ("producer", each(producer)),
+        ("consumer", each(consumer)),
         ("fault", each(fault)),
     ];
     for (name, table) in tables {
-        top["properties"][name] = table;
+        extend(&mut top["properties"][name], table);
     }
     top["$schema"] = json!("http://json-schema.org/draft-07/schema#");
     top["title"] = json!("Tribunal scenario");
-    top["required"] = json!(["format", "name"]);
+    top["allOf"] = required_keys();
     top
 }
 
-/// A table with these keys; `config` has the settings of `scope`.
-fn table(name: &str, keys: &Keys, scope: Option<Scope>) -> Value {
-    let properties: Map<String, Value> = keys
-        .built
-        .iter()
-        .map(|key| {
-            let value = match (*key, scope) {
-                ("config", Some(scope)) => settings(scope),
-                _ => property(name, key),
-            };
-            ((*key).to_owned(), value)
-        })
-        .collect();
-    json!({ "type": "object", "additionalProperties": false, "properties": properties })
+/// Which keys a file must have. One without `format` is a part of a scenario, and any key can come from an included file. The
+/// keys of clients and faults can also come from `[matrix.set]`.
+fn required_keys() -> Value {
+    let is_whole = json!({ "required": ["format"], "not": { "required": ["include"] } });
+    let sets_nothing = json!({ "properties": { "matrix": { "not": { "required": ["set"] } } } });
+    let one_of = |keys: &[&str]| json!({ "anyOf": keys.iter().map(|key| json!({ "required": [key] })).collect::<Value>() });
+    let of_scenario =
+        json!({ "required": ["name", "run"], "properties": { "run": { "required": ["duration"] } } });
+    let of_variant = json!({
+        "required": ["topic"],
+        "properties": {
+            "producer": { "additionalProperties": {
+                "required": ["topic", "rate"],
+                "properties": { "keys": { "required": ["distinct"] } },
+            } },
+            "consumer": { "additionalProperties": {
+                "required": ["topics"],
+                "properties": { "to": { "required": ["topic"] } },
+            } },
+            "fault": { "additionalProperties": {
+                "allOf": [one_of(&["at", "when", "after", "every"]), one_of(&["action", "pick"])],
+            } },
+        },
+    });
+    json!([
+        { "if": is_whole, "then": of_scenario },
+        { "if": { "allOf": [is_whole, sets_nothing] }, "then": of_variant },
+    ])
+}
+
+/// Adds the keywords of `more` to a schema.
+fn extend(schema: &mut Value, more: Value) {
+    if let (Some(schema), Value::Object(more)) = (schema.as_object_mut(), more) {
+        schema.extend(more);
+    }
+}
+
+/// A table with these properties and no others.
+fn closed(properties: Value) -> Value {
+    let mut table = json!({ "type": "object", "additionalProperties": false });
+    table["properties"] = properties;
+    table
+}
+
+/// A reference to an axis of the matrix.
+const REFERENCE: &str = r"\$\{[^${}]+\}";
+
+/// The pattern of a text that is `pattern` or a reference.
+fn text_matching(pattern: &str) -> String {
+    format!("^({pattern}|{REFERENCE})$")
+}
+
+/// A table with these keys.
+fn table(name: &str, keys: &Keys) -> Value {
+    let properties: Map<String, Value> =
+        keys.built.iter().map(|key| ((*key).to_owned(), property(name, key))).collect();
+    closed(properties.into())
 }
 
 fn property(table: &str, key: &str) -> Value {
     let row = rows().find(|(of, name, ..)| *name == key && [table, "any"].contains(of));
     let Some((_, _, kind, meaning)) = row else { return json!({}) };
-    let mut property = json!({ "description": meaning });
-    let words: Option<Vec<&str>> = match key {
-        "action" => Some(ACTIONS.iter().map(|(name, _)| *name).collect()),
-        "profile" => Some(PROFILES.iter().map(|profile| profile.name).collect()),
-        "commit" => Some(Commit::NAMED.iter().map(|(name, _)| *name).collect()),
-        _ => None,
+    let reference = format!("^{REFERENCE}$");
+    let mut property = match (key, kind, words(key)) {
+        // Examples complete like an enumeration, and leave room for a reference.
+        (.., Some(words)) => {
+            json!({ "type": "string", "examples": words, "pattern": text_matching(&words.join("|")) })
+        }
+        ("format", ..) => json!({ "const": FORMAT }),
+        ("latency" | "fsync" | "work" | "wait", ..) => {
+            let duration = json!({ "type": "string" });
+            let mut distribution = closed(json!({ "p50": duration, "p99": duration, "max": duration }));
+            distribution["type"] = json!(["object", "string"]);
+            distribution
+        }
+        ("seeds", ..) => {
+            json!({ "type": ["array", "string", "integer"], "items": { "type": "integer", "minimum": 0 } })
+        }
+        ("records", ..) => json!({ "type": ["integer", "string"] }),
+        ("keys", ..) => json!({ "pattern": reference }),
+        ("tags" | "include" | "topics", ..) => json!({ "type": "array", "items": { "type": "string" } }),
+        ("target" | "side-a" | "side-b", ..) => {
+            json!({ "type": ["array", "string"], "items": { "type": "string" } })
+        }
+        ("pick", ..) => json!({ "type": "array", "minItems": 1, "maxItems": limits::PICKS_MAX }),
+        (_, "integer" | "boolean", _) => json!({ "type": [kind, "string"], "pattern": reference }),
+        _ => json!({ "type": kind }),
     };
-    match words {
-        // Examples complete like an enumeration, and leave room for `${axis}`.
-        Some(words) => (property["type"], property["examples"]) = (json!("string"), json!(words)),
-        None if kind == "string" => property["type"] = json!("string"),
-        // A number or a list may also be written as a text, and where a table stands a short form may, too.
-        None if kind == "object" => {}
-        None if kind == "array" => property["type"] = json!(["array", "string", "integer"]),
-        None => property["type"] = json!([kind, "string"]),
+    if let Some((min, max)) = range(key) {
+        (property["minimum"], property["maximum"]) = (json!(min), json!(max));
     }
+    let limit = limits::all().into_iter().find(|limit| limit.keys.contains(&key));
+    let limit = limit.map_or_else(String::new, |limit| format!(". {}: at most {}", limit.what, limit.max));
+    property["description"] = json!(format!("{meaning}{limit}"));
     property
 }
 
-fn settings(scope: Scope) -> Value {
-    let settings: Map<String, Value> = KEYS
-        .iter()
-        .filter(|key| key.scope == scope)
-        .map(|key| {
-            let mut setting =
-                json!({ "description": format!("{} Kafka's default: {}.", key.doc, key.default) });
-            if let Kind::Word(words) = key.kind {
-                setting["examples"] = json!(words);
-            }
-            (key.name.to_owned(), setting)
-        })
-        .collect();
-    json!({ "type": "object", "additionalProperties": false, "properties": settings })
+/// The values of a key that takes one of some words.
+fn words(key: &str) -> Option<Vec<&'static str>> {
+    Some(match key {
+        "action" => ACTIONS.iter().map(|(name, _)| *name).collect(),
+        "profile" => PROFILES.iter().map(|profile| profile.name).collect(),
+        "commit" => Commit::NAMED.iter().map(|(name, _)| *name).collect(),
+        "mode" => Mode::NAMED.iter().map(|(name, _)| *name).collect(),
+        "protocol" => ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).collect(),
+        "on-power-loss" => OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect(),
+        "files" => FileKind::NAMED.iter().map(|(_, name, _)| *name).collect(),
+        "cut" => vec!["full", "one-way"],
+        _ => return None,
+    })
+}
+
+/// The smallest and the largest value of a key that takes a whole number.
+fn range(key: &str) -> Option<(i64, i64)> {
+    Some(match key {
+        "seeds" => (1, SEEDS_MAX.cast_signed()),
+        "brokers" | "replication" => (1, limits::BROKERS_MAX),
+        "controllers" => (1, limits::CONTROLLERS_MAX),
+        "partitions" => (1, limits::PARTITIONS_MAX),
+        "count" | "members" => (1, limits::CLIENTS_MAX),
+        "keys" => (0, limits::KEYS_MAX),
+        "distinct" => (1, limits::KEYS_MAX),
+        "records" => (1, limits::RECORDS_MAX.into()),
+        "times" => (1, limits::TIMES_MAX),
+        "weight" => (1, limits::WEIGHT_MAX),
+        "bits" => (1, limits::BITS_MAX),
+        "factor" => (2, limits::FACTOR_MAX),
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -197,6 +299,7 @@ mod tests {
             ("topic", schema::TOPIC),
             ("producer", schema::PRODUCER),
             ("transaction", schema::TRANSACTION),
+            ("keys", schema::KEYS),
             ("consumer", schema::CONSUMER),
             ("to", schema::TO),
             ("fault", schema::FAULT),

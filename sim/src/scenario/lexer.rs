@@ -13,6 +13,7 @@ use winnow::stream::{LocatingSlice, Location};
 use winnow::token::{any, take_while};
 
 use super::diagnostic::TextProblem;
+use super::limits::TOKENS_MAX;
 
 /// What a token is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,9 +32,6 @@ impl<'t> Token<'t> {
         }
     }
 }
-
-/// Most tokens of a target or an expression; it bounds how deep they can nest.
-const TOKENS_MAX: usize = 500;
 
 /// The tokens of a text, and a position among them.
 #[derive(Clone, Debug)]

@@ -4,11 +4,10 @@ use std::rc::Rc;
 
 use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem, list, suggest};
+use super::limits::VARIANTS_MAX;
 use super::read::Section;
 use super::tree::{Entry, Node, Table, shorten};
 
-/// Most variants of one scenario.
-pub(crate) const VARIANTS_MAX: usize = 256;
 /// The tables a variant can change.
 pub(crate) const CHANGEABLE: &[&str] = &["cluster", "topic", "producer", "consumer", "fault"];
 const RESERVED: &[&str] = &["set", "skip", "only"];
@@ -21,7 +20,7 @@ pub(crate) type Selection = Vec<(usize, Vec<usize>)>;
 pub(crate) struct AxisNode {
     pub(crate) name: Rc<str>,
     pub(crate) span: Span,
-    /// Each value as text, and as it stands in the file.
+    /// Each value as a label has it ([`one_line`]), and as it stands in the file.
     pub(crate) values: Vec<(String, Node)>,
 }
 
@@ -172,7 +171,7 @@ impl<'t> Matrix<'t> {
         code: &'static codes::Code,
     ) -> Option<usize> {
         let axis = &self.axes[axis];
-        let text = node.scalar();
+        let text = node.scalar().map(|text| one_line(&text));
         let found = text.as_ref().and_then(|text| axis.values.iter().position(|(value, _)| value == text));
         if found.is_none() {
             let shown = text.unwrap_or_else(|| node.kind_name().to_owned());
@@ -213,7 +212,7 @@ impl<'t> Matrix<'t> {
     fn read_overlay(&mut self, sink: &mut Sink<'_>, axis: usize, entry: &'t Entry) {
         let name = self.axes[axis].name.clone();
         let values = self.axes[axis].values.iter().map(|(value, _)| value.as_str());
-        let Some(value) = values.clone().position(|value| value == entry.key) else {
+        let Some(value) = values.clone().position(|value| value == one_line(&entry.key)) else {
             let message = format!("`{}` is not a value of the axis `{name}`", shorten(&entry.key));
             let problem = TextProblem::new(codes::BAD_MATRIX, 0..0, message).label("no such value");
             sink.push(entry.key_span, problem.help(suggest(&entry.key, values)));
@@ -236,6 +235,11 @@ impl<'t> Matrix<'t> {
     }
 }
 
+/// A text with its control characters written as escapes, so that it fits a cell of a table and can be typed again.
+pub(crate) fn one_line(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() { c.escape_default().collect() } else { c.to_string() }).collect()
+}
+
 fn axis(sink: &mut Sink<'_>, entry: &Entry) -> Option<AxisNode> {
     let name = &entry.key;
     super::validate::check_name(sink, entry, "an axis");
@@ -250,7 +254,7 @@ fn axis(sink: &mut Sink<'_>, entry: &Entry) -> Option<AxisNode> {
     };
     let mut values: Vec<(String, Node)> = Vec::new();
     for node in nodes {
-        let Some(text) = node.scalar() else {
+        let Some(text) = node.scalar().map(|text| one_line(&text)) else {
             sink.wrong_type(node, &format!("matrix.{name}"), "strings, whole numbers or booleans");
             continue;
         };

@@ -21,12 +21,12 @@ pub mod expect;
 pub mod expr;
 mod file;
 pub mod file_loss;
-mod framework;
 pub mod guarantee;
 mod include;
 mod json_schema;
 mod lexer;
 pub mod library;
+pub mod limits;
 mod matrix;
 mod overlay;
 pub mod plan;
@@ -50,6 +50,7 @@ pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 pub use file::{find, load, parse_in};
 pub use guarantee::Guarantee;
 pub use json_schema::{json_schema, key_meanings};
+pub(crate) use matrix::one_line;
 pub use plan::{Plan, Scenario};
 
 use diagnostic::{Sink, Span, TextProblem};
@@ -64,7 +65,7 @@ pub const FILE_MAX: usize = 256 << 10;
 /// Every problem of the text.
 pub fn parse(file_name: &str, text: &str) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     if text.len() > FILE_MAX {
-        return Err(unreadable(file_name, "", 0, "it is larger than 256 KiB"));
+        return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
     }
     parse_bundle(file_name, &Bundle::carried_by(text))
 }

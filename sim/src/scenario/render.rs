@@ -128,7 +128,8 @@ fn wrap(text: &str, width: usize) -> String {
 }
 
 impl Diagnostics {
-    /// Every problem drawn, `width` columns wide, with ANSI colours or without, and a last line that counts them.
+    /// Every problem drawn, `width` columns wide, with ANSI colours or without, and a last line that counts them. It has no
+    /// other escape sequences.
     #[must_use]
     pub fn render(&self, colour: bool, width: usize) -> String {
         let theme = if colour { GraphicalTheme::unicode() } else { GraphicalTheme::unicode_nocolor() };
@@ -137,16 +138,32 @@ impl Diagnostics {
             .with_wrap_lines(false)
             .with_context_lines(1)
             .with_links(false);
+        let shown = self.without_control_characters();
         let mut drawn = String::new();
         for problem in self.problems.iter().take(DRAWN_MAX) {
-            let report = Drawn { problem, source: Source(self), width };
+            let report = Drawn { problem, source: Source(&shown), width };
             if handler.render_report(&mut drawn, &report).is_err() {
-                drawn.push_str(&self.line_of(problem));
+                drawn.push_str(&shown.line_of(problem));
             }
             drawn.push('\n');
         }
-        drawn.push_str(&self.summary());
+        drawn.push_str(&shown.summary());
         drawn
+    }
+
+    /// A copy whose text cannot be mistaken for the colours of the drawing. Every byte keeps its place.
+    fn without_control_characters(&self) -> Diagnostics {
+        let shown = |c: char| match c {
+            '\n' | '\r' | '\t' => c,
+            '\u{80}'..='\u{9f}' => '¿',
+            c if c.is_control() => '?',
+            c => c,
+        };
+        Diagnostics {
+            file_name: super::one_line(&self.file_name),
+            source: self.source.chars().map(shown).collect(),
+            problems: self.problems.clone(),
+        }
     }
 
     /// `e.toml:7:1: T005 unknown key ...`: one problem as one line.

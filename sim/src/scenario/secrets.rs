@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::config::properties::without_secrets;
 use tribunal_engine::config::secrets::{self, HIDDEN, is_secret};
+use tribunal_settings::without_secrets;
 
 use super::bundle::{files, is_scenario};
 use super::diagnostic::{Sink, Span};
@@ -27,7 +27,7 @@ pub(super) fn hide(text: &str) -> String {
 /// The text of one file.
 pub(super) fn hide_file(name: &str, text: &str) -> String {
     if !is_scenario(name) {
-        return without_secrets(text);
+        return without_secrets(name, text);
     }
     let mut sink = Sink::new(text);
     let tree = tree::parse(text, &mut sink);
@@ -72,7 +72,7 @@ fn of_node(key: &str, node: &Node, text: &str, values: &mut Replaced, axes: &mut
         Kind::Table(table) => return of_table(table, text, values, axes),
         Kind::Array(nodes) => return nodes.iter().for_each(|node| of_node(key, node, text, values, axes)),
         Kind::Text { value, start } if key == "properties" => {
-            let shown = without_secrets(value);
+            let shown = without_secrets("", value);
             let quote = &text[node.span.start..node.span.start + 1];
             if let Some(start) = start.filter(|_| quote == "'" || !shown.contains('\\')) {
                 // It stands there as it is: so it does without its secrets.

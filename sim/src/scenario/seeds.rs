@@ -21,7 +21,10 @@ impl SeedSet {
     #[must_use]
     pub fn len(&self) -> usize {
         match self {
-            SeedSet::Range(first, last) => usize::try_from(last - first + 1).unwrap_or(usize::MAX),
+            SeedSet::Range(first, last) if first > last => 0,
+            SeedSet::Range(first, last) => {
+                usize::try_from(last - first).unwrap_or(usize::MAX).saturating_add(1)
+            }
             SeedSet::List(seeds) => seeds.len(),
         }
     }
@@ -30,6 +33,14 @@ impl SeedSet {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// The seed at `place`, which is below [`SeedSet::len`].
+    pub(crate) fn at(&self, place: usize) -> u64 {
+        match self {
+            SeedSet::Range(first, _) => first + place as u64,
+            SeedSet::List(seeds) => seeds[place],
+        }
     }
 
     /// The seeds, in order.

@@ -4,23 +4,26 @@
 //! not built, and a value the engine cannot honour are each an error of their own. What Kafka takes and means nothing here is
 //! accepted with one note, and so is whatever else the file of a real program has.
 
+mod librdkafka;
+mod source;
+
 use std::collections::BTreeMap;
 
 use tribunal_engine::config::kafka::{SETTINGS, setting};
-use tribunal_engine::config::librdkafka::{self, kafkas_name, kafkas_value};
 use tribunal_engine::config::nearest::is_slip;
 use tribunal_engine::config::refusals::refusals;
 use tribunal_engine::config::unbuilt::{
     has_no_meaning, in_larger_units, in_millis, is_about_people, is_unbuilt, may_be_passed_over,
 };
-use tribunal_engine::config::{ConfigError, KEYS, Key, Properties, Scope, key, properties};
+use tribunal_engine::config::{ConfigError, KEYS, Key, Properties, Scope, key};
+use tribunal_settings::{Unsupported, unsupported};
 
 use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem, nearest};
-use super::framework;
 use super::plan::{Origin, Setting};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
+pub(crate) use source::Written;
 
 /// Settings of the engine that decide nothing in a simulation, where nobody has an address or a rack.
 const NOT_SIMULATED: [&str; 5] = [
@@ -42,8 +45,16 @@ pub(crate) struct Given {
     entries: Vec<(&'static Key, Node)>,
     /// The unit of settings in milliseconds that were given in a larger one.
     units: BTreeMap<&'static str, Unit>,
-    /// Settings that have the defaults of librdkafka.
-    of_librdkafka: Vec<&'static str>,
+    /// The setting that shows that the client uses librdkafka.
+    librdkafka: Option<Entry>,
+    /// The settings that have the default of a library or a framework, and its name.
+    defaults: BTreeMap<String, &'static str>,
+    /// The number of partitions in the description of a topic.
+    pub(crate) partitions: Option<Written>,
+    /// Its replication factor.
+    pub(crate) replicas: Option<Written>,
+    /// Whether automatic commits can include records that are not processed yet.
+    pub(crate) commits_early: bool,
 }
 
 /// A unit of time in the name of a setting; the later one wins.
@@ -54,41 +65,44 @@ enum Unit {
 }
 
 impl Given {
-    /// Reads the section's `properties-file`, its `properties` and its `config`; later ones win.
+    /// The settings of a section, with the defaults of its client library.
     pub(crate) fn read(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Self {
+        let mut given = Given::written(sink, section, scope);
+        given.complete(sink, section, scope);
+        given
+    }
+
+    /// Reads the section's `properties-file`, its `properties` and its `config`; later ones win. [`Given::complete`] has to follow.
+    pub(crate) fn written(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Self {
         let mut given = Given::default();
         let table: Option<&Table> = section.table(sink, "config").and_then(|entry| entry.node.table());
-        let mut uses_librdkafka: Option<Entry> = None;
-        let written_here = table.map(|table| table.entries.clone()).unwrap_or_default();
-        for (entries, of_program) in
-            [(of_file(sink, section), true), (of_text(sink, section), true), (written_here, false)]
-        {
-            let (mut passed_over, mut renamed) = (Vec::new(), Vec::new());
-            let librdkafkas = entries.iter().find(|entry| kafkas_name(&entry.key).is_some()).cloned();
-            for mut entry in entries {
+        let layers = [
+            ("properties-file", source::of_file(sink, section, scope)),
+            ("properties", source::of_text(sink, section, scope)),
+            ("config", source::of_table(table.map_or(&[], |table| &table.entries), scope)),
+        ];
+        for (from, mut layer) in layers {
+            let of_program = from != "config";
+            let mut left_out = LeftOut::default();
+            let of_librdkafka = given.translate_librdkafka(&mut layer.settings, scope);
+            // The settings that were read from a file are listed with the result.
+            if from != "properties-file" || of_librdkafka {
+                tell_renamed(sink, &layer.settings, scope);
+            }
+            for Written { mut entry, name, default_of } in layer.settings {
                 let value = entry.node.scalar().unwrap_or_default();
-                if librdkafkas.is_some()
-                    && let Some(meant) = kafkas_value(&entry.key, &value)
+                let is_of_framework = name.is_some() || default_of.is_some();
+                if is_of_framework && entry.key == "enable.auto.commit" && section.entry("commit").is_some() {
+                    continue;
+                }
+                if tell_unsupported(sink, &entry, scope)
+                    || of_program && (tell_plugin(sink, &entry, scope) || tell_invented(sink, &entry, scope))
                 {
-                    entry.node.kind = Kind::Text { value: meant.to_owned(), start: None };
-                }
-                let other = || match kafkas_name(&entry.key) {
-                    Some(name) => Some((name, value.clone())),
-                    None => framework::kafkas(scope, &entry.key, &value),
-                };
-                if let Some((name, meant)) = key(scope, &entry.key).is_none().then(other).flatten() {
-                    renamed.push((format!("{} is {name}", entry.key), entry.key_span));
-                    name.clone_into(&mut entry.key);
-                    if meant != value {
-                        entry.node.kind = Kind::Text { value: meant, start: None };
-                    }
-                }
-                if of_program && (tell_plugin(sink, &entry, scope) || tell_invented(sink, &entry, scope)) {
                     continue;
                 }
                 if has_no_effect(&entry, scope) || of_program && is_passed_over(&entry, scope) {
                     tell_wrong(sink, &entry, scope);
-                    passed_over.push((entry.key, entry.key_span));
+                    left_out.add(entry, scope);
                     continue;
                 }
                 if of_program && tell_misplaced(sink, &entry, scope) {
@@ -114,42 +128,27 @@ impl Given {
                 } else {
                     given.units.remove(entry.key.as_str());
                 }
+                given.defaults.remove(&entry.key);
+                given.defaults.extend(default_of.map(|by| (entry.key.clone(), by)));
                 given.take(sink, section, &entry, scope);
             }
-            uses_librdkafka = uses_librdkafka.or(librdkafkas);
-            tell_passed_over(sink, &passed_over);
-            tell_renamed(sink, &renamed);
+            left_out.tell(sink);
+            given.partitions = layer.partitions.or(given.partitions);
+            given.replicas = layer.replicas.or(given.replicas);
+            given.commits_early |= layer.commits_early;
         }
-        // Whatever is set anywhere wins, and may rule defaults out.
-        let defaults = uses_librdkafka.and_then(|first| given.take_defaults_of_librdkafka(&first, scope));
-        tell_defaults(sink, defaults);
-        given.tell_refusals(sink, section, scope);
         given
     }
 
-    /// Whoever has librdkafka's names has its defaults, too. `first` is the setting that tells.
-    fn take_defaults_of_librdkafka(&mut self, first: &Entry, scope: Scope) -> Option<(String, Span)> {
-        let defaults = librdkafka::defaults(scope, |name| self.properties.get(name).map(String::as_str));
-        for (name, value) in &defaults {
-            self.properties.insert((*name).to_owned(), (*value).to_owned());
-            self.entries.extend(key(scope, name).map(|key| (key, first.node.clone())));
-            self.of_librdkafka.push(name);
-        }
-        let defaults: Vec<String> = defaults.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        (!defaults.is_empty()).then(|| (defaults.join(", "), first.key_span))
+    /// Adds the defaults of the client library, which depend on everything that is set, and checks the whole.
+    pub(crate) fn complete(&mut self, sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) {
+        self.follow_library(sink, scope);
+        self.tell_refusals(sink, section, scope);
     }
 
-    /// Names a producer that writes in transactions: librdkafka turns idempotence on for it, too.
+    /// Names a producer that writes in transactions, unless it has a name.
     pub(crate) fn name_transactions(&mut self, id: &str) {
-        const ID: &str = "transactional.id";
-        if self.properties.contains_key(ID) {
-            return;
-        }
-        self.properties.insert(ID.to_owned(), id.to_owned());
-        for name in librdkafka::WITHOUT_IDEMPOTENCE.iter().filter(|name| self.of_librdkafka.contains(name)) {
-            self.properties.remove(*name);
-            self.entries.retain(|(key, _)| key.name != *name);
-        }
+        self.properties.entry("transactional.id".to_owned()).or_insert_with(|| id.to_owned());
     }
 
     /// Notes what no Kafka starts with.
@@ -218,6 +217,7 @@ impl Given {
     pub(crate) fn table(&self, sink: &Sink<'_>, section: &Section<'_>, scope: Scope) -> Vec<Setting> {
         KEYS.iter()
             .filter(|key| key.scope == scope && simulated(scope, key.name).is_some())
+            .filter(|key| self.library_has(key))
             .map(|key| {
                 let given = self.entries.iter().find(|(given, _)| given.name == key.name);
                 Setting {
@@ -229,7 +229,9 @@ impl Given {
                         .map_or(key.effective_default(), String::as_str)
                         .to_owned(),
                     default: key.default,
-                    origin: given.map_or(Origin::Default, |(_, node)| origin(sink, node)),
+                    origin: given.map_or(Origin::Default, |(_, node)| {
+                        origin_of(sink, node, self.defaults.get(key.name).copied())
+                    }),
                 }
             })
             .collect()
@@ -312,8 +314,24 @@ fn tell_wrong(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) {
     }
 }
 
+/// Notes a setting that would change a guarantee, if it is one.
+fn tell_unsupported(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
+    let found = unsupported(scope, &entry.key, &entry.node.scalar().unwrap_or_default());
+    let Some(Unsupported::Guarantee(why)) = found else { return false };
+    let message = format!("`{}` changes a guarantee and is not simulated", entry.key);
+    sink.push(
+        entry.key_span,
+        TextProblem::new(codes::NOT_BUILT, 0..0, message).label("not simulated").help(why),
+    );
+    true
+}
+
 /// Notes the settings that have another name in Kafka, all at once.
-fn tell_renamed(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
+fn tell_renamed(sink: &mut Sink<'_>, settings: &[Written], scope: Scope) {
+    let renamed = |Written { entry, name, .. }: &Written| {
+        Some((format!("{} is {}", name.as_ref()?, simulated(scope, &entry.key)?.name), entry.key_span))
+    };
+    let settings: Vec<(String, Span)> = settings.iter().filter_map(renamed).collect();
     let Some((_, span)) = settings.first() else { return };
     let names: Vec<&str> = settings.iter().map(|(name, _)| name.as_str()).collect();
     let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "some settings were translated to Kafka's names")
@@ -322,13 +340,35 @@ fn tell_renamed(sink: &mut Sink<'_>, settings: &[(String, Span)]) {
     sink.push(*span, problem);
 }
 
-/// Notes that settings which are not given have the defaults of librdkafka.
-fn tell_defaults(sink: &mut Sink<'_>, defaults: Option<(String, Span)>) {
-    let Some((defaults, span)) = defaults else { return };
-    let problem = TextProblem::new(codes::OTHER_NAME, 0..0, "unset settings use librdkafka's defaults")
-        .label("a librdkafka setting")
-        .help(defaults);
-    sink.push(span, problem);
+/// The settings of one source that the run does without.
+#[derive(Default)]
+struct LeftOut {
+    without_effect: Vec<(String, Span)>,
+    /// Those that have an effect in production, and which.
+    not_simulated: Vec<(Entry, &'static str)>,
+}
+
+impl LeftOut {
+    fn add(&mut self, entry: Entry, scope: Scope) {
+        match unsupported(scope, &entry.key, &entry.node.scalar().unwrap_or_default()) {
+            Some(Unsupported::Effect(effect)) => self.not_simulated.push((entry, effect)),
+            Some(Unsupported::Guarantee(_)) | None => self.without_effect.push((entry.key, entry.key_span)),
+        }
+    }
+
+    fn tell(self, sink: &mut Sink<'_>) {
+        tell_passed_over(sink, &self.without_effect);
+        let Some((first, _)) = self.not_simulated.first() else { return };
+        let mut by_effect: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        self.not_simulated
+            .iter()
+            .for_each(|(entry, effect)| by_effect.entry(effect).or_default().push(&entry.key));
+        let each =
+            by_effect.iter().map(|(effect, names)| format!("{} can change {effect}", names.join(", ")));
+        let message = "some settings have an effect in production, but are not simulated";
+        let problem = TextProblem::new(codes::NOT_SIMULATED, 0..0, message).label("not simulated");
+        sink.push(first.key_span, problem.help(each.collect::<Vec<_>>().join("; ")));
+    }
 }
 
 /// Notes the settings that have no effect, all at once.
@@ -360,69 +400,12 @@ fn near(scope: Scope, name: &str) -> Option<&'static str> {
     )
 }
 
-/// The settings of the section's `properties-file`.
-fn of_file(sink: &mut Sink<'_>, section: &Section<'_>) -> Vec<Entry> {
-    let Some((written, node)) = section.text(sink, "properties-file") else { return Vec::new() };
-    let Some(bundle) = sink.bundle.filter(|_| !written.contains("${")) else { return Vec::new() };
-    let path = section.path_of("properties-file");
-    let found = bundle.resolve(node.span.start, written).map_err(|why| (why.to_owned(), written.to_owned()));
-    let found = found.and_then(|name| match bundle.file(&name) {
-        Some(file) => Ok(file),
-        None => Err((bundle.why_missing(&name).to_owned(), name)),
-    });
-    match found {
-        Ok(file) => {
-            let text = bundle.text.get(file.at.clone()).unwrap_or_default();
-            settings_of(
-                sink,
-                text,
-                &|at| Span { start: file.at.start + at.start, end: file.at.start + at.end },
-                node,
-            )
-        }
-        Err((why, name)) => {
-            let message = format!("`{path}`: cannot read `{}`: {why}", shorten(&name));
-            let problem = TextProblem::new(codes::BAD_FILE, 0..0, message).label("cannot be read");
-            sink.push(node.span, problem.help("paths are relative to the file that contains them"));
-            Vec::new()
-        }
+/// Where a value was written, or whose default it is.
+pub(crate) fn origin_of(sink: &Sink<'_>, node: &Node, default_of: Option<&'static str>) -> Origin {
+    match default_of {
+        Some(by) => Origin::Library { by, line: sink.lines.line(node.span.start) },
+        None => origin(sink, node),
     }
-}
-
-/// The settings of the section's `properties`.
-fn of_text(sink: &mut Sink<'_>, section: &Section<'_>) -> Vec<Entry> {
-    let Some((text, node)) = section.text(sink, "properties") else { return Vec::new() };
-    settings_of(sink, text, &|at| node.span_of(at), node)
-}
-
-/// The settings of a properties text whose bytes stand where `place` says; they come from where `node` comes from.
-fn settings_of(
-    sink: &mut Sink<'_>,
-    text: &str,
-    place: &dyn Fn(&std::ops::Range<usize>) -> Span,
-    node: &Node,
-) -> Vec<Entry> {
-    let mut entries = Vec::new();
-    for line in properties::lines(text) {
-        let span = place(&line.at);
-        match line.setting {
-            Ok((key, value)) => {
-                let kind = Kind::Text { value, start: None };
-                entries.push(Entry {
-                    key,
-                    key_span: span,
-                    node: Node { span, kind, axis: node.axis.clone() },
-                });
-            }
-            Err(problem) => {
-                let message = format!("invalid line in a properties file: {problem}");
-                let problem =
-                    TextProblem::new(codes::BAD_PROPERTIES, 0..0, message).label("cannot be parsed");
-                sink.push(span, problem);
-            }
-        }
-    }
-    entries
 }
 
 /// Where a value was written.

@@ -5,6 +5,9 @@ mod bounds;
 mod causes;
 mod cleaned_logs;
 mod fleet;
+mod headlines;
+mod librdkafka;
+mod markers;
 mod overload;
 mod slow_copies;
 mod slow_groups;
@@ -423,8 +426,9 @@ fn without_eligible_leader_replicas_a_loss_is_allowed() {
 #[test]
 fn nobody_is_told_to_use_what_may_lose_records_because_it_does_not_wait() {
     let headline = headline(&judged("follower-stalls.toml", &[], &[1]));
-    assert!(headline.sentence.starts_with("acks=1 had a longest write outage"), "{}", headline.sentence);
-    assert!(headline.cause.contains("acknowledged records can still be lost"), "{}", headline.cause);
+    assert!(headline.sentence.starts_with("Use acks=all"), "{}", headline.sentence);
+    assert_says(&headline.cause, "acks=1 does not guarantee “No acknowledged record is lost”");
+    assert_says(&headline.cause, "But acks=all had a longest write outage of");
 }
 
 #[test]
@@ -479,11 +483,11 @@ fn a_group_that_is_too_slow_is_told_what_it_lacks_whatever_else_breaks() {
 }
 
 #[test]
-fn of_groups_that_keep_up_the_first_is_recommended() {
+fn the_groups_that_keep_up_are_recommended() {
     let matrix =
         [("members = 2", "members = \"${members}\""), ("[run]", "[matrix]\nmembers = [2, 4, 8]\n[run]")];
-    let headline = headline(&judged("too-slow-and-a-crash.toml", &matrix, &[1]));
-    assert_eq!(headline.sentence, "members=4 kept up with the producers.");
+    let headline = headline(&judged("too-slow-and-a-crash.toml", &matrix, &[1, 2, 3]));
+    assert_eq!(headline.sentence, "Use members=4 or members=8: each kept up with the producers.");
 }
 
 #[test]
@@ -1543,7 +1547,9 @@ fn variants_that_differ_only_for_readers_are_compared_end_to_end_and_the_page_re
         ];
         judged("quiet.toml", &changes, &[1, 2, 3])
     };
-    assert_says(&headline(&with("")).sentence, "; least=100000 has end-to-end p99");
+    let said = headline(&with(""));
+    assert_says(&said.sentence, "Use least=1 (fetch.min.bytes=1): it had an end-to-end p99 of");
+    assert_says(&said.cause, "least=100000 had an end-to-end p99 of");
     let page = tribunal_reports::render(&with(r#"expect = [{ that = "p99(end-to-end) < 100ms" }]"#));
     let first = page.split("Next steps").nth(1).and_then(|rest| rest.split("tribunal replay").nth(1));
     assert!(first.is_some_and(|command| command.starts_with(" report.html --variant least=100000")));

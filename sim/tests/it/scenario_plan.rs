@@ -6,9 +6,9 @@ use std::time::Duration;
 use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
-use tribunal_engine::variant::Truncation;
+use tribunal_engine::variant::{TransactionProtocol, Truncation};
 use tribunal_sim::scenario::expect::Claim;
-use tribunal_sim::scenario::plan::{Action, Cut, Origin, Skew, Trigger};
+use tribunal_sim::scenario::plan::{Action, Change, Commit, Cut, Origin, Skew, Trigger};
 use tribunal_sim::scenario::seeds::SeedSet;
 use tribunal_sim::scenario::target::{Target, TargetExpr};
 use tribunal_sim::scenario::{self, Guarantee, Plan, Scenario};
@@ -286,4 +286,70 @@ fn a_program_that_uses_librdkafka_has_its_defaults() {
     let consumer = "[consumer.audit]\ntopics = [\"orders\"]\nproperties = \"fetch.wait.max.ms=100\\nauto.offset.reset=smallest\"";
     let consumer = plan(consumer).consumers[0].config.clone();
     assert!(consumer.read_committed && consumer.auto_offset_reset == OffsetReset::Earliest);
+    assert_eq!(consumer.request_timeout, Duration::from_millis(60_100));
+}
+
+/// A group that reads `orders` and writes `invoices`.
+fn pipeline(commit: &str, consumer: &str, producer: &str) -> String {
+    format!(
+        "[topic.invoices]\n[consumer.billing]\ntopics = [\"orders\"]\nmembers = 1\ncommit = \"{commit}\"\n\
+         properties = \"{consumer}\"\nto = {{ topic = \"invoices\", properties = \"{producer}\" }}"
+    )
+}
+
+#[test]
+fn transactions_of_librdkafka_have_its_protocol_wherever_their_settings_come_from() {
+    let (consumer, producer) = ("fetch.wait.max.ms=100", "compression.codec=lz4");
+    let is_older = |plan: &Plan| plan.protocol.transactions == TransactionProtocol::EpochOfProducer;
+    for (text, expected) in [
+        (format!("properties = \"{producer}\\ntransactional.id=shop\""), true),
+        (format!("properties = \"{producer}\"\ntransaction = {{}}"), true),
+        (format!("properties = \"{producer}\"\nconfig = {{ \"transactional.id\" = \"shop\" }}"), true),
+        ("config = { \"socket.timeout.ms\" = 5000 }\ntransaction = {}".to_owned(), true),
+        (pipeline("transaction", "", producer), true),
+        (pipeline("transaction", consumer, ""), true),
+        (pipeline("transaction", "", ""), false),
+        (pipeline("after-processing", consumer, producer), false),
+        (format!("properties = \"{producer}\"\n{}", pipeline("transaction", "", "")), false),
+        (
+            format!(
+                "transaction = {{}}\n[consumer.audit]\ntopics = [\"orders\"]\nproperties = \"{consumer}\""
+            ),
+            false,
+        ),
+        (format!("properties = \"{producer}\"\ntransaction = {{}}\n[cluster]\nprotocol = \"safe\""), false),
+    ] {
+        assert_eq!(is_older(&with(&text).variants[0]), expected, "{text}");
+    }
+    // Advice tries transactions where there were none.
+    for (consumer, producer, expected) in [(consumer, "", true), ("", producer, true), ("", "", false)] {
+        let plan = with(&pipeline("after-processing", consumer, producer)).variants.remove(0);
+        let changed = plan.with(&[Change::Commit(Commit::InTransaction)]).expect("it is valid");
+        assert_eq!(is_older(&changed), expected, "{consumer} {producer}");
+    }
+}
+
+#[test]
+fn the_timeouts_of_librdkafka_follow_its_transaction_timeout() {
+    let plan = |settings: &str| {
+        with(&format!("properties = \"compression.codec=lz4\\n{settings}\"")).variants.remove(0)
+    };
+    let timeouts = |plan: &Plan| {
+        let config = &plan.producers[0].config;
+        (config.delivery_timeout.as_millis(), config.request_timeout.as_millis())
+    };
+    for (settings, expected) in [
+        ("", (300_000, 60_000)),
+        ("message.timeout.ms=5000", (5_000, 60_000)),
+        ("message.timeout.ms=0", (2_147_483_647, 60_000)),
+        ("transactional.id=a", (60_000, 59_900)),
+        ("transactional.id=a\\ntransaction.timeout.ms=10000", (10_000, 9_900)),
+        ("transactional.id=a\\nmessage.timeout.ms=60000\\nsocket.timeout.ms=60100", (60_000, 60_100)),
+    ] {
+        assert_eq!(timeouts(&plan(settings)), expected, "{settings}");
+    }
+    let shorter = [Change::Producer("transaction.timeout.ms", "10000")];
+    assert_eq!(plan("transactional.id=a").with(&shorter).as_ref().map(timeouts), Some((10_000, 9_900)));
+    assert_eq!(plan("transactional.id=a\\nmessage.timeout.ms=30000").with(&shorter), None);
+    assert_eq!(with("").variants[0].with(&[Change::Producer("socket.timeout.ms", "5000")]), None);
 }

@@ -38,7 +38,7 @@ impl Broker {
         let producers = transactions.iter().map(|it| (it.producer_id, it.transactional_id.clone())).collect();
         let call = Call::AddToTransaction(Verification { coordinator: coordinator.0, producers });
         let request = AddPartitionsToTxnRequest { transactions }.into();
-        let timeout = self.settings.config.replica_socket_timeout;
+        let timeout = self.transactions.request_timeout;
         self.call(coordinator, Lane::Transactions, call, request, timeout, effects);
     }
 

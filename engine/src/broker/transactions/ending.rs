@@ -126,7 +126,7 @@ impl Broker {
         for (leader, ends) in by_leader {
             let Some(endpoint) = self.endpoint(leader) else { continue };
             let request = WriteTxnMarkersRequest { markers: self.markers_of(&ends) };
-            let timeout = self.settings.config.replica_socket_timeout;
+            let timeout = self.transactions.request_timeout;
             self.transactions.ends.busy.insert(leader);
             let call = Call::EndTransactions(leader, ends);
             self.call((leader, endpoint), Lane::Transactions, call, request.into(), timeout, effects);
@@ -249,7 +249,7 @@ impl Broker {
         if waiting.open.is_empty() {
             return waiting.answer(effects);
         }
-        let deadline = now.mono.after(self.settings.config.replica_socket_timeout);
+        let deadline = now.mono.after(self.transactions.request_timeout);
         let partitions = waiting.open.keys().cloned().collect();
         self.transactions.ended.park(waiting.context.connection, waiting, partitions, deadline);
     }

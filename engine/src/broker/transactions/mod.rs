@@ -41,9 +41,15 @@ pub(super) struct Transactions {
     /// Requests with records of transactions, until the coordinator has answered.
     held: Held,
     questions: Questions,
+    /// `request.timeout.ms`: how long markers and verifications may take.
+    request_timeout: Duration,
 }
 
 impl Transactions {
+    pub(super) fn new(request_timeout: Duration) -> Self {
+        Transactions { request_timeout, ..Transactions::default() }
+    }
+
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
         let retry = earliest(self.ends.retry_at(), self.held.retry_at()).map(|at| (at, Wakeup::Transaction));
         earliest(retry, earliest(self.shards.next_wakeup(), self.ended.next_deadline()))

@@ -31,7 +31,7 @@ mod transaction;
 #[cfg(test)]
 mod transaction_tests;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::Future;
 use std::rc::Rc;
@@ -53,7 +53,7 @@ use crate::error::ErrorCode;
 use crate::id::{Endpoint, PartitionIndex, TopicName, TopicPartition};
 use crate::offset::Offset;
 use crate::rng::Rng;
-use crate::time::{Instant, Timestamp};
+use crate::time::{Duration, Instant, Timestamp};
 
 /// A record to send.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -176,6 +176,8 @@ struct Shared<P: Platform> {
     platform: P,
     cluster: Cluster<P>,
     config: ProducerConfig,
+    /// How long a leader may wait for replicas.
+    ack_timeout: Cell<Duration>,
     signal: Rc<Signal>,
     state: RefCell<State>,
     /// Of a producer with a `transactional.id`.
@@ -221,6 +223,7 @@ impl<P: Platform> Producer<P> {
         let shared = Rc::new(Shared {
             platform: platform.clone(),
             cluster,
+            ack_timeout: Cell::new(config.request_timeout),
             config,
             signal,
             state: RefCell::new(state),
@@ -228,6 +231,14 @@ impl<P: Platform> Producer<P> {
         });
         platform.spawner().spawn("producer-sender", sender::run(shared.clone()));
         Producer { shared }
+    }
+
+    /// The same producer, which lets a leader wait this long for replicas. With `None` that is as long as the producer waits
+    /// for the response, as in the Java client; librdkafka has a setting for each.
+    #[must_use]
+    pub fn with_ack_timeout(self, timeout: Option<Duration>) -> Self {
+        self.shared.ack_timeout.set(timeout.unwrap_or(self.shared.config.request_timeout));
+        self
     }
 
     /// Sends a record. It is on its way when this returns; the future only tells its outcome and may be dropped. A producer with a

@@ -384,7 +384,7 @@ impl<P: Platform> Sender<'_, P> {
         let mut size = 0;
         let mut batches: Vec<(TopicPartition, Batch)> = Vec::with_capacity(partitions.len());
         let room = Vec::with_capacity(partitions.len());
-        let mut request = ProduceRequest::new(config.acks.code(), config.request_timeout, room);
+        let mut request = ProduceRequest::new(config.acks.code(), self.shared.ack_timeout.get(), room);
         request.transactional_id = self.shared.ownership.as_ref().map(|ownership| ownership.id.clone());
         for partition in partitions.iter().skip(first).chain(partitions.iter().take(first)) {
             let Some(bytes) = state.accumulator.first(partition).map(Batch::size_bytes) else { continue };
@@ -407,7 +407,9 @@ impl<P: Platform> Sender<'_, P> {
         if let Some(open) = &mut state.open {
             open.is_known = true;
         }
-        let call = connection.call(Request::Produce(request), config.request_timeout);
+        // Only librdkafka allows a delivery timeout below the request timeout.
+        let call =
+            connection.call(Request::Produce(request), config.request_timeout.min(config.delivery_timeout));
         let (requests, oldest) = (self.in_flight.get_or_default(&node), oldest(&batches));
         for before in
             requests.iter_mut().rev().take_while(|before| earliest(before.oldest, oldest) != before.oldest)

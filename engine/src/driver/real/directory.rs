@@ -30,8 +30,10 @@ const LOST_AND_FOUND: &str = "lost+found";
 /// Beside a metadata log that began anew in a directory that had one.
 const VOTER_ID: &str = "voter.id";
 const VOTER_ID_ASIDE: &str = "voter.id.tmp";
+/// Files in the root of a data directory that only Apache Kafka writes.
+const ONLY_IN_KAFKA: [&str; 2] = ["replication-offset-checkpoint", "bootstrap.checkpoint"];
 /// Longest `meta.properties` that is read, in bytes.
-const META_BYTES_MAX: u64 = 64 * 1024;
+const META_BYTES_MAX: u64 = super::FileLimit::IDENTITY.bytes;
 
 /// Whose data it is.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -111,7 +113,7 @@ pub enum OpenError {
     /// It, or the log of a partition in it, is a link that leads nowhere.
     #[error(transparent)]
     Link(#[from] BrokenLink),
-    /// The system said no.
+    /// The system said no, or the files have a format that is not supported.
     #[error("cannot use {path}: {source}{}", advice(source))]
     Io {
         /// What could not be read or written.
@@ -173,7 +175,7 @@ impl DataDirectory {
                 .and_then(|()| sync_directory(&self.path));
             return written.map(|()| id).map_err(|source| io_error(&file, source));
         }
-        match fs::read_to_string(&file) {
+        match super::FileLimit::IDENTITY.read_text(&file) {
             Ok(text) => text.trim().parse().map(DirectoryId).map_err(|_| {
                 io_error(
                     &file,
@@ -261,14 +263,30 @@ fn read_meta(path: &Path) -> Result<Option<(Identity, Option<DirectoryId>)>, Ope
         }
         Err(source) => return Err(io_error(&meta, source)),
     }
-    let text = fs::read_to_string(&meta).map_err(|source| match source.kind() {
+    let text = super::FileLimit::IDENTITY.read_text(&meta).map_err(|source| match source.kind() {
         io::ErrorKind::InvalidData => damaged(path, "it is not text".to_owned()),
         _ => io_error(&meta, source),
     })?;
     if let Some(broken) = BrokenLink::in_place_of_log(path).map_err(|source| io_error(path, source))? {
         return Err(broken.into());
     }
-    parse(&text).map(Some).map_err(|problem| damaged(path, problem))
+    let found = parse(&text);
+    if !matches!(found, Ok((_, Some(_)))) && is_of_kafka(path, &text) {
+        let problem = "it is a data directory of Apache Kafka, whose metadata and producer snapshots have another \
+                       format; use an empty directory, and copy the records with a consumer and a producer";
+        return Err(io_error(path, io::Error::new(io::ErrorKind::Unsupported, problem)));
+    }
+    found.map(Some).map_err(|problem| damaged(path, problem))
+}
+
+/// Whether Apache Kafka has formatted or used a directory with this `meta.properties`. Kafka writes the directory's id as 22
+/// characters of base64, and older releases write none.
+fn is_of_kafka(path: &Path, meta: &str) -> bool {
+    let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    let is_kafkas = |id: &str| id.len() == 22 && id.chars().all(is_base64);
+    // One of ours may be truncated to that length, but then lacks its last line.
+    value_in(meta, "directory.id").is_some_and(is_kafkas) && value_in(meta, "version").is_some()
+        || ONLY_IN_KAFKA.iter().any(|name| path.join(name).exists())
 }
 
 /// Makes the directory the node's, with an id of its own.
@@ -397,12 +415,14 @@ pub(super) fn advice(error: &io::Error) -> &'static str {
     }
 }
 
+fn value_in<'a>(meta: &'a str, name: &str) -> Option<&'a str> {
+    let lines = meta.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+    let mut pairs = lines.filter_map(|line| line.split_once('='));
+    pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+}
+
 fn parse(text: &str) -> Result<(Identity, Option<DirectoryId>), String> {
-    let value = |name: &str| {
-        let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-        let mut pairs = lines.filter_map(|line| line.split_once('='));
-        pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
-    };
+    let value = |name: &str| value_in(text, name);
     let cluster_id = value("cluster.id").filter(|id| !id.is_empty()).ok_or("cluster.id is missing")?;
     let node = value("node.id").ok_or("node.id is missing")?;
     let node = node.parse().map_err(|_| format!("node.id is {node:?}, not a number"))?;

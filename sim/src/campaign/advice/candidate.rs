@@ -213,7 +213,7 @@ fn needs_every_copy(plan: &Plan, changes: &[Change]) -> bool {
 fn waits_longer(plan: &Plan, change: &Change) -> bool {
     let limit = |millis: &str| millis.parse().map_or(Duration::MAX, Duration::from_millis);
     match change {
-        Change::Producer("request.timeout.ms", millis) => {
+        Change::Producer("request.timeout.ms" | "socket.timeout.ms", millis) => {
             plan.writers().any(|writer| writer.config.request_timeout < limit(millis))
         }
         Change::Broker("replica.lag.time.max.ms", millis) if *millis != "30000" => {

@@ -148,7 +148,7 @@ fn without_trial(
 /// those that are alike the dearest, which is the step a reader thinks about leaving. A planted bug is no matter of settings.
 fn worth_it<'a>(scenario: &Scenario, campaign: &'a Campaign, problem: &Problem) -> Option<&'a VariantResult> {
     let has = |result: &&VariantResult| {
-        scenario.variants[result.variant].protocol_name == "safe"
+        scenario.variants[result.variant].has_default_protocol()
             && result.summaries().any(|summary| (problem.is_there)(&Case { summary }))
     };
     let rank = |result: &&VariantResult| {

@@ -413,6 +413,8 @@ pub(super) const PROBLEMS: &[Problem] = &[
             // How long a client waits for a leader that lives and does not answer.
             ("request.timeout.ms=10000", &[Change::Producer("request.timeout.ms", "10000")]),
             ("request.timeout.ms=5000", &[Change::Producer("request.timeout.ms", "5000")]),
+            ("socket.timeout.ms=10000", &[Change::Producer("socket.timeout.ms", "10000")]),
+            ("socket.timeout.ms=5000", &[Change::Producer("socket.timeout.ms", "5000")]),
             ("controller.socket.timeout.ms=5000", &[Change::Broker("controller.socket.timeout.ms", "5000")]),
         ],
     },
@@ -436,6 +438,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
                 ],
             ),
             ("request.timeout.ms=10000 for consumers", &[Change::Consumer("request.timeout.ms", "10000")]),
+            ("socket.timeout.ms=10000 for consumers", &[Change::Consumer("socket.timeout.ms", "10000")]),
         ],
     },
 ];

@@ -155,6 +155,12 @@ impl Trial<'_> {
         {
             notes.push_str(" A follower that lags for longer than that is removed from the ISR.");
         }
+        let retries_sooner =
+            settings.iter().any(|change| matches!(change, Change::Producer("socket.timeout.ms", _)));
+        if retries_sooner && self.plan().writers().any(|writer| !writer.config.enable_idempotence) {
+            notes
+                .push_str(" Without enable.idempotence=true, a retry after a timeout can duplicate records.");
+        }
         if sets("min.insync.replicas") && !self.is_a_variant(&settings) {
             notes.push_str(&format!(" {}", tribunal_reports::ELIGIBLE_REPLICAS));
         }

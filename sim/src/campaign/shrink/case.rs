@@ -50,7 +50,9 @@ impl Case {
     pub(super) fn size(&self, symptom: &Symptom) -> Size {
         let plan = self.plan();
         let members = plan.consumers.iter().map(|it| it.group.as_ref().map_or(1, |group| group.members));
-        let is_given = |origin: &Origin| matches!(origin, Origin::File { .. } | Origin::Matrix { .. });
+        let is_given = |origin: &Origin| {
+            matches!(origin, Origin::File { .. } | Origin::Matrix { .. } | Origin::Library { .. })
+        };
         Size {
             // A run that panics does not say what has fired.
             faults: if matches!(symptom.kind, Kind::Panic(_)) {

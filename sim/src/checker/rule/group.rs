@@ -333,7 +333,8 @@ pub(in crate::checker) fn came_late(
     higher: &Stored,
     lower: &Violation,
 ) -> Option<Excuse> {
-    let config = &table_of(run, &higher.group)?.config;
+    let table = table_of(run, &higher.group)?;
+    let config = &table.config;
     let mut commits = run.group(&higher.group)?.commits_sent(lower.partition.as_ref()?);
     let sent_again = |commit: &Commit| {
         let answered = commit.answered.filter(|_| commit.outcome == CommitOutcome::Acknowledged);
@@ -344,7 +345,7 @@ pub(in crate::checker) fn came_late(
     });
     late.then(|| {
         Excuse::new(
-            format!("request.timeout.ms={}", config.request_timeout.as_millis()),
+            table.request_timeout_setting(),
             "The member had already continued on another connection when the coordinator handled this request. Kafka preserves the order of requests only within one connection.",
         )
     })

@@ -6,7 +6,7 @@ use tribunal_reports::format;
 use super::group_story::Told;
 use crate::checker::Case;
 use crate::checker::transaction::exactly_once_processing::Miscounted;
-use crate::evidence::history::{Delivery, MemberLife};
+use crate::evidence::history::{CommitOutcome, Delivery, MemberLife};
 use crate::judge::promise::{self, Judgement};
 use crate::run::RunOutcome;
 use crate::scenario::{Guarantee, Plan};
@@ -17,6 +17,9 @@ const WEIGHT: u8 = 96;
 const CASES_MAX: usize = 20;
 /// Members that are named.
 const MEMBERS_MAX: usize = 3;
+
+/// A member, and the time that it received the record.
+type Given<'a> = (&'a MemberLife, &'a Delivery);
 
 /// The sentences about one record that was counted wrong: of the first cases the earliest.
 pub(super) fn story(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>]) -> Vec<Told> {
@@ -29,23 +32,19 @@ pub(super) fn story(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>])
     let first = cases.filter_map(|(one, given)| Some((given.first()?.1.at, one, given)));
     let Some((_, one, given)) = first.min_by_key(|(at, ..)| *at) else { return Vec::new() };
     let mut told: Vec<Told> = Vec::new();
-    let mut before: Option<&MemberLife> = None;
+    let mut before: Option<Given<'_>> = None;
     for (place, (life, delivery)) in given.iter().take(MEMBERS_MAX).enumerate() {
         let name = one.record.map_or_else(|| "a record".to_owned(), |record| record.to_string());
         let what = match place {
             0 => format!("{name} (offset {} of {})", one.place.1, one.place.0),
             _ => "the same record".to_owned(),
         };
-        let died =
-            before.and_then(|before| Some((before, before.ended.filter(|ended| *ended <= delivery.at)?)));
-        if let Some((before, ended)) = died {
-            told.push((
-                ended,
-                WEIGHT,
-                format!("{} terminates before that record's offset is committed.", before.name),
-            ));
+        let handover = before.map(|before| (before.0, handover(before, (life, delivery))));
+        if let Some((before, Handover::Terminated(ended))) = handover {
+            let text = format!("{} terminates before that record's offset is committed.", before.name);
+            told.push((ended, WEIGHT, text));
         }
-        let why = before.map_or_else(String::new, |before| because(before, life, delivery.at));
+        let why = handover.map_or_else(String::new, |(before, handover)| handover.because(&before.name));
         let result = match result(run, one, life, delivery) {
             Some(at) => {
                 let after = u64::try_from(at.since(delivery.at).as_nanos()).unwrap_or(u64::MAX);
@@ -55,13 +54,13 @@ pub(super) fn story(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>])
             None => "writes no output record".to_owned(),
         };
         told.push((delivery.at, WEIGHT, format!("{} receives {what}{why} and {result}.", life.name)));
-        before = Some(life);
+        before = Some((life, delivery));
     }
     told
 }
 
 /// Who was given the record, by time.
-fn given<'a>(plan: &Plan, run: &'a RunOutcome, one: &Miscounted) -> Vec<(&'a MemberLife, &'a Delivery)> {
+fn given<'a>(plan: &Plan, run: &'a RunOutcome, one: &Miscounted) -> Vec<Given<'a>> {
     let group = plan.consumers.iter().find(|table| table.name == one.table);
     let group = group.and_then(|table| table.group.as_ref()).map(|group| group.id.as_str());
     let lives = run.history.members.iter().filter(|life| Some(life.group.as_str()) == group);
@@ -76,14 +75,61 @@ fn given<'a>(plan: &Plan, run: &'a RunOutcome, one: &Miscounted) -> Vec<(&'a Mem
     given
 }
 
-/// Why the next member got it, too.
-fn because(before: &MemberLife, next: &MemberLife, at: Instant) -> String {
-    if std::ptr::eq(before, next) {
-        return " again".to_owned();
+/// Why a member received a record that had been received before.
+#[derive(Clone, Copy)]
+enum Handover {
+    /// It is the same member.
+    Again,
+    /// It owned the partition before the other member did, and does not know yet that it has lost it.
+    Zombie,
+    /// The other member terminated at that time, and had not committed the offset.
+    Terminated(Instant),
+    /// The other member lost the partition, and had not committed the offset.
+    Reassigned,
+    /// The other member had committed the offset, or the run does not show who owned the partition first.
+    Unknown,
+}
+
+impl Handover {
+    fn because(self, other: &str) -> String {
+        match self {
+            Handover::Again => " again".to_owned(),
+            Handover::Zombie => {
+                format!(", because it has not yet noticed that it lost the partition to {other},")
+            }
+            Handover::Terminated(_) => {
+                format!(", because {other} terminated before the offset was committed,")
+            }
+            Handover::Reassigned => {
+                format!(", because {other} lost the partition before the offset was committed,")
+            }
+            Handover::Unknown => String::new(),
+        }
     }
-    match before.ended.is_some_and(|ended| ended <= at) {
-        true => format!(", because {} terminated before the offset was committed,", before.name),
-        false => format!(", because {} lost the partition before the offset was committed,", before.name),
+}
+
+/// The roles follow from the order of ownership, not of delivery: a member that was paused receives its records last.
+fn handover((before, first): Given<'_>, (next, second): Given<'_>) -> Handover {
+    if std::ptr::eq(before, next) {
+        return Handover::Again;
+    }
+    let owned_from =
+        |life: &MemberLife, one: &Delivery| Some(life.ownerships.get(one.ownership as usize)?.from);
+    let Some((earlier, later)) = owned_from(before, first).zip(owned_from(next, second)) else {
+        return Handover::Unknown;
+    };
+    let was_committed = before.commits.iter().any(|commit| {
+        commit.partition == first.partition
+            && commit.offset > first.offset
+            && commit.outcome == CommitOutcome::Acknowledged
+            && commit.sent >= first.at
+            && commit.answered.is_some_and(|answered| answered <= later)
+    });
+    match before.ended.filter(|ended| *ended <= second.at) {
+        _ if later < earlier => Handover::Zombie,
+        _ if was_committed => Handover::Unknown,
+        Some(ended) => Handover::Terminated(ended),
+        None => Handover::Reassigned,
     }
 }
 

@@ -290,10 +290,7 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
                         held_up_by_a_transaction(table, &run.finished(plan), span, load.end)?;
                     Some(format!("{name}={}", timeout.as_millis()))
                 };
-                let of_request = || {
-                    waited(&reads, span, timeout)
-                        .then(|| format!("request.timeout.ms={}", timeout.as_millis()))
-                };
+                let of_request = || waited(&reads, span, timeout).then(|| table.request_timeout_setting());
                 let of_replicas = || {
                     (span.length() >= KEPT_MIN)
                         .then(|| below_minimum(plan, (*steps).get(partition)?, partition, span))?

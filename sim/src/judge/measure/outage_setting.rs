@@ -8,8 +8,8 @@
 //! another leader: until `request.timeout.ms` has passed, or TCP has reached the machine again, which it tries after ever longer
 //! pauses.
 //!
-//! Where too few machines ran for most of the time, the leader's disk stalled, or no leader ever came, that is said instead: no setting
-//! would have helped.
+//! Where too few machines ran for most of the time, the leader's disk stalled, the producers were cut off together with the leader,
+//! or no leader ever came, that is said instead: no setting would have helped.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,6 +25,7 @@ use super::in_sync::{Gone, Step, steps};
 use super::strikes::{barrier, during, sides, writers};
 use super::throttle::Wait;
 use super::{Span, UNDER_WAY};
+use crate::evidence::fault::Sides;
 use crate::evidence::view::{ClusterView, Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -87,6 +88,9 @@ fn behind(
     if let Some(leader) = stalled_leader(plan, run, steps, outage) {
         return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
     }
+    if let Some(cause) = cut_off_with_the_leader(plan, run, partition, steps, outage) {
+        return Some(cause);
+    }
     let is_one_session = lasted(outage, session) && outage.length() <= session + REJOINS_WITHIN;
     let was_refused = is_one_session && waited_to_register(run, steps, outage, awaited.least.1);
     if was_refused || kept_out(&run.view, partition, outage, session) {
@@ -103,12 +107,12 @@ fn behind(
             false => format!("the leader waited for an unresponsive controller, for at most {setting}"),
         });
     }
-    let request = writers().next()?.config.request_timeout;
+    let (timeout, request) = plan.write_timeout(|writer| *writer.topic == partition.topic)?;
     let silent = silent_leader(plan, run, &partition.topic, steps, outage);
     // The moment at which clients gave up one request after another machine led.
     let gave_up = request <= outage.length() && outage.length() <= request + GIVES_UP_WITHIN;
     if silent.is_some() && gave_up {
-        return Some(format!("request.timeout.ms={}", request.as_millis()));
+        return Some(format!("{timeout}={}", request.as_millis()));
     }
     let backoff = plan.cluster.config.replica_fetch_backoff;
     if awaited.waits_for_all && silent.is_none() && followers_rested(steps, outage, backoff) {
@@ -137,8 +141,8 @@ fn behind(
         return of_transactions;
     }
     let lag = plan.cluster.config.replica_lag_time_max;
-    // A leader looks at its followers twice in that time. What lasts much longer has another reason.
-    let fits = outage.length() <= lag * 2 + HEARD_WITHIN;
+    // A leader looks at its followers twice in that time. What lasts longer has another reason.
+    let fits = outage.length() <= lag + lag / 2 + HEARD_WITHIN;
     if awaited.waits_for_all && fits && silent_follower(plan, run, &partition.topic, steps, outage) {
         // It did not leave the ISR: it was back before.
         let lag = lag.as_millis();
@@ -149,7 +153,7 @@ fn behind(
     if let Some(leader) = silent {
         let each = if outage.length() > request + GIVES_UP_WITHIN { "each time " } else { "" };
         return Some(format!(
-            "clients waited for a response from broker {leader}, {each}for at most request.timeout.ms={}",
+            "clients waited for a response from broker {leader}, {each}for at most {timeout}={}",
             request.as_millis()
         ));
     }
@@ -165,7 +169,7 @@ fn behind(
         return Some(format!("producer_byte_rate={quota}"));
     }
     let waited = request <= outage.length() && outage.length() <= request + request / 5;
-    waited.then(|| format!("request.timeout.ms={}", request.as_millis())).or_else(throttled)
+    waited.then(|| format!("{timeout}={}", request.as_millis())).or_else(throttled)
 }
 
 /// `min.insync.replicas=2`, if readers of a partition waited because it had too few replicas in sync. With acks=1 writes go on then.
@@ -357,6 +361,45 @@ fn silent_leader(
             || is_out_of_reach(plan, run, (topic, leader), outage))
         .then_some(leader),
     }
+}
+
+/// The cause of an outage in which the producers reached no replica but the leader, and that reached no majority of the controllers:
+/// it can neither shrink the ISR nor learn of its successor.
+fn cut_off_with_the_leader(
+    plan: &Plan,
+    run: &RunOutcome,
+    partition: &TopicPartition,
+    steps: &[Step<'_>],
+    outage: Span,
+) -> Option<String> {
+    let leader = steps.iter().rfind(|step| step.at <= outage.start)?.leader?;
+    let (name, writers) = (format!("broker {leader}"), writers(plan, run, &partition.topic));
+    let replicas = &run.view.partitions.get(partition)?.replicas;
+    let controllers: Vec<NodeId> = plan.cluster.controller_ids().collect();
+    let isolates = |cut: &Sides| {
+        let is_far = |id: &&NodeId| {
+            ["broker", "controller"].iter().any(|role| cut.separate(&name, &format!("{role} {id}")))
+        };
+        let reaches_only_the_leader = |writer: &String| {
+            replicas.keys().all(|id| cut.separate(writer, &format!("broker {id}")) == (*id != leader))
+        };
+        controllers.iter().filter(is_far).count() > controllers.len() / 2
+            && writers.iter().all(reaches_only_the_leader)
+    };
+    let cut = lasting(run, outage).find(|fault| {
+        let covers = fault.began.is_some_and(|began| began <= outage.start.after(HEARD_WITHIN))
+            && fault.ended.is_none_or(|ended| ended <= outage.end.after(UNDER_WAY));
+        covers && barrier(plan, run, fault, Duration::MAX).is_some_and(isolates)
+    })?;
+    let afterwards = cut.ended.map_or(Duration::ZERO, |ended| outage.end.since(ended));
+    let so = match afterwards <= HEARD_WITHIN.max(outage.length() / 10) {
+        true => ", so the outage lasted as long as the network partition",
+        false => "",
+    };
+    // A leader that was down for much of the time is a cause of its own.
+    too_few(&run.view, &[leader], 1, outage).is_zero().then(|| {
+        format!("the producers could reach only {name}, a leader that was cut off from the controllers{so}")
+    })
 }
 
 /// How long the leader waited for a controller that was active no more, if that was much of the outage and its end.

@@ -12,7 +12,7 @@ use futures_util::{FutureExt, select_biased};
 use tribunal_engine::client::{
     BeginError, ClientError, ConnectionError, Outcome, Producer, ProducerRecord, RecordMetadata, Transaction,
 };
-use tribunal_engine::config::ProducerConfig;
+use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::id::{Endpoint, PartitionIndex};
 use tribunal_engine::rng::Rng;
@@ -90,8 +90,7 @@ impl Client {
             let _busy = self.load.counts.in_transactions.clone();
             return self.run_in_transactions(&platform, transactions, &stream).await;
         }
-        let config = self.config.clone();
-        let producer = Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, config, stream);
+        let producer = self.producer(&platform, stream);
         let mut sends = FuturesUnordered::new();
         let mut next = self.load.handle.now().after(self.gap());
         while next < self.load.stop_at.get() && self.comes_to(next, &platform, &mut sends).await {
@@ -132,6 +131,11 @@ impl Client {
         }
     }
 
+    fn producer(&self, platform: &SimPlatform, rng: Rng) -> Producer<SimPlatform> {
+        Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, self.config.clone(), rng)
+            .with_ack_timeout(librdkafka::ack_timeout(&self.kind.properties))
+    }
+
     /// Exponential gaps: arrivals that know nothing of each other, bursts included.
     fn gap(&self) -> Duration {
         let mean = self.kind.rate.interval();
@@ -153,8 +157,7 @@ impl Client {
         let mut lives = 0_u64;
         while self.goes_on(next) {
             lives += 1;
-            let (config, rng) = (self.config.clone(), stream.fork(&format!("life/{lives}")));
-            let producer = Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, config, rng);
+            let producer = self.producer(platform, stream.fork(&format!("life/{lives}")));
             next = self.write_transactions(platform, plan, producer, next).await;
             if self.goes_on(next) {
                 platform.clock().sleep(RESTART).await;

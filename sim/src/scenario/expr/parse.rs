@@ -10,14 +10,12 @@
 
 use std::ops::Range;
 
+use super::super::limits::DEPTH_MAX;
 use super::ast::{Comparison, Expr, Term, ValueType, Window};
 use super::quantity::term;
 use crate::scenario::codes;
 use crate::scenario::diagnostic::TextProblem;
 use crate::scenario::lexer::{Token, Tokens};
-
-/// Parentheses and `not`s may nest so deep.
-const DEPTH_MAX: usize = 40;
 
 /// Reads an expression.
 ///

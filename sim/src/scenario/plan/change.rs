@@ -1,6 +1,10 @@
 //! The same plan with other settings: what a person would change in the configuration, to see what comes of it.
 
-use tribunal_engine::config::{BrokerConfig, ConsumerConfig, ProducerConfig, Properties, TopicConfig};
+use std::time::Duration;
+
+use tribunal_engine::config::{
+    BrokerConfig, ConsumerConfig, ProducerConfig, Properties, Scope, TopicConfig, librdkafka,
+};
 
 use super::{Commit, Plan};
 
@@ -38,7 +42,18 @@ impl Plan {
         for change in changes {
             plan.change(*change)?;
         }
-        (plan.in_force() != self.in_force()).then_some(plan)
+        let in_transactions = |plan: &Plan| plan.librdkafka_in_transactions().is_some();
+        if plan.protocol_name == "safe" && in_transactions(&plan) && !in_transactions(self) {
+            plan.use_protocol_of_librdkafka();
+        }
+        (plan.in_force() != self.in_force() || plan.other_timeouts() != self.other_timeouts()).then_some(plan)
+    }
+
+    /// The timeouts that are only in the texts of settings.
+    fn other_timeouts(&self) -> Vec<Duration> {
+        let of_writers =
+            self.writers_with_properties().filter_map(|(_, given)| librdkafka::ack_timeout(given));
+        of_writers.chain([self.cluster.config.request_timeout()]).collect()
     }
 
     /// The plan without the texts of settings: a default that is written out is no other setting.
@@ -62,17 +77,17 @@ impl Plan {
         match change {
             Change::Producer(name, value) => {
                 for table in &mut self.producers {
-                    set(&mut table.properties, name, value);
+                    set_for_client(Scope::Producer, &mut table.properties, name, value);
                     table.config = ProducerConfig::from_properties(&table.properties).ok()?;
                 }
                 for output in self.consumers.iter_mut().filter_map(|table| table.output.as_mut()) {
-                    set(&mut output.properties, name, value);
+                    set_for_client(Scope::Producer, &mut output.properties, name, value);
                     output.config = ProducerConfig::from_properties(&output.properties).ok()?;
                 }
             }
             Change::Consumer(name, value) => {
                 for table in &mut self.consumers {
-                    set(&mut table.properties, name, value);
+                    set_for_client(Scope::Consumer, &mut table.properties, name, value);
                     table.config = ConsumerConfig::from_properties(&table.properties).ok()?;
                 }
             }
@@ -113,10 +128,17 @@ impl Plan {
                 for table in self.consumers.iter_mut().filter(|table| table.output.is_some()) {
                     let (Some(group), Some(output)) = (&mut table.group, &mut table.output) else { continue };
                     group.commit = Commit::InTransaction;
-                    output
-                        .properties
-                        .entry("transactional.id".to_owned())
-                        .or_insert_with(|| table.name.clone());
+                    if !output.properties.contains_key("transactional.id") {
+                        set_for_client(
+                            Scope::Producer,
+                            &mut output.properties,
+                            "transactional.id",
+                            &table.name,
+                        );
+                    }
+                    if librdkafka::is_client(&table.properties) {
+                        librdkafka::fill_in(Scope::Producer, &mut output.properties);
+                    }
                     output.config = ProducerConfig::from_properties(&output.properties).ok()?;
                     set(&mut table.properties, "enable.auto.commit", "false");
                     set(&mut table.properties, "isolation.level", "read_committed");
@@ -138,5 +160,14 @@ impl Plan {
             topic.config = TopicConfig::from_properties(&topic.properties, defaults).ok()?;
         }
         Some(())
+    }
+}
+
+/// Changes a setting of a client, if its library has it.
+fn set_for_client(scope: Scope, properties: &mut Properties, name: &str, value: &str) {
+    if librdkafka::is_client(properties) {
+        librdkafka::change(scope, properties, name, value);
+    } else if name != librdkafka::SOCKET_TIMEOUT {
+        properties.insert(name.to_owned(), value.to_owned());
     }
 }

@@ -5,6 +5,7 @@
 
 mod change;
 mod fault;
+mod librdkafka;
 mod load;
 mod recovery;
 mod tight_limits;
@@ -296,6 +297,13 @@ pub enum Origin {
         /// The axis.
         axis: String,
         /// Line of the value, from 1.
+        line: usize,
+    },
+    /// The default of a client library or a framework.
+    Library {
+        /// Its name.
+        by: &'static str,
+        /// The line that shows that it is used, from 1.
         line: usize,
     },
     /// A topic that inherits the cluster's setting of this name.

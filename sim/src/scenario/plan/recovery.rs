@@ -122,7 +122,7 @@ impl Plan {
         let timeouts = self.writers().map(|writer| writer.config.transaction_timeout);
         let broker = &self.cluster.config;
         let aborted = timeouts.max().unwrap_or_default() + broker.transaction.abort_timed_out_interval;
-        aborted.max(broker.replica_socket_timeout) + broker.broker_session_timeout + SLACK
+        aborted.max(broker.request_timeout()) + broker.broker_session_timeout + SLACK
     }
 
     /// How long the run may settle: what the scenario says, or what recovery may take.

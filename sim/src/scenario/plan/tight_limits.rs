@@ -7,7 +7,8 @@
 
 use std::time::Duration;
 
-use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::config::librdkafka::{SOCKET_TIMEOUT, ack_timeout, socket_timeout};
+use tribunal_engine::config::{GroupProtocol, Properties};
 use tribunal_engine::message::Acks;
 
 use super::{ConsumerPlan, OutputPlan, Plan, ProducerPlan, Writer};
@@ -137,7 +138,8 @@ impl Plan {
         let readers = self.consumers.iter();
         let of_readers =
             readers.flat_map(|table| self.of_reader(table).into_iter().chain(self.of_group(table)));
-        let of_writers = self.writers().flat_map(|writer| self.of_writer(&writer));
+        let of_writers =
+            self.writers_with_properties().flat_map(|(writer, given)| self.of_writer(&writer, given));
         self.of_controllers()
             .into_iter()
             .chain(self.of_replication())
@@ -225,7 +227,7 @@ impl Plan {
 
     fn of_replication(&self) -> [Option<TightLimit<'_>>; 3] {
         let (broker, limits) = (&self.cluster.config, Limits::of_brokers(Stops::Cluster));
-        // A follower's fetch is held while there is nothing new. A transaction's markers wait for replicas.
+        // A follower's fetch is held while there is nothing new, and may need a new connection.
         let fetched = (broker.replica_fetch_wait_max + self.round_trip()).max(self.stores(REPLICATED));
         let internal = i64::from(broker.group.offsets_topic_num_partitions)
             + i64::from(broker.transaction.state_log_num_partitions);
@@ -236,7 +238,7 @@ impl Plan {
                 .time(
                     "replica.socket.timeout.ms",
                     broker.replica_socket_timeout,
-                    "a request to another broker, including replica.fetch.wait.max.ms,",
+                    "a fetch from another broker, including replica.fetch.wait.max.ms,",
                     fetched,
                 )
                 .filter(|_| self.cluster.brokers > 1),
@@ -255,7 +257,9 @@ impl Plan {
 
     fn of_reader<'a>(&self, table: &'a ConsumerPlan) -> [Option<TightLimit<'a>>; 3] {
         let (config, limits) = (&table.config, Limits::of_table(Owner::Consumer, &table.name));
-        let (what, needs) = match (config.fetch_min_bytes > 1, &table.group) {
+        // librdkafka adds the time for which a fetch may be held to its timeout.
+        let socket = socket_timeout(&table.properties);
+        let (what, needs) = match (config.fetch_min_bytes > 1 && socket.is_none(), &table.group) {
             (true, _) if config.fetch_max_wait + self.takes(1) > self.stores(REPLICATED) => {
                 ("a fetch, including fetch.max.wait.ms,", config.fetch_max_wait + self.takes(1))
             }
@@ -268,7 +272,10 @@ impl Plan {
                 config.socket_connection_setup_timeout,
                 config.socket_connection_setup_timeout_max,
             ),
-            limits.time("request.timeout.ms", config.request_timeout, what, needs),
+            match socket {
+                Some(timeout) => limits.time(SOCKET_TIMEOUT, timeout, what, needs),
+                None => limits.time("request.timeout.ms", config.request_timeout, what, needs),
+            },
             self.of_quota(table),
         ]
     }
@@ -343,6 +350,7 @@ impl Plan {
                 "__consumer_offsets",
             ),
             self.for_transactions(of_brokers).filter(|_| reads_transactions),
+            reads_transactions.then(|| self.for_markers(of_brokers)).flatten(),
             of_brokers.size(
                 "message.max.bytes",
                 broker.topic_defaults.max_message_bytes,
@@ -375,7 +383,13 @@ impl Plan {
         limits.segment("transaction.state.log.segment.bytes", bytes, "__transaction_state")
     }
 
-    fn of_writer<'a>(&self, writer: &Writer<'a>) -> [Option<TightLimit<'a>>; 7] {
+    /// A marker waits for replicas, and after a timeout its broker has to connect again.
+    fn for_markers<'a>(&self, limits: Limits<'a>) -> Option<TightLimit<'a>> {
+        let (timeout, needs) = (self.cluster.config.request_timeout(), self.stores(REPLICATED + 1));
+        limits.time("request.timeout.ms", timeout, "a broker's request to write a transaction marker", needs)
+    }
+
+    fn of_writer<'a>(&self, writer: &Writer<'a>, given: &Properties) -> [Option<TightLimit<'a>>; 9] {
         let (config, own) = (writer.config, Limits::of_table(Owner::Producer, writer.name));
         let of_brokers = Limits::of_brokers(own.stops);
         let in_transactions = config.transactional_id.is_some();
@@ -395,7 +409,14 @@ impl Plan {
                 config.socket_connection_setup_timeout_max,
             ),
             self.for_transactions(of_brokers).filter(|_| in_transactions),
-            own.time("request.timeout.ms", config.request_timeout, "a write", written),
+            in_transactions.then(|| self.for_markers(of_brokers)).flatten(),
+            own.time(
+                "request.timeout.ms",
+                ack_timeout(given).unwrap_or(config.request_timeout),
+                "a write",
+                written,
+            ),
+            socket_timeout(given).and_then(|timeout| own.time(SOCKET_TIMEOUT, timeout, "a write", written)),
             own.time(
                 "delivery.timeout.ms",
                 config.delivery_timeout,
@@ -461,7 +482,7 @@ to = {{ topic = "invoices", config = {{ {writer} }} }}
         let of_reader = |setting: &str| tight("", setting, "");
         let of_writer = |setting: &str| tight("", "", setting);
         type Set<'a> = &'a dyn Fn(&str) -> Vec<String>;
-        let cases: [(Set<'_>, &str, u64, &str); 14] = [
+        let cases: [(Set<'_>, &str, u64, &str); 17] = [
             (&of_brokers, "controller.quorum.request.timeout.ms", 635, ""),
             (&of_brokers, "broker.session.timeout.ms", 2_635, ""),
             (&of_brokers, "replica.lag.time.max.ms", 610, ""),
@@ -476,6 +497,9 @@ to = {{ topic = "invoices", config = {{ {writer} }} }}
             (&of_reader, "session.timeout.ms", 3_200, " stops billing"),
             (&of_writer, "request.timeout.ms", 1_610, " stops billing"),
             (&of_writer, "max.block.ms", 1_610, " stops billing"),
+            (&of_brokers, "request.timeout.ms", 810, " stops billing"),
+            (&of_reader, "socket.timeout.ms", 610, " stops billing"),
+            (&of_writer, "socket.timeout.ms", 1_610, " stops billing"),
         ];
         for (with, name, enough, stops) in cases {
             assert_eq!(with(&format!("{name:?} = {enough}")), Vec::<String>::new());

@@ -5,6 +5,7 @@ use tribunal_engine::variant::ProtocolVariant;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
+use super::super::limits::{BROKERS_MAX, CONTROLLERS_MAX};
 use super::super::plan::{ClusterPlan, Mode, OnPowerLoss, Setting};
 use super::super::profile::{DiskModel, NetworkModel, PROFILES, Profile};
 use super::super::read::Section;
@@ -14,13 +15,9 @@ use super::super::tree::{Kind, Table};
 use super::Marks;
 
 const BROKERS_DEFAULT: i64 = 3;
-/// Most brokers of a cluster.
-const BROKERS_MAX: i64 = 99;
 
 /// Controllers of a cluster that does not say how many, if it has room for them.
 const CONTROLLERS_DEFAULT: i64 = 3;
-/// Most controllers of a cluster.
-const CONTROLLERS_MAX: i64 = 5;
 
 /// A protocol variant with its name.
 pub(super) type Protocol = (&'static str, ProtocolVariant);

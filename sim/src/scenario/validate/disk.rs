@@ -4,6 +4,7 @@ use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
 use super::super::disk_fault::{DiskFaultKind, DiskFaultPlan, FileKind};
 use super::super::file_loss::{FileLoss, FileLossKind};
+use super::super::limits::BITS_MAX;
 use super::super::plan::Action;
 use super::super::read::Section;
 use super::super::target::{Target, TargetExpr};
@@ -11,9 +12,6 @@ use super::super::units;
 use super::action::targets;
 use super::refer::Names;
 use tribunal_engine::id::TopicPartition;
-
-/// Most bits that rot at once.
-const BITS_MAX: i64 = 1_000_000;
 
 /// The fault with the hosts whose disks it strikes.
 pub(in crate::scenario) fn action(

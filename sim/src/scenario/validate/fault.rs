@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
+use super::super::limits::ADDED_MAX;
 use super::super::plan::{Action, ClusterPlan, FaultPlan, Moment, RunSettings, Strike, Trigger};
 use super::super::read::Section;
 use super::super::schema;
@@ -13,9 +14,6 @@ use super::super::units::{self, show};
 use super::load::Load;
 use super::refer::Names;
 use super::{after, check_name, operate, strike, trigger};
-
-/// Hosts of one group that are kept for members which faults add.
-const ADDED_MAX: u32 = 100;
 
 /// Everything a fault is read with.
 pub(super) struct Context<'a> {

@@ -6,16 +6,13 @@ use std::time::Duration;
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
 use super::super::distribution::Distribution;
+use super::super::limits::{CLIENTS_MAX, ID_MAX};
 use super::super::plan::{Commit, ConsumerPlan, GroupPlan};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
 use super::super::tree::shorten;
 use super::super::units::DurationRange;
-use super::load::CLIENTS_MAX;
-
-/// Longest id of a group, in bytes. Kafka has no limit; names of files and topics have this one.
-const ID_MAX: usize = 249;
 
 /// The group of `[consumer.NAME]`: `Some(None)` if it has none, `None` if its keys are wrong.
 pub(super) fn group(sink: &mut Sink<'_>, section: &Section<'_>, name: &str) -> Option<Option<GroupPlan>> {
@@ -50,16 +47,23 @@ pub(super) fn settings(sink: &mut Sink<'_>, section: &Section<'_>, group: &mut G
             sink.push(span, problem.help(format!("remove either `{name}` or `{key}`")));
         }
     }
-    if let Some(id) =
-        given.properties.get("group.id").filter(|id| section.entry("group").is_none() && is_id(id))
+    if let Some(id) = given
+        .properties
+        .get("group.id")
+        .map(|id| trimmed(id))
+        .filter(|id| section.entry("group").is_none() && is_id(id))
     {
-        group.id.clone_from(id);
+        id.clone_into(&mut group.id);
     }
     if let Some(by_itself) =
         given.properties.get("enable.auto.commit").filter(|_| section.entry("commit").is_none())
     {
         let by_itself = by_itself.trim().eq_ignore_ascii_case("true");
-        group.commit = if by_itself { Commit::Auto } else { Commit::AfterProcessing };
+        group.commit = match (by_itself, given.commits_early) {
+            (true, true) => Commit::AutoAsync,
+            (true, false) => Commit::Auto,
+            (false, _) => Commit::AfterProcessing,
+        };
     }
     let commits_itself = matches!(group.commit, Commit::Auto | Commit::AutoAsync);
     given.stands_for("group.id", group.id.clone(), section.entry("group"));
@@ -93,13 +97,18 @@ fn without_members(sink: &mut Sink<'_>, section: &Section<'_>) {
 
 fn id(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<String> {
     let (id, node) = section.text(sink, "group")?;
-    if is_id(id) {
-        return Some(id.to_owned());
+    if is_id(trimmed(id)) {
+        return Some(trimmed(id).to_owned());
     }
     let message = format!("`{}` is not a valid group id", section.path_of("group"));
     let problem = TextProblem::new(codes::BAD_NAME, 0..0, message);
     sink.push(node.span, problem.label(format!("expected 1 to {ID_MAX} characters")));
     None
+}
+
+/// Kafka's clients remove spaces and control characters around a value.
+fn trimmed(id: &str) -> &str {
+    id.trim_matches(|c| c <= ' ')
 }
 
 fn is_id(id: &str) -> bool {
@@ -152,6 +161,14 @@ mod tests {
         let group = plan(keys).consumers[0].group.clone().expect("a group");
         assert_eq!((group.id.as_str(), group.commit), ("g", Commit::AutoAsync));
         assert_eq!(group.work, Distribution::micros(1_000, 4_000));
+    }
+
+    #[test]
+    fn a_group_has_the_id_that_its_members_send() {
+        for keys in ["group = \" g \"", "config = { \"group.id\" = \" g \" }"] {
+            let consumer = plan(&format!("members = 1\n{keys}")).consumers.remove(0);
+            assert_eq!(consumer.group.map(|group| group.id).as_deref(), Some("g"));
+        }
     }
 
     #[test]

@@ -2,14 +2,10 @@
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
+use super::super::limits::{EXPONENT_MAX, KEYS_MAX};
 use super::super::plan::{Keys, Skew};
 use super::super::read::Section;
 use super::super::schema;
-
-/// Most different keys.
-const KEYS_MAX: i64 = 10_000_000;
-/// Largest exponent of a Zipf distribution: beyond it nearly every record has the first key.
-const EXPONENT_MAX: f64 = 10.0;
 
 pub(super) fn keys(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Keys> {
     let Some(entry) = section.entry("keys") else { return Some(Keys { distinct: 0, skew: Skew::Even }) };

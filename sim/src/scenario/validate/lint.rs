@@ -78,7 +78,7 @@ fn tight_limits(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
 }
 
 /// The mark of a producer's or a consumer's table.
-fn mark_of(plan: &Plan, name: &str) -> String {
+pub(super) fn mark_of(plan: &Plan, name: &str) -> String {
     let kind = if plan.producers.iter().any(|one| one.name == name) { "producer" } else { "consumer" };
     format!("{kind}.{name}")
 }

@@ -7,6 +7,7 @@ use tribunal_engine::id::TopicName;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
+use super::super::limits::{CLIENTS_MAX, RATE_MAX, VALUE_SIZE_MAX};
 use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, TopicPlan};
 use super::super::read::Section;
 use super::super::schema;
@@ -15,13 +16,8 @@ use super::super::tree::{Entry, Node, Table, shorten};
 use super::super::units::{self, Rate, SizeRange};
 use super::{Marks, check_name, group, keys, topic, transaction};
 
-pub(super) const CLIENTS_MAX: i64 = 1_000;
-/// Most records per second of one client.
-const RATE_MAX: f64 = 1_000_000.0;
 /// Size of a record's value if the scenario says nothing.
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
-/// Largest value of a record: what `max.request.size` can be at most.
-const VALUE_SIZE_MAX: u64 = 64 << 20;
 
 /// What is produced and read, and every name that was defined, right or wrong.
 #[derive(Debug, Default)]
@@ -134,8 +130,9 @@ fn producer(
             .map(Some),
         None => Some(None),
     };
-    let mut given = Given::read(sink, section, Scope::Producer);
+    let mut given = Given::written(sink, section, Scope::Producer);
     let transaction = transaction::transaction(sink, section, &mut given);
+    given.complete(sink, section, Scope::Producer);
     let quota = quota(sink, section);
     let mut table = given.table(sink, section, Scope::Producer);
     let config = match ProducerConfig::from_properties(&given.properties) {
@@ -246,9 +243,14 @@ fn consumer(
     let output = match &group {
         // That its keys mean nothing is said already.
         Some(None) => Some(None),
-        group => {
-            transaction::output(sink, section, group.as_ref().and_then(Option::as_ref), topics, settings)
-        }
+        group => transaction::output(
+            sink,
+            section,
+            group.as_ref().and_then(Option::as_ref),
+            &given,
+            topics,
+            settings,
+        ),
     };
     settings.extend(given.table(sink, section, Scope::Consumer));
     let config = match ConsumerConfig::from_properties(&given.properties) {

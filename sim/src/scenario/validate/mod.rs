@@ -28,6 +28,7 @@ pub(super) use refer::Names;
 use super::codes;
 use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
+use super::limits::NAME_MAX;
 use super::matrix::Matrix;
 use super::plan::{Axis, FORMAT, Plan, RunSettings, Scenario};
 use super::read::Section;
@@ -148,7 +149,7 @@ fn plan(
         .collect();
     let label: Vec<String> =
         matrix.axes.iter().map(|axis| format!("{}={}", axis.name, axis_values[&*axis.name])).collect();
-    let plan = Plan {
+    let mut plan = Plan {
         label: label.join(", "),
         axis_values,
         run: run?.clone(),
@@ -162,6 +163,7 @@ fn plan(
         protocol_name: protocol.0,
         settings,
     };
+    transaction::protocol(sink, &top, &mut plan, &marks);
     Some((plan, marks))
 }
 
@@ -223,11 +225,14 @@ fn no_references(sink: &mut Sink<'_>, key: &str, node: Option<&Node>) {
 /// Notes a name that a target or an expression could not be written with.
 pub(super) fn check_name(sink: &mut Sink<'_>, entry: &Entry, what: &str) -> bool {
     let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-    let good = !entry.key.is_empty() && entry.key.len() <= 64 && entry.key.chars().all(legal);
+    let good = !entry.key.is_empty() && entry.key.len() <= NAME_MAX && entry.key.chars().all(legal);
     if !good {
         let message = format!("`{}` cannot be the name of {what}", super::tree::shorten(&entry.key));
         let problem = TextProblem::new(codes::BAD_NAME, 0..0, message).label("not a name");
-        sink.push(entry.key_span, problem.help("names have 1 to 64 letters, digits, `-` and `_`"));
+        sink.push(
+            entry.key_span,
+            problem.help(format!("names have 1 to {NAME_MAX} letters, digits, `-` and `_`")),
+        );
     }
     good
 }

@@ -4,15 +4,13 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
+use super::super::limits::FACTOR_MAX;
 use super::super::plan::{Action, FaultPlan, late_brokers};
 use super::super::read::Section;
 use super::super::target::{Target, TargetExpr};
 use super::super::tree::{Kind, Node};
 use super::action::targets;
 use super::refer::Names;
-
-/// Most times longer that a member works on a record.
-const FACTOR_MAX: i64 = 1_000_000;
 
 /// New brokers, each named by its id, and new members of groups.
 pub(in crate::scenario) fn add(

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
 use super::super::expect::{Claim, Expectation};
+use super::super::limits::RUN_MAX;
 use super::super::matrix::Matrix;
 use super::super::plan::RunSettings;
 use super::super::read::Section;
@@ -16,8 +17,6 @@ use super::super::tree::{Kind, Node};
 const SETTLE_DEFAULT: Duration = Duration::from_secs(10);
 /// Seeds of a scenario that names none.
 const SEEDS_DEFAULT: SeedSet = SeedSet::Range(1, 20);
-/// Longest run, in virtual time.
-const RUN_MAX: Duration = Duration::from_secs(31 * 24 * 3_600);
 
 pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSettings> {
     let Some(entry) = top.table(sink, "run") else {

@@ -2,16 +2,12 @@
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
+use super::super::limits::{PICKS_MAX, WEIGHT_MAX};
 use super::super::plan::Strike;
 use super::super::read::Section;
 use super::super::schema;
 use super::action;
 use super::refer::Names;
-
-/// Largest weight of an entry of `pick`.
-const WEIGHT_MAX: i64 = 1_000_000;
-/// Most entries of `pick`.
-const PICKS_MAX: usize = 100;
 
 pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Vec<Strike>> {
     let Some(node) = section.node("pick") else {

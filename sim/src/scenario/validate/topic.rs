@@ -5,14 +5,13 @@ use tribunal_engine::id::TopicName;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
+use super::super::limits::PARTITIONS_MAX;
 use super::super::plan::{ClusterPlan, Origin, Setting, TopicPlan};
 use super::super::read::Section;
 use super::super::schema;
-use super::super::settings::{Given, origin};
+use super::super::settings::{Given, Written, origin_of};
 use super::super::tree::shorten;
 use super::Marks;
-
-const PARTITIONS_MAX: i64 = 10_000;
 
 pub(super) fn topic(
     sink: &mut Sink<'_>,
@@ -30,23 +29,33 @@ pub(super) fn topic(
             TextProblem::new(codes::BAD_NAME, 0..0, message).label("not a topic name").help(problem),
         );
     }
-    let partitions = match section.entry("partitions") {
-        Some(_) => section.integer(sink, "partitions", 1, PARTITIONS_MAX),
-        None => Some(cluster.map_or(1, |cluster| i64::from(cluster.config.num_partitions))),
+    let given = Given::read(sink, section, Scope::Topic);
+    let described =
+        |key: &str, found: &Option<Written>| found.clone().filter(|_| section.entry(key).is_none());
+    let (of_partitions, of_replicas) =
+        (described("partitions", &given.partitions), described("replication", &given.replicas));
+    let partitions = match (section.entry("partitions"), &of_partitions) {
+        (Some(_), _) => section.integer(sink, "partitions", 1, PARTITIONS_MAX),
+        (None, Some(found)) => count(sink, found, PARTITIONS_MAX),
+        (None, None) => Some(cluster.map_or(1, |cluster| i64::from(cluster.config.num_partitions))),
     };
-    let replication = match section.entry("replication") {
-        Some(_) => section.integer(sink, "replication", 1, i64::from(i16::MAX)),
-        None => Some(cluster.map_or(1, |cluster| i64::from(cluster.config.default_replication_factor))),
+    let replication = match (section.entry("replication"), &of_replicas) {
+        (Some(_), _) => section.integer(sink, "replication", 1, i64::from(i16::MAX)),
+        (None, Some(found)) => count(sink, found, i64::from(i16::MAX)),
+        (None, None) => {
+            Some(cluster.map_or(1, |cluster| i64::from(cluster.config.default_replication_factor)))
+        }
     };
+    let copies = section.node("replication").or(of_replicas.as_ref().map(|found| &found.entry.node));
     if let Some((replicas, cluster)) = replication.zip(cluster)
         && replicas > i64::from(cluster.brokers)
     {
-        let span = section.node("replication").map_or(section.head, |node| node.span);
+        let span = copies.map_or(section.head, |node| node.span);
         let message =
             format!("`{}` needs {replicas} brokers, the cluster has {}", section.path, cluster.brokers);
         let problem = TextProblem::new(codes::IMPOSSIBLE_REPLICATION, 0..0, message)
             .label(format!("at most {} replicas", cluster.brokers))
-            .help(match section.entry("replication") {
+            .help(match copies {
                 Some(_) => format!("raise `brokers` in [cluster] or write replication = {}", cluster.brokers),
                 None => {
                     "the number comes from default.replication.factor; write replication = ...".to_owned()
@@ -54,7 +63,6 @@ pub(super) fn topic(
             });
         sink.push(span, problem);
     }
-    let given = Given::read(sink, section, Scope::Topic);
     for key in ["min.insync.replicas", "flush.ms"] {
         marks.extend(given.span(key).map(|span| (format!("topic.{name}.config.{key}"), span)));
     }
@@ -70,14 +78,20 @@ pub(super) fn topic(
     settings.extend(
         given.table(sink, section, Scope::Topic).into_iter().map(|setting| inherited(setting, cluster)),
     );
-    let copies = section.node("replication");
+    settings.extend(of_partitions.zip(partitions).map(|(found, partitions)| Setting {
+        table: section.path.to_owned(),
+        name: "partitions",
+        value: partitions.to_string(),
+        default: "1",
+        origin: origin_of(sink, &found.entry.node, found.default_of),
+    }));
     settings.extend(replication.map(|replication| Setting {
         table: section.path.to_owned(),
         name: "replication.factor",
         value: replication.to_string(),
         default: "1",
         origin: match (copies, cluster) {
-            (Some(node), _) => origin(sink, node),
+            (Some(node), _) => origin_of(sink, node, of_replicas.as_ref().and_then(|found| found.default_of)),
             (None, Some(cluster)) if cluster.config.default_replication_factor != 1 => {
                 Origin::Cluster { name: "default.replication.factor" }
             }
@@ -91,6 +105,17 @@ pub(super) fn topic(
         properties: given.properties,
         config: config?,
     })
+}
+
+/// A number of partitions or replicas in a settings file.
+fn count(sink: &mut Sink<'_>, Written { entry, .. }: &Written, max: i64) -> Option<i64> {
+    let number = entry.node.scalar()?.trim().parse().ok().filter(|number| (1..=max).contains(number));
+    if number.is_none() {
+        let problem =
+            TextProblem::new(codes::BAD_RANGE, 0..0, format!("`{}` must be from 1 to {max}", entry.key));
+        sink.push(entry.node.span, problem.label(format!("expected 1 to {max}")));
+    }
+    number
 }
 
 /// A topic setting that is not given has the cluster's value of the broker setting behind it.

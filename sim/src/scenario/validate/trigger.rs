@@ -6,6 +6,7 @@ use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::expr::{self, Comparison, Expr, Quantity, Term, Value};
 use super::super::lexer::Tokens;
+use super::super::limits::TIMES_MAX;
 use super::super::plan::{Moment, Trigger};
 use super::super::read::Section;
 use super::super::tree::{Node, shorten};
@@ -16,8 +17,6 @@ use super::refer::{self, Names};
 const TRIGGERS: &[&str] = &["at", "when", "after", "every"];
 /// Keys that go with `every`.
 const OF_EVERY: [&str; 3] = ["from", "until", "times"];
-/// Most times a fault can be asked to fire.
-const TIMES_MAX: i64 = 1_000_000;
 /// Shortest time between two firings of a fault.
 const GAP_MIN: Duration = Duration::from_millis(1);
 

@@ -218,8 +218,13 @@ producer.web = { topic = "clicks", rate = "50/s", config = { "request.timeout.ms
 #[test]
 fn requests_are_counted_in_one_unit_for_all_variants() {
     let lingers = ("\"50/s\"", "\"50/s\"\nconfig = { \"linger.ms\" = \"${linger}\" }");
-    let sentence = headline(&bounded(&[], "matrix.linger = [5, 500]", &[lingers], &[1, 2, 3])).sentence;
-    assert_eq!(sentence.matches("requests per run").count(), 2, "{sentence}");
+    let said = headline(&bounded(&[], "matrix.linger = [5, 500]", &[lingers], &[1, 2, 3]));
+    let (_, other) = said.cause.split_once(" produce requests per run (").expect(&said.cause);
+    assert!(
+        other.trim_start_matches(|c: char| c.is_ascii_digit()).starts_with(" with linger=500)"),
+        "{}",
+        said.cause
+    );
 }
 
 #[test]

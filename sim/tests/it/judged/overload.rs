@@ -47,8 +47,9 @@ fn a_variant_that_does_not_keep_up_is_not_recommended_for_a_shorter_outage() {
     let keys = r#"fault.k = { at = "5s", for = "5s", action = "crash", target = "leader(orders/0)" }
 matrix = { quota = ["18kB/s", "1MB/s"], set.quota."18kB/s".cluster.config = { "broker.session.timeout.ms" = 3000 } }"#;
     let artifact = overloaded(&[], keys, &over_quota("all").replace("18kB/s", "${quota}"), "2m");
-    assert_eq!(headline(&artifact).word, "HELD");
-    assert_says(&headline(&artifact).cause, "Writes with quota=18kB/s took far longer than any outage");
+    let said = headline(&artifact);
+    assert!(!said.sentence.contains("Use quota=18kB/s"), "{said:?}");
+    assert_says(&said.cause, "of all records still queued when the load ended");
 }
 
 #[test]

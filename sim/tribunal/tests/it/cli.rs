@@ -369,3 +369,18 @@ fn junit_is_green_only_if_the_exit_code_is_zero() {
     let (exit, silent) = junit(&changed("junit-silent", "at = \"1s\"", "when = \"acked > 9000\""));
     assert!(exit == 4 && silent.contains("<error message=\"exit 4"), "{silent}");
 }
+
+#[test]
+fn junit_has_the_attributes_that_ci_systems_read() {
+    let document = fs::read_to_string(reported("junit-attributes", &["--seed", "1"]).join("junit.xml"))
+        .expect("written");
+    for variant in ["acks=1", "acks=all"] {
+        let case = format!("<testcase name=\"no-acked-record-lost\" classname=\"tiny.toml [{variant}]\"");
+        assert!(document.contains(&case), "{document}");
+    }
+    for element in document.lines().map(str::trim).filter(|line| line.starts_with("<test")) {
+        assert!(element.contains(" time=\"0.000\""), "{element}");
+        assert_eq!(element.contains(" classname="), element.starts_with("<testcase "), "{element}");
+        assert_eq!(element.contains(" skipped="), element.starts_with("<testsuite "), "{element}");
+    }
+}

@@ -28,9 +28,14 @@ fn the_manual_shows_the_client_as_it_is() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
         fs::read_to_string(path).expect("a file of the project")
     };
-    let (page, program) = (read("../../docs/rust.md"), read("examples/client.rs"));
-    let shown = page.split("```rust\n").nth(1).and_then(|rest| rest.split("```").next()).expect("a program");
-    assert!(program.contains(shown), "docs/rust.md shows another program:\n{shown}");
+    let page = read("../../docs/rust.md");
+    let shown: Vec<&str> =
+        page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    let programs = ["examples/client.rs", "examples/exactly_once.rs"].map(read);
+    assert_eq!(shown.len(), programs.len(), "every block of the page is compiled");
+    for (shown, program) in shown.into_iter().zip(programs) {
+        assert!(program.contains(shown), "docs/rust.md shows another program:\n{shown}");
+    }
 }
 
 #[test]

@@ -522,6 +522,34 @@ fn a_directory_of_another_node_is_refused_and_stays_as_it_is() {
 }
 
 #[test]
+fn a_directory_of_apache_kafka_is_refused_as_such_and_stays_as_it_is() {
+    for (name, meta, also) in [
+        ("kafka-4", "node.id=1\ndirectory.id=o6z2BQsa06vUZwLB_w5vNw\nversion=1\n", None),
+        ("kafka-3", "node.id=1\nversion=1\n", Some("bootstrap.checkpoint")),
+        ("kafka-zookeeper", "broker.id=1\nversion=0\n", Some("replication-offset-checkpoint")),
+    ] {
+        let (file, data) = (folder(name).join("server.properties"), folder(&format!("{name}-data")));
+        let meta = format!("cluster.id=4L6g3nShT-eMCtK--X86sw\n{meta}");
+        fs::write(data.join("meta.properties"), &meta).expect("written");
+        also.into_iter().for_each(|name| fs::write(data.join(name), "").expect("written"));
+        let settings = format!(
+            "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\n\
+             controller.quorum.voters=2@127.0.0.1:1\nlog.dirs={}\n",
+            data.display()
+        );
+        fs::write(&file, settings).expect("written");
+        let (code, said) = refused(&["--node", "1", "--config", file.to_str().expect("UTF-8")]);
+        assert_eq!(code, Some(2));
+        assert!(
+            said.contains("it is a data directory of Apache Kafka") && !said.contains("corrupt"),
+            "{said}"
+        );
+        assert_eq!(fs::read_to_string(data.join("meta.properties")).expect("readable"), meta);
+        assert_eq!(fs::read_dir(&data).expect("readable").count(), 1 + also.iter().count());
+    }
+}
+
+#[test]
 fn every_bad_setting_is_named_at_once_with_its_place() {
     let file = folder("settings").join("server.properties");
     fs::write(&file, "# cluster\nnum.partition=4\nmin.insync.replicas=none\nauthorizer.class.name=A\n")
@@ -561,7 +589,10 @@ fn a_file_is_read_however_it_was_saved_and_whatever_else_it_has() {
         let file = folder.join(format!("{index}.properties"));
         fs::write(&file, content).expect("written");
         let served = Served::start(&["--port", "0", "--brokers", "1", "--config", file.to_str().expect("UTF-8")]);
-        assert_eq!(served.stop(), (Some(0), String::new()), "{index}");
+        let (code, said) = served.stop();
+        let warnings = usize::from(content == utf16);
+        assert_eq!((code, said.lines().count()), (Some(0), warnings), "{index}: {said}");
+        assert_eq!(said.matches("Kafka ignores every setting of a UTF-16 file").count(), warnings);
     }
 }
 

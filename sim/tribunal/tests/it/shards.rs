@@ -126,3 +126,68 @@ fn the_command_that_repeats_a_failure_works_where_only_the_shards_are() {
     fs::write(folder.join("failing.toml"), "format = 1").expect("written");
     assert_eq!(again(), "replay shards/shard-1-of-1.jsonl.gz --variant acks=1 --seed 1");
 }
+
+/// Two shards of one run each.
+const SMALL: &str = "run acks --variant acks=all --seeds 1..2";
+
+#[test]
+fn merge_finds_shards_in_the_directories_of_artifacts_and_writes_junit_when_it_refuses() {
+    let folder = folder("artifacts");
+    let merge = "merge artifacts --no-report --junit junit.xml";
+    let junit = || fs::read_to_string(folder.join("junit.xml")).expect("written");
+    done(&folder, &format!("{SMALL} --shard 1/2 --out artifacts/job-1/shards"));
+    assert!(refused(&folder, merge).contains("incomplete shards: 2/2."));
+    assert!(
+        junit().contains("<error message=\"exit 2") && junit().contains("incomplete shards: 2/2."),
+        "{}",
+        junit()
+    );
+    done(&folder, &format!("{SMALL} --shard 2/2 --out artifacts/job-2"));
+    done(&folder, merge);
+    assert!(junit().contains("acks=all") && !junit().contains("<error"), "{}", junit());
+    // A directory with shards of its own is not searched further.
+    done(&folder, &format!("{SMALL} --shard 3/3 --out artifacts/job-2/old"));
+    done(&folder, merge);
+    refused(&folder, "merge nowhere --junit junit.xml");
+    assert!(junit().contains("nowhere: No such file"), "{}", junit());
+}
+
+#[test]
+fn a_slurm_task_that_is_submitted_again_runs_its_shard_and_never_the_whole_campaign() {
+    let folder = folder("resubmitted");
+    let task = || {
+        Command::new(env!("CARGO_BIN_EXE_tribunal"))
+            .args(format!("{SMALL} --shard auto --resume --out shards").split(' '))
+            .current_dir(&folder)
+            .envs(["ID", "MIN", "MAX"].map(|name| (format!("SLURM_ARRAY_TASK_{name}"), "2")))
+            .env("SLURM_ARRAY_TASK_COUNT", "1")
+            .output()
+            .expect("the binary runs")
+    };
+    assert!(String::from_utf8_lossy(&task().stderr).contains("write --shard auto/N"));
+    done(&folder, &format!("{SMALL} --shard 1/2 --out shards"));
+    assert!(String::from_utf8_lossy(&task().stdout).contains("shard 2/2"));
+    done(&folder, "merge shards --no-report");
+}
+
+#[test]
+fn the_aws_batch_jobs_of_the_manual_limit_their_parallel_runs() {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/many-machines.md");
+    let page = fs::read_to_string(page).expect("a page of the manual");
+    let jobs = page.split("'command=tribunal,").skip(1).filter_map(|rest| rest.split('\'').next());
+    let folder = folder("aws-batch");
+    let text = tribunal_sim::scenario::library::text("acks").expect("of the library");
+    fs::write(folder.join("payments.toml"), text).expect("written");
+    for job in jobs {
+        assert!(job.contains(",--jobs,"), "{job}");
+        let output = Command::new(env!("CARGO_BIN_EXE_tribunal"))
+            .args(job.replace("1..1000", "1..1").replace("/results/", "").split(','))
+            .arg("--no-advice")
+            .current_dir(&folder)
+            .envs([("AWS_BATCH_JOB_ARRAY_INDEX", "0"), ("AWS_BATCH_JOB_ARRAY_SIZE", "1")])
+            .output()
+            .expect("the binary runs");
+        assert!(output.status.success(), "{job}: {output:?}");
+    }
+    assert!(folder.join("report/report.html").is_file());
+}

@@ -19,7 +19,7 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use tokio::sync::Notify;
-use tribunal_engine::client::{ConsumedRecord, Consumer, Offsets, Position, Producer};
+use tribunal_engine::client::{ConsumedRecord, Consumer, Offsets, Position};
 use tribunal_engine::config::{ConsumerConfig, GroupProtocol};
 use tribunal_engine::driver::{Clock as _, Platform as _, Spawner as _};
 use tribunal_engine::id::{Endpoint, TopicPartition};
@@ -154,11 +154,7 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
     consumer
         .subscribe(member.kind.topics.clone(), listener)
         .expect("the plan names the group, and a member that has just started was not refused");
-    let writer = member.output.as_ref().map(|output| {
-        let (config, rng) = (output.config.clone(), stream.fork("producer"));
-        let producer = Producer::start(platform.clone(), member.bootstrap.clone(), &member.host, config, rng);
-        (output, producer)
-    });
+    let writer = member.output.as_ref().map(|output| (output, output.producer(member, &platform, stream)));
     let worker = Rc::new(Worker::new(member, &diary, platform.clone(), stream.fork("work")));
     let process = async |records: &[ConsumedRecord], deliveries: Range<usize>, insists: bool| {
         let Some((output, producer)) = &writer else { return worker.process(deliveries).await };

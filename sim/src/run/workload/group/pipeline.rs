@@ -12,11 +12,11 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use tribunal_engine::client::{
     BeginError, ConsumedRecord, Consumer, ExactlyOnce, Outcome, Producer, ProducerRecord, Round, Transaction,
 };
-use tribunal_engine::config::ProducerConfig;
+use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock as _, Platform as _};
 use tribunal_engine::id::{PartitionIndex, TopicName};
 use tribunal_engine::rng::Rng;
-use tribunal_engine::time::Instant;
+use tribunal_engine::time::{Duration, Instant};
 
 use super::diary::Diary;
 use super::listener::Listener;
@@ -36,6 +36,7 @@ pub(super) struct Output {
     index: u32,
     topic: TopicName,
     pub(super) config: ProducerConfig,
+    ack_timeout: Option<Duration>,
 }
 
 impl Output {
@@ -49,7 +50,20 @@ impl Output {
             index: load.add_producer(info),
             topic: output.topic.clone(),
             config,
+            ack_timeout: librdkafka::ack_timeout(&output.properties),
         })
+    }
+
+    /// Starts the producer of a member.
+    pub(super) fn producer(
+        &self,
+        member: &Member,
+        platform: &SimPlatform,
+        stream: &Rng,
+    ) -> Producer<SimPlatform> {
+        let (config, rng) = (self.config.clone(), stream.fork("producer"));
+        Producer::start(platform.clone(), member.bootstrap.clone(), &member.host, config, rng)
+            .with_ack_timeout(self.ack_timeout)
     }
 
     /// The member's process starts, or starts again. What it gives is dropped when the process ends.
@@ -169,22 +183,15 @@ pub(super) async fn exactly_once(
     let diary = Diary::begin(&member.load, &member.group.id, &member.host, &member.partitions);
     diary.restarting_since(fenced);
     let _end = diary.end_guard();
-    let bootstrap = || member.bootstrap.clone();
     let consumer = Consumer::start(
         platform.clone(),
-        bootstrap(),
+        member.bootstrap.clone(),
         &member.host,
         member.config.clone(),
         stream.fork("client"),
     )
     .with_variant(member.variant);
-    let producer = Producer::start(
-        platform.clone(),
-        bootstrap(),
-        &member.host,
-        output.config.clone(),
-        stream.fork("producer"),
-    );
+    let producer = output.producer(member, &platform, stream);
     let mut session = ExactlyOnce::new(consumer, producer);
     let consumer = session.consumer().handle();
     // Nothing is committed but in transactions.

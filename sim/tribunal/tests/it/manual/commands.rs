@@ -101,6 +101,7 @@ tested! {
     many_machines: "docs/many-machines.md",
     read_the_report: "docs/read-the-report.md",
     serve: "docs/serve.md",
+    settings_files: "docs/settings-files.md",
     shrink: "docs/shrink.md",
     test_a_change: "docs/test-a-change.md",
     write_a_scenario: "docs/write-a-scenario.md",

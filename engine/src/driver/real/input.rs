@@ -1,0 +1,95 @@
+//! Reads the files that a user names, up to a size limit.
+
+use std::fs::{self, File, FileType};
+use std::io::{self, ErrorKind, IsTerminal as _, Read};
+use std::path::Path;
+
+/// What is accepted as a file of one kind.
+#[derive(Clone, Copy, Debug)]
+pub struct FileLimit {
+    /// The kind, with its article: `a report`.
+    pub kind: &'static str,
+    /// The largest size.
+    pub bytes: u64,
+    /// Whether a pipe, a terminal and `/dev/null` are accepted too. Opening a pipe waits for a process to write to it.
+    pub streams: bool,
+}
+
+impl FileLimit {
+    /// A file of broker settings, or one from which a config provider takes a value.
+    pub const SETTINGS: FileLimit = FileLimit { kind: "a settings file", bytes: 256 << 10, streams: true };
+    /// A file in a data directory that holds one number or id.
+    pub const IDENTITY: FileLimit = FileLimit { kind: "this file", bytes: 64 << 10, streams: false };
+
+    /// The limit in its largest unit: `256 KiB`.
+    #[must_use]
+    pub fn size(self) -> String {
+        let units = [(30, "GiB"), (20, "MiB"), (10, "KiB")];
+        let unit = units.into_iter().find(|(shift, _)| self.bytes.trailing_zeros() >= *shift);
+        let (shift, unit) = unit.unwrap_or((0, "bytes"));
+        format!("{} {unit}", self.bytes >> shift)
+    }
+
+    /// The error for a file that exceeds the limit.
+    #[must_use]
+    pub fn exceeded(self) -> io::Error {
+        let problem = format!("it is larger than {}, the limit for {}", self.size(), self.kind);
+        io::Error::new(ErrorKind::FileTooLarge, problem)
+    }
+
+    /// Opens a file without reading it. The size of a stream is not known yet: read one with [`FileLimit::read_from`].
+    ///
+    /// # Errors
+    /// If it is too large, is of a type that is not accepted, or cannot be opened. The error does not name the file.
+    pub fn open(self, path: &Path) -> io::Result<File> {
+        let status = fs::metadata(path)?;
+        if status.is_file() {
+            return if status.len() > self.bytes { Err(self.exceeded()) } else { File::open(path) };
+        }
+        if self.streams && !status.is_dir() {
+            let file = File::open(path)?;
+            let is_null = || fs::canonicalize(path).is_ok_and(|path| path == Path::new("/dev/null"));
+            if is_pipe(status.file_type()) || file.is_terminal() || is_null() {
+                return Ok(file);
+            }
+        }
+        Err(io::Error::other("it is not a regular file"))
+    }
+
+    /// Reads a whole file.
+    ///
+    /// # Errors
+    /// As [`FileLimit::open`] and [`FileLimit::read_from`].
+    pub fn read(self, path: &Path) -> io::Result<Vec<u8>> {
+        self.read_from(self.open(path)?)
+    }
+
+    /// Reads a whole file of UTF-8 text.
+    ///
+    /// # Errors
+    /// As [`FileLimit::read`], and if it is not UTF-8.
+    pub fn read_text(self, path: &Path) -> io::Result<String> {
+        String::from_utf8(self.read(path)?)
+            .map_err(|_| io::Error::new(ErrorKind::InvalidData, "it is not UTF-8"))
+    }
+
+    /// Reads a stream to its end, but at most one byte past the limit.
+    ///
+    /// # Errors
+    /// If it is too long, or cannot be read.
+    pub fn read_from(self, stream: impl Read) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        stream.take(self.bytes.saturating_add(1)).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 > self.bytes { Err(self.exceeded()) } else { Ok(bytes) }
+    }
+}
+
+#[cfg(unix)]
+fn is_pipe(file_type: FileType) -> bool {
+    std::os::unix::fs::FileTypeExt::is_fifo(&file_type)
+}
+
+#[cfg(not(unix))]
+fn is_pipe(_: FileType) -> bool {
+    false
+}

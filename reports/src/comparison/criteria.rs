@@ -1,0 +1,440 @@
+//! The criteria on which variants are compared: where each figure comes from, which difference matters, and how it reads.
+//!
+//! A figure is ranked by its spread over the runs, and printed as the tables print it. Files of earlier releases have no spreads:
+//! there, the figure of the table stands for every run.
+
+use super::ranking::{Figure, Margin, Priority};
+use crate::artifact::{Costs, GuaranteeVerdict, Outcome, Percentiles, Refusal, RunArtifact, Spread, Variant};
+use crate::backlog::{gets_through, heaped_up, left_of};
+use crate::sends::{FAILED_MIN, because, failed_of, main_refusal};
+use crate::variant::{ATOMIC, FIRST_QUESTION, SKIPPED, by_retention, end_to_end, outage, was_down};
+use crate::violations::title;
+use crate::{format, readers};
+
+/// One thing that variants are compared on.
+#[derive(Clone, Copy)]
+pub(super) enum Criterion<'a> {
+    /// How often this guarantee was violated.
+    Violations(&'a str),
+    /// Whether the settings promise this guarantee, where it held.
+    Promise(&'a str),
+    Measure(&'static Measure),
+}
+
+/// A criterion other than a guarantee.
+pub(super) struct Measure {
+    priority: Priority,
+    margin: Margin,
+    /// The figure of all runs together; `None` if the variant has none.
+    total: fn(&Variant) -> Option<u64>,
+    spread: fn(&Costs) -> Spread,
+    /// What follows the name of the variant.
+    says: fn(&Variant, u64) -> String,
+    pub(super) print: fn(u64) -> String,
+    /// The value from which it is a problem, even if no variant does better.
+    problem_from: Option<u64>,
+}
+
+const EXACTLY_ONCE: &str = "exactly-once-processing";
+const SKIPPED_ALONE: &str = "no-skipped-records";
+
+/// The guarantees about records, the most important first: what is said if one held, and if it did not.
+const OF_RECORDS: &[(&str, &str, &str)] = &[
+    (FIRST_QUESTION, "lost nothing", "lost records"),
+    (EXACTLY_ONCE, "wrote exactly one output record per input record", "had duplicate or missing output"),
+    (ATOMIC, "kept transactions atomic", "broke transaction atomicity"),
+    ("no-duplicates", "wrote no duplicates", "wrote duplicates"),
+    ("order-per-partition", "kept records in order", "reordered records"),
+    (SKIPPED, "skipped nothing", "skipped records"),
+    (SKIPPED_ALONE, "had no consumer skip records", "had consumers skip records"),
+];
+
+/// The guarantees about progress. All others are about safety.
+const OF_PROGRESS: &[&str] =
+    &["assignment-complete", "rebalance-ends", "groups-progress", "transactions-end", "recovers"];
+
+const MILLION: u64 = 1_000_000;
+const HALF: Margin = Margin { percent: 50, absolute: 0 };
+/// The phase of a heartbeat or a retry alone makes a difference of seconds.
+const OF_WAITS: Margin = Margin { percent: 50, absolute: 3_000_000_000 };
+
+static FAILED_SENDS: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 25, absolute: 0 },
+    total: |variant| {
+        let figures = &variant.figures;
+        let died = figures.refusals.iter().filter(|one| one.why == Refusal::DIED).map(|one| one.sends);
+        let (failed, all) = failed_of(figures);
+        Some(millionths(failed.saturating_sub(format::total(died)), all))
+    },
+    spread: |costs| costs.spreads.failed_millionths,
+    says: |variant, failed| match failed {
+        0 => format!("had no failed sends in {}", format::plural(variant.seeds, "run")),
+        _ if variant.seeds > 1 && variant.figures.costs.spreads.failed_millionths.least > 0 => {
+            format!("had failed sends in every run, {} of all sends", share(failed))
+        }
+        _ => format!("failed {} of sends", share(failed)),
+    },
+    print: share,
+    problem_from: Some(FAILED_MIN * 1_000),
+};
+
+static FAILED_TRANSACTIONS: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 25, absolute: MILLION / 100 },
+    total: |variant| {
+        let counts = variant.figures.transactions.as_ref()?;
+        Some(millionths(counts.failed, counts.failed.saturating_add(counts.committed)))
+    },
+    spread: |costs| costs.spreads.uncommitted_millionths,
+    says: |_, failed| format!("failed to commit {} of its transactions", share(failed)),
+    print: share,
+    problem_from: Some(MILLION / 20),
+};
+
+static PRODUCER_BACKLOG: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 25, absolute: MILLION / 20 },
+    total: |variant| {
+        let (left, all) = left_of(&variant.figures);
+        Some(millionths(left, all))
+    },
+    spread: |costs| costs.spreads.queued_millionths,
+    says: |variant, queued| match heaped_up(queued, MILLION) {
+        true => gets_through(variant),
+        false => "kept up with the offered load".to_owned(),
+    },
+    print: share,
+    problem_from: Some(MILLION / 20),
+};
+
+static CONSUMER_BACKLOG: Measure = Measure {
+    priority: Priority::Availability,
+    margin: HALF,
+    total: |variant| {
+        // A consumer that stalls or skips records can end without a backlog, but has not kept up.
+        let skips = [SKIPPED, SKIPPED_ALONE].into_iter().filter_map(|id| variant.verdict(id));
+        let mut causes = skips.filter_map(|verdict| verdict.allowed_by.as_deref());
+        let is_hidden = readers::stands_still(variant) || causes.any(|cause| cause.contains("retention."));
+        Some(readers::most_behind(variant)).filter(|records| *records > 0 || !is_hidden)
+    },
+    spread: |costs| costs.spreads.behind,
+    says: |_, behind| match behind {
+        0 => "kept up with the producers".to_owned(),
+        _ => format!("fell {} behind", records(behind)),
+    },
+    print: records,
+    problem_from: Some(1),
+};
+
+static WRITE_OUTAGE: Measure = Measure {
+    priority: Priority::Availability,
+    margin: OF_WAITS,
+    total: |variant| Some(outage(variant)),
+    spread: |costs| costs.spreads.outage_ns,
+    says: |_, nanos| format!("had a longest write outage of {}", format::duration(nanos)),
+    print: format::duration,
+    problem_from: None,
+};
+
+static STOPPED: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 50, absolute: MILLION / 100 },
+    total: |variant| {
+        variant.figures.groups.iter().filter_map(|group| group.stopped_millionths).max().map(u64::from)
+    },
+    spread: |costs| costs.spreads.stopped_millionths,
+    says: |_, stopped| match stopped {
+        0 => "never stopped its consumers".to_owned(),
+        _ => format!("stopped its consumers {} of the time", exact_share(stopped)),
+    },
+    print: exact_share,
+    problem_from: None,
+};
+
+pub(super) static CONSUMER_WAIT: Measure = Measure {
+    priority: Priority::Availability,
+    margin: OF_WAITS,
+    total: |variant| Some(readers::wait(variant).map_or(0, |wait| wait.nanos)),
+    spread: |costs| costs.spreads.read_wait_ns,
+    says: |variant, nanos| {
+        let is_cut = readers::wait(variant).is_some_and(|wait| wait.ends_with_the_load);
+        let when = if is_cut { " during the load" } else { "" };
+        format!("kept consumers waiting for up to {}{when}", format::duration(nanos))
+    },
+    print: format::duration,
+    problem_from: None,
+};
+
+/// At-least-once processing allows it, so it is not a matter of safety. Output records have a guarantee of their own.
+static REPROCESSED: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 50, absolute: 10 },
+    total: |variant| {
+        let repeated = variant.figures.groups.iter().filter_map(|group| group.repeated);
+        repeated.reduce(u64::saturating_add).filter(|_| variant.verdict(EXACTLY_ONCE).is_none())
+    },
+    spread: |costs| costs.spreads.repeated,
+    says: |variant, repeated| {
+        format!("reprocessed {} in {}", records(repeated), format::plural(variant.seeds, "run"))
+    },
+    print: records,
+    problem_from: None,
+};
+
+pub(super) static PRODUCE_P50: Measure = Measure {
+    priority: Priority::Latency,
+    margin: Margin { percent: 10, absolute: 100_000 },
+    total: |variant| outside_faults(variant).map(|latency| latency.p50_ns),
+    spread: |costs| costs.p50_ns,
+    says: produce_latency,
+    print: format::duration,
+    problem_from: None,
+};
+
+pub(super) static PRODUCE_P99: Measure = Measure {
+    margin: Margin { percent: 25, absolute: 100_000 },
+    total: |variant| outside_faults(variant).map(|latency| latency.p99_ns),
+    spread: |costs| costs.p99_ns,
+    ..PRODUCE_P50
+};
+
+/// It includes the faults, so it varies more.
+static END_TO_END: Measure = Measure {
+    margin: Margin { percent: 50, absolute: 100_000 },
+    total: |variant| end_to_end(variant, |latency| latency.p99_ns),
+    spread: |costs| costs.end_to_end_ns,
+    says: |_, nanos| format!("had an end-to-end p99 of {}", format::duration(nanos)),
+    ..PRODUCE_P50
+};
+
+/// Named as a cost, but not ranked. An outage saves requests, too.
+pub(super) static REQUESTS: Measure = Measure {
+    priority: Priority::Latency,
+    margin: HALF,
+    total: |variant| {
+        let requests = variant.figures.costs.requests;
+        (requests.seeds > 0 && !was_down(variant)).then_some(requests.middle)
+    },
+    spread: |costs| costs.requests,
+    says: |_, requests| format!("sent {} per run", format::plural(requests, "produce request")),
+    print: format::count,
+    problem_from: None,
+};
+
+static MEASURES: [&Measure; 12] = [
+    &FAILED_SENDS,
+    &FAILED_TRANSACTIONS,
+    &PRODUCER_BACKLOG,
+    &CONSUMER_BACKLOG,
+    &WRITE_OUTAGE,
+    &STOPPED,
+    &CONSUMER_WAIT,
+    &REPROCESSED,
+    &PRODUCE_P50,
+    &PRODUCE_P99,
+    &END_TO_END,
+    &REQUESTS,
+];
+
+/// The criteria of a run, in the order in which the answer mentions them.
+pub(super) fn of(artifact: &RunArtifact) -> Vec<Criterion<'_>> {
+    let mut ids: Vec<&str> = OF_RECORDS.iter().map(|(id, ..)| *id).collect();
+    for verdict in artifact.variants.iter().flat_map(|variant| &variant.verdicts) {
+        if !ids.contains(&verdict.guarantee.as_str()) {
+            ids.push(&verdict.guarantee);
+        }
+    }
+    let violations = ids.iter().copied().map(Criterion::Violations);
+    let promises = ids.iter().copied().map(Criterion::Promise);
+    let mut all: Vec<Criterion<'_>> =
+        violations.chain(promises).chain(MEASURES.into_iter().map(Criterion::Measure)).collect();
+    all.sort_by_key(|criterion| criterion.priority());
+    all
+}
+
+impl Criterion<'_> {
+    pub(super) fn is(self, measure: &Measure) -> bool {
+        matches!(self, Criterion::Measure(own) if std::ptr::eq(own, measure))
+    }
+
+    pub(super) fn priority(self) -> Priority {
+        match self {
+            Criterion::Violations(id) | Criterion::Promise(id) if OF_PROGRESS.contains(&id) => {
+                Priority::Availability
+            }
+            Criterion::Violations(_) | Criterion::Promise(_) => Priority::Safety,
+            Criterion::Measure(measure) => measure.priority,
+        }
+    }
+
+    pub(super) fn margin(self) -> Margin {
+        match self {
+            Criterion::Violations(_) | Criterion::Promise(_) => HALF,
+            Criterion::Measure(measure) => measure.margin,
+        }
+    }
+
+    /// The figure of all runs together.
+    pub(super) fn total(self, variant: &Variant) -> Option<u64> {
+        match self {
+            Criterion::Violations(id) => {
+                let verdict = variant.verdict(id).filter(|verdict| verdict.outcome != Outcome::NotTested)?;
+                Some(if id == FIRST_QUESTION && by_retention(verdict) { 0 } else { verdict.occurrences })
+            }
+            Criterion::Promise(id) => {
+                let verdict = variant.verdict(id).filter(|verdict| verdict.outcome == Outcome::Held)?;
+                Some(verdict.luck.is_some().into())
+            }
+            Criterion::Measure(measure) => (measure.total)(variant),
+        }
+    }
+
+    pub(super) fn figure(self, artifact: &RunArtifact, variant: &Variant) -> Option<Figure> {
+        let total = self.total(variant)?;
+        let costs = &variant.figures.costs;
+        let of_runs = |spread: Spread| Figure { median: spread.middle, worst: spread.most };
+        Some(match self {
+            Criterion::Violations(id) if total > 0 => {
+                let verdict = variant.verdict(id)?;
+                let mean = total.div_ceil(verdict.seeds_affected.max(1));
+                let median = if verdict.seeds_affected > variant.seeds / 2 { mean } else { 0 };
+                let figure = costs.spreads.violations.get(id).copied();
+                let figure = figure.map_or(Figure { median, worst: mean }, of_runs);
+                // A rare violation is not chance if the variant's own settings allow it.
+                Figure { median: figure.median.max(is_chosen(artifact, verdict).into()), ..figure }
+            }
+            Criterion::Measure(measure) if (measure.spread)(costs).seeds > 0 => {
+                of_runs((measure.spread)(costs))
+            }
+            _ => Figure { median: total, worst: total },
+        })
+    }
+
+    /// Whether something went wrong with the variant, however the others did.
+    pub(super) fn is_problem(self, variant: &Variant) -> bool {
+        let from = match self {
+            Criterion::Violations(_) => Some(1),
+            Criterion::Promise(_) => None,
+            Criterion::Measure(measure) => measure.problem_from,
+        };
+        self.total(variant).zip(from).is_some_and(|(total, from)| total >= from)
+    }
+
+    /// `lost nothing in 10 runs`, to follow the name of the variant.
+    pub(super) fn says(self, artifact: &RunArtifact, variant: &Variant) -> String {
+        let total = self.total(variant).unwrap_or(0);
+        match self {
+            Criterion::Violations(id) => violations(artifact, variant, id, total),
+            Criterion::Promise(id) if total == 0 => format!("guarantees “{}”", title(artifact, id)),
+            Criterion::Promise(id) => format!("does not guarantee “{}”", title(artifact, id)),
+            Criterion::Measure(measure) => (measure.says)(variant, total),
+        }
+    }
+
+    /// What the run proves to be the cause, to follow [`says`](Self::says); empty if the name of the variant already says it.
+    pub(super) fn cause(self, variant: &Variant) -> String {
+        let is_new = |settings: &&str| {
+            !settings.split(", ").all(|one| variant.label.split(", ").any(|axis| axis == one))
+        };
+        let cause = match self {
+            _ if self.total(variant).unwrap_or(0) == 0 => None,
+            Criterion::Violations(id) => {
+                let settings = variant.verdict(id).and_then(|verdict| verdict.allowed_by.as_deref());
+                settings.filter(is_new).map(|settings| format!(" (allowed by {settings})"))
+            }
+            Criterion::Promise(id) => {
+                let setting = variant.verdict(id).and_then(|verdict| verdict.luck.as_deref());
+                setting.filter(is_new).map(|setting| format!(" ({setting})"))
+            }
+            _ if self.is(&FAILED_SENDS) => main_refusal(&variant.figures).map(because),
+            Criterion::Measure(_) => None,
+        };
+        cause.unwrap_or_default()
+    }
+}
+
+/// Whether a variant left open if it loses records, or never tested a guarantee about records that another variant violated.
+pub(super) fn is_untested(artifact: &RunArtifact, variant: &Variant) -> bool {
+    let is_violated = |id| artifact.variants.iter().any(|other| Criterion::Violations(id).is_problem(other));
+    variant.figures.acked == 0
+        || OF_RECORDS.iter().filter_map(|(id, ..)| variant.verdict(id)).any(|verdict| {
+            let is_open = verdict.guarantee == FIRST_QUESTION && verdict.undecided > 0;
+            verdict.outcome == Outcome::NotTested && (is_open || is_violated(&verdict.guarantee))
+        })
+}
+
+/// Whether the variants differ in a setting that allowed this violation.
+fn is_chosen(artifact: &RunArtifact, verdict: &GuaranteeVerdict) -> bool {
+    verdict.allowed_by.iter().flat_map(|settings| settings.split(", ")).any(|setting| {
+        let name = setting.split(['=', ' ']).next().unwrap_or(setting);
+        // The broker's setting is the default for a topic setting with another name.
+        let names = [name, if name == "log.flush.interval.messages" { "flush.messages" } else { name }];
+        let mut rows =
+            artifact.configuration.iter().filter(|row| names.contains(&row.name.as_str())).peekable();
+        if rows.peek().is_some() {
+            return rows.any(|row| row.variant.is_some());
+        }
+        // The configuration lists neither feature versions, which the protocol sets, nor keys such as `commit`.
+        if name.ends_with(".version") {
+            return protocols_differ(artifact);
+        }
+        let has_it = |variant: &Variant| {
+            let own = variant.verdict(&verdict.guarantee);
+            own.is_some_and(|own| own.luck.iter().chain(&own.allowed_by).any(|one| one.contains(setting)))
+        };
+        setting.contains('=') && !artifact.variants.iter().all(has_it)
+    })
+}
+
+pub(super) fn protocols_differ(artifact: &RunArtifact) -> bool {
+    artifact.run.protocol_variant.contains(", ")
+}
+
+/// `skipped nothing in 4 runs`, or `skipped records in 2 of 4 runs, 12 in total`.
+fn violations(artifact: &RunArtifact, variant: &Variant, id: &str, total: u64) -> String {
+    let (held, violated) = match OF_RECORDS.iter().find(|(known, ..)| *known == id) {
+        Some((_, held, violated)) => ((*held).to_owned(), (*violated).to_owned()),
+        None => (format!("kept “{}”", title(artifact, id)), format!("violated “{}”", title(artifact, id))),
+    };
+    let (runs, verdict) = (format::plural(variant.seeds, "run"), variant.verdict(id));
+    let unchecked = match variant.unchecked() {
+        count @ 1.. if id == FIRST_QUESTION => format!(" ({} could not be read at the end)", records(count)),
+        _ => String::new(),
+    };
+    if total == 0 {
+        let luck = verdict.and_then(|verdict| verdict.luck.as_ref());
+        let luck = luck.map(|setting| format!(", although {setting} does not guarantee this"));
+        return format!("{held} in {runs}{unchecked}{}", luck.unwrap_or_default());
+    }
+    let affected = format::count(verdict.map_or(0, |verdict| verdict.seeds_affected));
+    format!("{violated} in {affected} of {runs}, {} in total{unchecked}", format::count(total))
+}
+
+fn outside_faults(variant: &Variant) -> Option<Percentiles> {
+    Some(variant.figures.latency.outside_faults).filter(|latency| latency.samples > 0)
+}
+
+fn produce_latency(variant: &Variant, _: u64) -> String {
+    let latency = variant.figures.latency.outside_faults;
+    let [p50, p99] = [latency.p50_ns, latency.p99_ns].map(format::duration);
+    format!("had a produce latency of {p50} at p50 and {p99} at p99")
+}
+
+fn millionths(part: u64, whole: u64) -> u64 {
+    let share = (u128::from(part) * u128::from(MILLION)).div_ceil(u128::from(whole.max(1)));
+    u64::try_from(share).unwrap_or(u64::MAX)
+}
+
+fn share(millionths: u64) -> String {
+    let less = if (1..MILLION / 2_000).contains(&millionths) { "less than " } else { "" };
+    format!("{less}{}", format::share(millionths, MILLION))
+}
+
+fn exact_share(millionths: u64) -> String {
+    format::millionths(u32::try_from(millionths).unwrap_or(u32::MAX))
+}
+
+fn records(count: u64) -> String {
+    format::plural(count, "record")
+}

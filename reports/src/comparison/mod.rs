@@ -1,0 +1,46 @@
+//! Which of several variants to use, and at what cost.
+//!
+//! [`table`] takes the figures of each variant on the [`criteria`], [`ranking`] decides, and [`answer`] words the result.
+
+mod answer;
+mod criteria;
+mod price;
+mod ranking;
+mod table;
+
+pub(crate) use answer::Answer;
+pub use price::{ELIGIBLE_REPLICAS, much_longer, price_line, price_of};
+
+use crate::artifact::{Outcome, RunArtifact};
+use ranking::{Column, Ranking, rank};
+use table::{LATENCY_RUNS_MIN, Table};
+
+/// What a comparison says.
+pub(crate) enum Comparison<'a> {
+    /// A recommendation or a trade-off.
+    Answer(Answer<'a>),
+    /// The sentence that the variants do not differ.
+    Tie(String),
+}
+
+/// Compares the variants. `None` if there is nothing to choose from, or if a guarantee was broken: figures next to a bug are no
+/// reason to choose settings.
+pub(crate) fn compare(artifact: &RunArtifact) -> Option<Comparison<'_>> {
+    let mut verdicts = artifact.variants.iter().flat_map(|variant| &variant.verdicts);
+    if verdicts.any(|verdict| verdict.outcome == Outcome::Broken) {
+        return None;
+    }
+    let table = Table::of(artifact)?;
+    let columns: Vec<Column> = table.ranked().map(|row| row.column.clone()).collect();
+    match rank(table.all().len(), &columns) {
+        Ranking::Best(best) => answer::recommend(&table, &best).map(Comparison::Answer),
+        Ranking::TradeOff(sides) => answer::trade_off(&table, &sides).map(Comparison::Answer),
+        Ranking::Tie if !table.untested.is_empty() => None,
+        Ranking::Tie if table.ranks_latency => {
+            Some(Comparison::Tie("No variant is clearly better than another.".to_owned()))
+        }
+        Ranking::Tie => Some(Comparison::Tie(format!(
+            "No variant is clearly safer or more available. Run at least {LATENCY_RUNS_MIN} seeds to compare their latency."
+        ))),
+    }
+}

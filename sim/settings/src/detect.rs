@@ -1,0 +1,75 @@
+//! The encoding and the form of a file.
+
+use tribunal_engine::config::properties;
+
+use crate::form::{describe, environment, java_log};
+use crate::yaml;
+
+pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// How the settings of a text are written.
+pub(crate) enum Form {
+    Properties,
+    Environment,
+    JavaLog,
+    Describe,
+    Yaml(Result<yaml::File, yaml::Problem>),
+}
+
+impl Form {
+    /// The name of a file decides only where its content could be both YAML and properties.
+    pub(crate) fn of(file: &str, text: &str) -> Form {
+        let has_ending =
+            |endings: &[&str]| endings.iter().any(|ending| file.to_lowercase().ends_with(ending));
+        if has_ending(&[".yml", ".yaml", ".json"]) {
+            return Form::Yaml(yaml::parse(text));
+        }
+        if describe::is_form(text) {
+            return Form::Describe;
+        }
+        if java_log::is_form(text) {
+            return Form::JavaLog;
+        }
+        match yaml::parse(text) {
+            Ok(file) if file.documents.iter().any(yaml::Node::is_nested) => Form::Yaml(Ok(file)),
+            _ if environment::is_form(text) => Form::Environment,
+            _ => Form::Properties,
+        }
+    }
+}
+
+/// The lines that are neither empty nor comments, with their numbers.
+pub(crate) fn content(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty() && !line.trim_start().starts_with('#'))
+}
+
+/// The text of a file. A properties file keeps its byte-order mark, because Java does not skip it.
+///
+/// # Errors
+/// If the program that the file is for cannot read it either.
+pub fn decode(file: &str, bytes: &[u8]) -> Result<String, String> {
+    let text = properties::decode(bytes).replace("\r\n", "\n").replace('\r', "\n");
+    match (Form::of(file, &text), bytes) {
+        (Form::Yaml(Err(problem)), _) => Err(format!("line {}: {}", problem.line, problem.message)),
+        (Form::Properties, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) => {
+            Err("it is UTF-16, so Java ignores every setting in it; save it as UTF-8".to_owned())
+        }
+        (Form::Properties, [0xef, 0xbb, 0xbf, ..]) => Ok(format!("{BYTE_ORDER_MARK}{text}")),
+        _ => Ok(text),
+    }
+}
+
+/// What Kafka would ignore of a properties file because of its encoding, if anything.
+#[must_use]
+pub fn ignored_by_java(bytes: &[u8]) -> Option<String> {
+    let first = properties::lines(&properties::decode(bytes)).into_iter().next()?;
+    match (bytes, first.setting) {
+        ([0xff, 0xfe, ..] | [0xfe, 0xff, ..], _) => {
+            Some("Kafka ignores every setting of a UTF-16 file".to_owned())
+        }
+        ([0xef, 0xbb, 0xbf, ..], Ok((name, _))) if first.number == 1 => {
+            Some(format!("Kafka ignores `{name}` after a byte-order mark"))
+        }
+        _ => None,
+    }
+}

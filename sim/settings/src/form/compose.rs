@@ -1,0 +1,109 @@
+//! The services of a Docker Compose file.
+
+use tribunal_engine::config::Scope;
+
+use super::environment::{broker_setting, read_variables, variables};
+use crate::names::{endings, is_known, relaxed};
+use crate::reader::Reader;
+use crate::yaml::Node;
+use crate::{Entry, RemarkKind};
+
+pub(super) const KEYS: &[&str] = &["image", "volumes"];
+
+/// Settings that only a broker has, unlike the tools whose variables also start with `KAFKA_`.
+const OF_BROKERS: [&str; 7] = [
+    "advertised.listeners",
+    "broker.id",
+    "default.replication.factor",
+    "listeners",
+    "node.id",
+    "offsets.topic.replication.factor",
+    "process.roles",
+];
+
+pub(super) fn services(document: &Node) -> Option<&Node> {
+    let is_service = |(_, service): &(String, Node)| {
+        ["image", "build", "environment"].iter().any(|key| service.get(key).is_some())
+    };
+    document.get("services").filter(|services| services.pairs().iter().any(is_service))
+}
+
+struct Service<'n> {
+    name: &'n str,
+    node: &'n Node,
+    variables: Vec<Entry>,
+}
+
+impl Service<'_> {
+    fn settings(&self) -> impl Iterator<Item = (String, &str)> {
+        self.variables.iter().filter_map(|entry| Some((broker_setting(&entry.name)?, entry.value.as_str())))
+    }
+
+    fn is_broker(&self) -> bool {
+        let image =
+            self.node.text_at("image").and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
+        let has_image =
+            image.is_some_and(|image| ["kafka", "kafka-native", "cp-kafka", "cp-server"].contains(&image));
+        self.settings().any(|(name, _)| {
+            OF_BROKERS.contains(&name.as_str()) || has_image && is_known(Scope::Broker, &name)
+        })
+    }
+
+    fn is_only_controller(&self) -> bool {
+        self.settings().any(|(name, value)| name == "process.roles" && !value.contains("broker"))
+    }
+
+    fn is_client(&self, scope: Scope) -> bool {
+        let is_about_kafka =
+            |name: &str| ["KAFKA", "MP_MESSAGING", "CONNECT_"].iter().any(|word| name.contains(word));
+        let is_setting =
+            |name: &str| endings(name).into_iter().filter_map(relaxed).any(|name| is_known(scope, name));
+        !self.is_broker()
+            && self.variables.iter().any(|entry| is_about_kafka(&entry.name) && is_setting(&entry.name))
+    }
+}
+
+pub(super) fn read(reader: &mut Reader<'_>, services: &Node) {
+    let scope = reader.scope;
+    let services = services.pairs().iter().map(|(name, node)| Service {
+        name,
+        node,
+        variables: node.get("environment").map(variables).unwrap_or_default(),
+    });
+    let mut services: Vec<Service<'_>> = services
+        .filter(|service| if scope == Scope::Broker { service.is_broker() } else { service.is_client(scope) })
+        .collect();
+    services.sort_by_key(Service::is_only_controller);
+    let names: Vec<(&str, usize)> =
+        services.iter().map(|service| (service.name, service.node.line)).collect();
+    let Some(service) = reader.choose("service", &names).map(|chosen| &services[chosen]) else {
+        let expected = format!(
+            "no service has {scope} settings under `environment`; if they are in an `env_file` or a mounted file, pass that"
+        );
+        reader.expected = Some(expected);
+        return;
+    };
+    read_variables(reader, &service.variables, service.node.text_at("image"));
+    let has_settings = |volume: &&Node| {
+        volume.text().is_some_and(|path| path.contains(".properties") || path.contains("/mnt/shared/config"))
+    };
+    let mounted = service.node.get("volumes").and_then(|volumes| volumes.items().iter().find(has_settings));
+    for (key, node) in [
+        ("env_file", service.node.get("env_file")),
+        ("extends", service.node.get("extends")),
+        ("volumes", mounted),
+    ] {
+        if let Some(node) = node {
+            let message = format!(
+                "the service `{}` can get more settings through `{key}`, which were not read",
+                service.name
+            );
+            reader.remark(
+                RemarkKind::Partial,
+                node.line,
+                message,
+                "the log of the running service has all its settings",
+            );
+        }
+    }
+}

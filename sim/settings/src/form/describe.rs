@@ -1,0 +1,155 @@
+//! The output of `kafka-topics --describe` and `kafka-configs --describe`, alone or one after the other.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::config::secrets::HIDDEN;
+use tribunal_engine::config::{Scope, key};
+
+use super::topic::{self, Topic};
+use crate::Entry;
+use crate::detect::content;
+use crate::names::is_default;
+use crate::reader::Reader;
+
+/// What stands for the name in `Default configs for brokers in the cluster are:`.
+const ALL_BROKERS: &str = "in the cluster";
+
+enum Line<'t> {
+    /// `Topic: orders  PartitionCount: 3  ReplicationFactor: 3  Configs: a=1,b=2`
+    Topic { name: &'t str, partitions: &'t str, replicas: &'t str, settings: &'t str },
+    /// `Dynamic configs for topic orders are:`. Older releases put the settings on the same line.
+    Header { scope: Scope, name: &'t str, settings: &'t str },
+    /// `a=1 sensitive=false synonyms={...}`
+    Setting { name: &'t str, value: &'t str },
+}
+
+impl<'t> Line<'t> {
+    fn of(line: &'t str) -> Option<Line<'t>> {
+        let line = line.trim();
+        let field =
+            |label: &str| Some(line.split_once(label)?.1.split_whitespace().next().unwrap_or_default());
+        if line.starts_with("Topic:") {
+            let (name, partitions, replicas) =
+                (field("Topic:")?, field("PartitionCount:")?, field("ReplicationFactor:")?);
+            return Some(Line::Topic {
+                name,
+                partitions,
+                replicas,
+                settings: field("Configs:").unwrap_or_default(),
+            });
+        }
+        let starts = ["Dynamic configs for ", "All configs for ", "Default configs for ", "Configs for "];
+        if let Some(rest) = starts.iter().find_map(|start| line.strip_prefix(start)) {
+            let (entity, settings) = rest.split_once(" are")?;
+            let (kind, name) = entity.split_once(' ')?;
+            let scope = match kind.trim_end_matches('s') {
+                "topic" => Scope::Topic,
+                "broker" => Scope::Broker,
+                _ => Scope::Group,
+            };
+            return Some(Line::Header {
+                scope,
+                name: name.trim_matches('\''),
+                settings: settings.trim_matches([':', ' ']),
+            });
+        }
+        let (name, value) = line.split_once(" sensitive=")?.0.split_once('=')?;
+        (!name.contains(' ')).then_some(Line::Setting { name, value })
+    }
+}
+
+pub(crate) fn is_form(text: &str) -> bool {
+    content(text).any(|(_, line)| Line::of(line).is_some())
+}
+
+/// The settings in `a=1,b=2,3`, where the value of `b` is a list.
+fn listed(settings: &str, line: usize) -> Vec<Entry> {
+    let mut entries: Vec<Entry> = Vec::new();
+    for part in settings.split(',') {
+        match (part.split_once('='), entries.last_mut()) {
+            (Some((name, value)), _) => entries.push(Entry::new(name, value, line)),
+            (None, Some(last)) => last.value.extend([",", part]),
+            (None, None) => {}
+        }
+    }
+    entries
+}
+
+pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
+    let scope = reader.scope;
+    // Settings that were copied without their header are for whatever is asked.
+    let mut current = (scope, "");
+    let mut found: BTreeMap<(Scope, &str), Topic> = BTreeMap::new();
+    for (line, text) in content(text) {
+        let (shape, entries) = match Line::of(text) {
+            Some(Line::Topic { name, partitions, replicas, settings }) => {
+                current = (Scope::Topic, name);
+                (Some((partitions, replicas)), listed(settings, line))
+            }
+            Some(Line::Header { scope, name, settings }) => {
+                current = (scope, name);
+                (None, listed(settings, line))
+            }
+            Some(Line::Setting { name, value }) => (None, vec![Entry::new(name, value, line)]),
+            None => continue,
+        };
+        let one = found.entry(current).or_insert_with(|| Topic {
+            name: current.1.to_owned(),
+            line,
+            ..Topic::default()
+        });
+        if let Some((partitions, replicas)) = shape {
+            one.partitions = Some(Entry::new("partitions", partitions, line));
+            one.replicas = Some(Entry::new("replication.factor", replicas, line));
+        }
+        // `--all` lists every setting. A topic's own default still overrides its broker's setting.
+        let is_set = |entry: &Entry| {
+            let overrides = scope == Scope::Topic && key(scope, &entry.name).is_some();
+            !["null", HIDDEN].contains(&entry.value.as_str())
+                && (overrides || !is_default(scope, &entry.name, &entry.value))
+        };
+        one.entries.extend(entries.into_iter().filter(is_set));
+    }
+    if found.keys().any(|(of, _)| *of == Scope::Topic) {
+        reader.expected =
+            Some("it describes a topic: pass it with --topic, or name it in [topic.NAME]".to_owned());
+    }
+    let common = found.remove(&(scope, ALL_BROKERS));
+    let mut found: Vec<Topic> =
+        found.into_iter().filter(|((of, _), _)| *of == scope).map(|(_, one)| one).collect();
+    found.sort_by_key(|one| one.line);
+    if scope == Scope::Topic {
+        return topic::read(reader, found);
+    }
+    let names: Vec<(&str, usize)> = found.iter().map(|one| (one.name.as_str(), one.line)).collect();
+    let chosen = reader.choose("broker", &names).map(|chosen| found.swap_remove(chosen));
+    for broker in common.into_iter().chain(chosen) {
+        reader.is_understood |= !broker.name.is_empty();
+        broker.entries.into_iter().for_each(|entry| reader.add(entry));
+    }
+}
+
+/// A line without its secrets; empty if it has no settings.
+pub(crate) fn only_settings(line: &str, is_shown: &dyn Fn(&str, &str) -> bool) -> String {
+    match Line::of(line) {
+        Some(Line::Setting { name, value }) => {
+            format!(
+                "  {name}={} sensitive={}",
+                if is_shown(name, value) { value } else { HIDDEN },
+                !is_shown(name, value)
+            )
+        }
+        Some(Line::Topic { settings, .. } | Line::Header { settings, .. }) if !settings.is_empty() => {
+            let one = |entry: Entry| {
+                format!(
+                    "{}={}",
+                    entry.name,
+                    if is_shown(&entry.name, &entry.value) { &entry.value } else { HIDDEN }
+                )
+            };
+            line.replace(settings, &listed(settings, 0).into_iter().map(one).collect::<Vec<_>>().join(","))
+        }
+        Some(_) => line.to_owned(),
+        None => String::new(),
+    }
+}

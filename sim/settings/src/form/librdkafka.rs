@@ -1,0 +1,58 @@
+//! How to recognize the settings of a client that uses librdkafka, and what they are called in Kafka.
+
+use tribunal_engine::config::Scope;
+use tribunal_engine::config::librdkafka::{is_own_name, kafkas_name, kafkas_value};
+
+use crate::Reading;
+
+const OFFSET_STORE: &str = "enable.auto.offset.store";
+const BUFFER: &str = "queue.buffering.max.kbytes";
+pub(super) const KEYS: &[&str] = &[OFFSET_STORE, BUFFER];
+
+/// Names that Java's client does not have. A Java application may have them for its own use.
+const TYPICAL: &[&str] = &[
+    "api.version.request",
+    "batch.num.messages",
+    "broker.version.fallback",
+    "enable.gapless.guarantee",
+    "enable.partition.eof",
+    "queue.buffering.max.messages",
+    "queued.max.messages.kbytes",
+    "queued.min.messages",
+    "sasl.mechanisms",
+    "socket.keepalive.enable",
+    "ssl.ca.location",
+    "ssl.certificate.location",
+    "statistics.interval.ms",
+    "topic.metadata.refresh.interval.ms",
+    BUFFER,
+    OFFSET_STORE,
+];
+const ONLY_JAVA: &[&str] =
+    &["key.deserializer", "key.serializer", "sasl.jaas.config", "ssl.truststore.location"];
+
+/// The index of the name that shows that these are the settings of librdkafka.
+#[must_use]
+pub fn marker(names: &[&str]) -> Option<usize> {
+    let typical = names.iter().position(|name| TYPICAL.contains(name));
+    let is_java = names.iter().any(|name| ONLY_JAVA.contains(name));
+    names.iter().position(|name| is_own_name(name)).or(typical.filter(|_| !is_java))
+}
+
+/// Kafka's name and value for a setting of librdkafka.
+#[must_use]
+pub fn translate<'n>(scope: Scope, name: &'n str, value: &str) -> (&'n str, String) {
+    let kibibytes = value.trim().parse::<u32>().map(|count| (u64::from(count) << 10).to_string());
+    match (scope, name, kibibytes) {
+        (Scope::Producer, BUFFER, Ok(bytes)) => ("buffer.memory", bytes),
+        (Scope::Producer, "message.max.bytes", _) => ("max.request.size", value.to_owned()),
+        _ => (kafkas_name(name).unwrap_or(name), kafkas_value(name, value).unwrap_or(value).to_owned()),
+    }
+}
+
+/// librdkafka commits on a thread of its own, and by default stores an offset as soon as it returns the record.
+pub(super) fn commits_early(reading: &Reading) -> bool {
+    let names: Vec<&str> = reading.entries.iter().map(|entry| entry.name.as_str()).collect();
+    marker(&names).is_some()
+        && !reading.value(OFFSET_STORE).is_some_and(|value| value.eq_ignore_ascii_case("false"))
+}

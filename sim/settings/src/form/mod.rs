@@ -1,0 +1,40 @@
+//! One module for each form in which settings are written.
+
+mod application;
+mod compose;
+pub(crate) mod describe;
+pub(crate) mod environment;
+mod helm;
+pub(crate) mod java_log;
+pub mod librdkafka;
+pub(crate) mod prefixed;
+pub(crate) mod properties;
+mod smallrye;
+mod spring;
+mod strimzi;
+mod topic;
+
+use crate::names::is_client;
+use crate::reader::Reader;
+use crate::yaml::Node;
+
+/// Reads the documents of a YAML file.
+pub(crate) fn read_yaml(reader: &mut Reader<'_>, documents: &[Node]) {
+    if strimzi::is_form(documents) {
+        strimzi::read(reader, documents);
+    } else if let Some(services) = documents.iter().find_map(compose::services) {
+        compose::read(reader, services);
+    } else if let Some(values) = documents.iter().find_map(helm::values).filter(|_| !is_client(reader.scope))
+    {
+        helm::read(reader, values);
+    } else {
+        application::read(reader, documents.iter().map(Node::flattened).collect());
+    }
+}
+
+/// The keys whose values the forms read, besides Kafka's settings.
+pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
+    let lists =
+        [application::KEYS, compose::KEYS, helm::KEYS, librdkafka::KEYS, smallrye::KEYS, strimzi::KEYS];
+    lists.into_iter().flatten().copied().chain(spring::keys())
+}

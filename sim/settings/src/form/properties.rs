@@ -1,0 +1,52 @@
+//! Java's properties format.
+
+use tribunal_engine::config::properties::lines;
+
+use super::application;
+use crate::detect::BYTE_ORDER_MARK;
+use crate::reader::Reader;
+use crate::{Entry, RemarkKind};
+
+pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
+    let mut documents = Vec::new();
+    // Spring Boot starts another document at such a line.
+    let mut separators = (1..).zip(text.lines()).filter(|(_, line)| line.trim_end() == "#---").peekable();
+    let mut document = Vec::new();
+    for entry in entries(reader, text, 1) {
+        while separators.next_if(|(line, _)| *line < entry.line).is_some() {
+            documents.push(std::mem::take(&mut document));
+        }
+        document.push(entry);
+    }
+    documents.push(document);
+    application::read(reader, documents);
+}
+
+/// The settings of a text that starts at line `first` of its file.
+pub(super) fn entries(reader: &mut Reader<'_>, text: &str, first: usize) -> Vec<Entry> {
+    let rest = text.trim_start_matches(BYTE_ORDER_MARK);
+    let mut entries = Vec::new();
+    for line in lines(rest) {
+        let number = first + line.number - 1;
+        match line.setting {
+            Ok((name, _)) if line.number == 1 && rest.len() < text.len() => {
+                let message = format!(
+                    "`{name}` is ignored, as in Kafka, because the file starts with a byte-order mark"
+                );
+                let help = "Java reads the mark as part of the first name; save the file as UTF-8 without it";
+                reader.remark(RemarkKind::Ignored, number, message, help);
+                reader.is_understood = true;
+            }
+            Ok((name, value)) => entries.push(Entry::new(&name, &value, number)),
+            Err(problem) => {
+                reader.remark(
+                    RemarkKind::Invalid,
+                    number,
+                    format!("invalid line in a properties file: {problem}"),
+                    "",
+                );
+            }
+        }
+    }
+    entries
+}

@@ -1,0 +1,65 @@
+//! Reads Kafka's settings from the files in which people keep them.
+//!
+//! [`read`] detects the form of a text, and the module of that form hands its settings to a `Reader` under Kafka's names. The
+//! reader makes sure that nothing important was dropped. It does not validate values: that is the caller's job, which has the
+//! settings of other sources too.
+//!
+//! Reports embed the files, so callers read the result of [`without_secrets`], which has the same settings on the same lines.
+
+mod detect;
+mod form;
+mod names;
+mod placeholder;
+mod reader;
+mod redact;
+mod unsupported;
+mod yaml;
+
+pub use detect::{decode, ignored_by_java};
+pub use form::librdkafka;
+pub use form::prefixed::translate;
+pub use reader::{Entry, Reading, Remark, RemarkKind};
+pub use redact::without_secrets;
+pub use unsupported::{Unsupported, unsupported};
+pub use yaml::{YAML_BYTES_MAX, YAML_DEPTH_MAX};
+
+use tribunal_engine::config::Scope;
+
+use detect::{BYTE_ORDER_MARK, Form};
+use reader::Reader;
+
+/// A text with settings.
+#[derive(Clone, Copy, Debug)]
+pub struct Source<'a> {
+    /// The name of its file; empty if it is not a file.
+    pub file: &'a str,
+    /// Its content.
+    pub text: &'a str,
+    /// The service, channel, topic, profile or prefix to take, separated by commas; empty for the default.
+    pub choice: &'a str,
+}
+
+/// Splits `FILE#CHOICE`.
+#[must_use]
+pub fn split_choice(name: &str) -> Option<(&str, &str)> {
+    name.rsplit_once('#').filter(|(file, choice)| !file.is_empty() && !choice.is_empty())
+}
+
+/// The settings that a source has for a broker, a topic, a producer or a consumer.
+#[must_use]
+pub fn read(source: Source<'_>, scope: Scope) -> Reading {
+    let mut reader = Reader::new(source, scope);
+    let text = source.text.trim_start_matches(BYTE_ORDER_MARK);
+    match Form::of(source.file, text) {
+        Form::Properties => form::properties::read(&mut reader, source.text),
+        Form::Environment => form::environment::read(&mut reader, text),
+        Form::JavaLog => form::java_log::read(&mut reader, text),
+        Form::Describe => form::describe::read(&mut reader, text),
+        Form::Yaml(Ok(file)) => form::read_yaml(&mut reader, &file.documents),
+        Form::Yaml(Err(problem)) => reader.remark(RemarkKind::Invalid, problem.line, problem.message, ""),
+    }
+    reader.finish()
+}
+
+#[cfg(test)]
+mod tests;

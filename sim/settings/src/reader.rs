@@ -1,0 +1,257 @@
+//! Collects what the module of a form finds, and reports what it had to leave out.
+
+use tribunal_engine::config::Scope;
+use tribunal_engine::config::unbuilt::is_unbuilt;
+
+use crate::detect::{BYTE_ORDER_MARK, content};
+use crate::names::{counts, endings, is_known, relaxed};
+use crate::{Source, Unsupported, unsupported};
+
+/// The most alternatives that a message lists.
+const LISTED_MAX: usize = 6;
+
+/// One setting.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Entry {
+    /// Kafka's or librdkafka's name, or the name in the file if it is neither.
+    pub name: String,
+    /// The value, in Kafka's units.
+    pub value: String,
+    /// Its line, from 1.
+    pub line: usize,
+    /// The name in the file, if it is different.
+    pub written: Option<String>,
+    /// The framework whose default this is. The line is then the one that identifies the framework.
+    pub default_of: Option<&'static str>,
+}
+
+impl Entry {
+    pub(crate) fn new(name: &str, value: &str, line: usize) -> Entry {
+        Entry { name: name.to_owned(), value: value.to_owned(), line, written: None, default_of: None }
+    }
+
+    pub(crate) fn renamed(&self, name: &str) -> Entry {
+        let written = self.written.clone().or_else(|| (name != self.name).then(|| self.name.clone()));
+        Entry { name: name.to_owned(), written, ..self.clone() }
+    }
+
+    pub(crate) fn as_written(&self) -> &str {
+        self.written.as_deref().unwrap_or(&self.name)
+    }
+}
+
+/// Why a line needs the user's attention.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RemarkKind {
+    /// An error: it cannot be parsed.
+    Invalid,
+    /// An error: the file has no settings of this scope, or not those that were chosen.
+    NothingRead,
+    /// An error: a known setting has an unknown prefix or spelling.
+    UnknownName,
+    /// An error: it changes a guarantee in a way that is not simulated.
+    Unsupported,
+    /// A warning: the real program ignores it, so the run does too.
+    Ignored,
+    /// A warning: only part of the settings was read.
+    Partial,
+}
+
+/// An error or a warning.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Remark {
+    /// Which.
+    pub kind: RemarkKind,
+    /// Its line, from 1.
+    pub line: usize,
+    /// What is the matter.
+    pub message: String,
+    /// What to do; it can be empty.
+    pub help: String,
+}
+
+/// What a file says about one broker, topic, producer or consumer.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Reading {
+    /// The settings. Of two with the same name, the later one applies.
+    pub entries: Vec<Entry>,
+    /// Errors and warnings.
+    pub remarks: Vec<Remark>,
+    /// The name of the topic, if the file describes one.
+    pub topic: Option<String>,
+    /// The number of its partitions.
+    pub partitions: Option<Entry>,
+    /// Its replication factor.
+    pub replicas: Option<Entry>,
+    /// Whether automatic commits can include records that the application has not processed yet.
+    pub commits_early: bool,
+}
+
+impl Reading {
+    /// The value of a setting.
+    #[must_use]
+    pub fn value(&self, name: &str) -> Option<&str> {
+        self.entries.iter().rfind(|entry| entry.name == name).map(|entry| entry.value.trim())
+    }
+}
+
+pub(crate) struct Reader<'a> {
+    pub(crate) scope: Scope,
+    pub(crate) reading: Reading,
+    /// Whether the file is about this scope.
+    pub(crate) is_understood: bool,
+    /// What would have been read, for the error if nothing was.
+    pub(crate) expected: Option<String>,
+    source: Source<'a>,
+    /// The parts of the choice that nothing has matched yet.
+    wanted: Vec<&'a str>,
+    offered: Vec<String>,
+}
+
+impl<'a> Reader<'a> {
+    pub(crate) fn new(source: Source<'a>, scope: Scope) -> Reader<'a> {
+        let wanted = source.choice.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
+        let reading = Reading::default();
+        Reader { scope, reading, is_understood: false, expected: None, source, wanted, offered: Vec::new() }
+    }
+
+    pub(crate) fn remark(&mut self, kind: RemarkKind, line: usize, message: String, help: &str) {
+        self.reading.remarks.push(Remark { kind, line, message, help: help.to_owned() });
+    }
+
+    /// Takes a setting under the name that Kafka gets to see.
+    pub(crate) fn add(&mut self, entry: Entry) {
+        if is_known(self.scope, &entry.name) {
+            self.is_understood = true;
+        } else if self.refuse_if_known(&entry) {
+            return;
+        }
+        self.reading.entries.push(entry);
+    }
+
+    /// Takes a default of a framework, unless the file has the setting.
+    pub(crate) fn add_default(&mut self, framework: &'static str, line: usize, name: &str, value: &str) {
+        if self.reading.value(name).is_none() {
+            self.reading.entries.push(Entry { default_of: Some(framework), ..Entry::new(name, value, line) });
+        }
+    }
+
+    /// Looks at a setting that Kafka does not get to see, as far as the form says.
+    pub(crate) fn skip(&mut self, entry: &Entry) {
+        if matches!(unsupported(self.scope, &entry.name, &entry.value), Some(Unsupported::Guarantee(_))) {
+            self.reading.entries.push(entry.clone());
+        } else {
+            self.refuse_if_known(entry);
+        }
+    }
+
+    /// Reports a setting that counts, under a prefix or in a spelling that no form explains.
+    fn refuse_if_known(&mut self, entry: &Entry) -> bool {
+        let (scope, name) = (self.scope, entry.name.as_str());
+        let found = endings(name).into_iter().find_map(|ending| Some((ending, relaxed(ending)?)));
+        let Some((ending, meant)) = found.filter(|(_, meant)| counts(scope, meant, &entry.value)) else {
+            return false;
+        };
+        let prefix = name[..name.len() - ending.len()].trim_end_matches(['.', '_', '-', '[']);
+        let others: &[&str] = match scope {
+            Scope::Producer => &["consumer", "incoming", "admin", "registry"],
+            Scope::Consumer => &["producer", "outgoing", "admin", "registry"],
+            _ => &["producer", "consumer", "admin", "registry"],
+        };
+        if is_unbuilt(name) || others.iter().any(|other| prefix.to_lowercase().contains(other)) {
+            return false;
+        }
+        let (how, help) = match prefix {
+            "" => ("in another spelling", format!("Kafka ignores it; write `{meant}`, or remove it")),
+            _ => (
+                "under an unknown prefix",
+                format!(
+                    "to read the settings under this prefix, write `{}`; otherwise remove it",
+                    self.with(prefix)
+                ),
+            ),
+        };
+        let message = format!("`{}` looks like the {scope} setting `{meant}` {how}", entry.as_written());
+        self.remark(RemarkKind::UnknownName, entry.line, message, &help);
+        true
+    }
+
+    /// The file's name with one more choice.
+    fn with(&self, choice: &str) -> String {
+        let file = self.source.file.rsplit('/').next().filter(|file| !file.is_empty());
+        format!("{}#{choice}", file.unwrap_or("FILE"))
+    }
+
+    /// Removes the part of the user's choice for which `matches` is true, and returns it.
+    pub(crate) fn take_wanted(&mut self, matches: impl Fn(&str) -> bool) -> Option<&'a str> {
+        let at = self.wanted.iter().position(|wanted| matches(wanted))?;
+        Some(self.wanted.remove(at))
+    }
+
+    /// The index of the alternative that the user chose, or else of the first. Each has a name and a line.
+    pub(crate) fn choose(&mut self, kind: &str, alternatives: &[(&str, usize)]) -> Option<usize> {
+        let names = || alternatives.iter().map(|(name, _)| *name);
+        self.offered.extend(names().map(str::to_owned));
+        if let Some(wanted) = self.take_wanted(|wanted| names().any(|name| name == wanted)) {
+            return names().position(|name| name == wanted);
+        }
+        if let [(first, line), (second, _), ..] = alternatives {
+            let message = format!("the {kind} `{first}` was read, which is one of {}", alternatives.len());
+            let help = format!(
+                "the others are {}; to choose one, write `{}`",
+                listed(names().skip(1)),
+                self.with(second)
+            );
+            self.remark(RemarkKind::Partial, *line, message, &help);
+        }
+        (!alternatives.is_empty()).then_some(0)
+    }
+
+    pub(crate) fn finish(mut self) -> Reading {
+        let scope = self.scope;
+        let first = content(self.source.text.trim_start_matches(BYTE_ORDER_MARK))
+            .find(|(_, line)| !line.starts_with('!'));
+        if let Some(wanted) = self.wanted.first() {
+            let message = format!("the file has no {scope} settings for `{wanted}`");
+            let help = match self.offered.is_empty() {
+                true => "remove the part after `#`".to_owned(),
+                false => format!("it has {}", listed(self.offered.iter().map(String::as_str))),
+            };
+            self.reading.remarks.clear();
+            self.remark(RemarkKind::NothingRead, first.map_or(1, |(line, _)| line), message, &help);
+        }
+        let is_error = |remark: &Remark| !matches!(remark.kind, RemarkKind::Partial | RemarkKind::Ignored);
+        let is_refused = |entry: &Entry| {
+            matches!(unsupported(scope, &entry.name, &entry.value), Some(Unsupported::Guarantee(_)))
+        };
+        let has_error =
+            self.reading.remarks.iter().any(is_error) || self.reading.entries.iter().any(is_refused);
+        if let Some((line, _)) =
+            first.filter(|_| !self.is_understood && !has_error && !self.source.file.is_empty())
+        {
+            let help = self.expected.take().unwrap_or_else(|| {
+                "the result would describe Kafka's defaults; `tribunal trial --help` lists the supported forms".to_owned()
+            });
+            self.remark(
+                RemarkKind::NothingRead,
+                line,
+                format!("no {scope} setting was found in this file"),
+                &help,
+            );
+        }
+        if self.reading.remarks.iter().any(|remark| remark.kind == RemarkKind::NothingRead) {
+            self.reading.entries.clear();
+        }
+        self.reading
+    }
+}
+
+/// The first few names.
+fn listed<'n>(names: impl Iterator<Item = &'n str>) -> String {
+    let names: Vec<&str> = names.collect();
+    let shown: Vec<String> = names.iter().take(LISTED_MAX).map(|name| format!("`{name}`")).collect();
+    match names.len() - shown.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}

@@ -1,0 +1,280 @@
+//! The scenario of `new` and `trial`, fitted to the user's settings files.
+
+use std::io;
+use std::path::{Component, Path, PathBuf};
+
+use clap::Args;
+use tribunal_engine::config::{Scope, kafka, key};
+use tribunal_engine::driver::real::FileLimit;
+use tribunal_settings::{Reading, RemarkKind, Source};
+
+/// How long a broker is away with the defaults, and at most.
+const RESTART_SECONDS: u64 = 12;
+const RESTART_SECONDS_MAX: u64 = 120;
+/// Brokers, partitions and replicas, unless the files say otherwise.
+const THREE: u8 = 3;
+/// The most brokers that the scenario gets: each lengthens the rolling restart.
+const BROKERS_MAX: u8 = 9;
+
+/// The help for the flags of [`Files`].
+pub(super) const FORMS: &str = "\
+A file can be Java properties, librdkafka settings, a Java log with `ProducerConfig values:`, a Spring Boot or Quarkus
+application.yml or .properties, a Docker Compose or .env file, Helm values, a Strimzi Kafka or KafkaTopic, or the output
+of kafka-topics or kafka-configs --describe. If it has several services, channels, topics or profiles, FILE#NAME chooses one.";
+
+/// Files that Kafka and its clients are started with.
+#[derive(Args, Clone, Default, Debug)]
+pub(super) struct Files {
+    /// Broker settings, or the description of a topic
+    #[arg(long, value_name = "FILE")]
+    broker: Option<PathBuf>,
+    /// The topic's partitions, replicas and settings
+    #[arg(long, value_name = "FILE")]
+    topic: Option<PathBuf>,
+    /// Producer settings
+    #[arg(long, value_name = "FILE")]
+    producer: Option<PathBuf>,
+    /// Consumer settings
+    #[arg(long, value_name = "FILE")]
+    consumer: Option<PathBuf>,
+}
+
+/// One of these files.
+#[derive(Clone)]
+struct File {
+    /// As a scenario names it, without the choice.
+    name: String,
+    choice: String,
+    text: String,
+}
+
+impl File {
+    /// Reads `FILE` or `FILE#CHOICE` for a scenario in `folder`.
+    fn open(given: &Path, folder: &Path) -> Result<File, String> {
+        let split = given.to_str().filter(|_| !given.exists()).and_then(tribunal_settings::split_choice);
+        let (path, choice) = split.map_or((given, ""), |(path, choice)| (Path::new(path), choice));
+        let problem = |why: &dyn ToString| format!("{}: {}", path.display(), why.to_string());
+        // The scenario reads it again, so it cannot be a pipe.
+        let bytes = FileLimit { streams: false, ..FileLimit::SETTINGS }
+            .read(path)
+            .map_err(|error| problem(&error))?;
+        let name = relative(path, folder).map_err(|error| problem(&error))?;
+        let text = tribunal_settings::decode(&name, &bytes).map_err(|why| problem(&why))?;
+        Ok(File { text: tribunal_settings::without_secrets(&name, &text), name, choice: choice.to_owned() })
+    }
+
+    fn read(&self, scope: Scope) -> Reading {
+        tribunal_settings::read(Source { file: &self.name, text: &self.text, choice: &self.choice }, scope)
+    }
+
+    fn has(&self, scope: Scope) -> bool {
+        self.read(scope).remarks.iter().all(|remark| remark.kind != RemarkKind::NothingRead)
+    }
+
+    fn line(&self) -> String {
+        let name =
+            if self.choice.is_empty() { self.name.clone() } else { format!("{}#{}", self.name, self.choice) };
+        format!("properties-file = {}\n", serde_json::Value::from(name))
+    }
+}
+
+/// A scenario for some settings files.
+pub(super) struct Starter {
+    pub(super) text: String,
+    /// What it has that the files do not say: `3 brokers`.
+    pub(super) assumed: Vec<String>,
+}
+
+/// The scenario `name`, whose file is in `folder`.
+pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starter, String> {
+    let open = |path: &Option<PathBuf>| path.as_deref().map(|path| File::open(path, folder)).transpose();
+    let (broker, topic) = broker_and_topic(open(&files.broker)?, open(&files.topic)?);
+    let (producer, consumer) = (open(&files.producer)?, open(&files.consumer)?);
+    check_not_swapped([
+        (Scope::Broker, &broker),
+        (Scope::Producer, &producer),
+        (Scope::Consumer, &consumer),
+    ])?;
+    let read = |file: &Option<File>, scope| file.as_ref().map(|file| file.read(scope)).unwrap_or_default();
+    let (of_broker, of_topic, of_consumer) =
+        (read(&broker, Scope::Broker), read(&topic, Scope::Topic), read(&consumer, Scope::Consumer));
+    let shape = Shape::of(&of_broker, &of_topic);
+    let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
+    let topic_name = of_topic.topic.as_deref().filter(|name| is_plain(name)).unwrap_or("orders");
+    let group = of_consumer
+        .value("group.id")
+        .filter(|name| is_plain(name) && *name != topic_name)
+        .unwrap_or("billing");
+    let commit = match (of_consumer.value("enable.auto.commit"), of_consumer.commits_early) {
+        (Some(_), _) => "",
+        (None, false) => "commit = \"auto\"    # Kafka's default: enable.auto.commit=true\n",
+        (None, true) => {
+            "commit = \"auto-async\"   # librdkafka's default: it can commit a record that is still being processed\n"
+        }
+    };
+    let mut values = vec![
+        ("name", name.replace(['"', '\\'], "_")),
+        ("brokers", shape.brokers.to_string()),
+        ("topic", topic_name.to_owned()),
+        ("group", group.to_owned()),
+        ("cluster-file", line(&broker)),
+        ("topic-keys", format!("{}{}", shape.keys, line(&topic))),
+        ("producer-file", line(&producer)),
+        ("consumer-keys", format!("{commit}{}", line(&consumer))),
+    ];
+    values.extend(faults(&shape, topic_name, restart_seconds(&of_broker)));
+    Ok(Starter { text: filled(include_str!("new.toml"), &values), assumed: shape.assumed })
+}
+
+/// A file under `--broker` can describe a topic instead, or both.
+fn broker_and_topic(broker: Option<File>, topic: Option<File>) -> (Option<File>, Option<File>) {
+    let (Some(file), None) = (&broker, &topic) else { return (broker, topic) };
+    let whole = File { choice: String::new(), ..file.clone() };
+    if whole.read(Scope::Topic).topic.is_none_or(|name| name.is_empty()) {
+        (broker, None)
+    } else if !whole.has(Scope::Broker) {
+        (None, broker)
+    } else if file.has(Scope::Topic) {
+        (Some(whole), broker)
+    } else {
+        (broker, Some(whole))
+    }
+}
+
+/// The size of the cluster and of the topic.
+struct Shape {
+    brokers: u8,
+    replicas: u8,
+    /// The lines of the topic's table for what the files do not say.
+    keys: String,
+    assumed: Vec<String>,
+}
+
+impl Shape {
+    fn of(broker: &Reading, topic: &Reading) -> Shape {
+        let number = |text: &str| text.trim().parse::<u8>().ok();
+        let of_topic = topic.replicas.as_ref().map(|entry| entry.value.as_str());
+        let given = of_topic.or_else(|| broker.value("default.replication.factor"));
+        let replicas = given.and_then(number).unwrap_or(THREE);
+        let internal = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"];
+        let internal = internal.into_iter().filter_map(|name| number(broker.value(name)?));
+        let brokers = internal.fold(replicas, u8::max).clamp(THREE, BROKERS_MAX);
+        let (mut keys, mut assumed) = (String::new(), vec![format!("{brokers} brokers")]);
+        if topic.partitions.is_none() {
+            keys += &format!("partitions = {THREE}\n");
+            assumed.push(format!("{THREE} partitions"));
+        }
+        if given.is_none() {
+            keys += &format!("replication = {THREE}\n");
+            assumed.push(format!("replication factor {THREE}"));
+        } else if replicas > brokers {
+            keys += &format!("replication = {brokers}\n");
+            assumed.push(format!("replication factor {brokers}"));
+        }
+        Shape { brokers, replicas, keys, assumed }
+    }
+}
+
+/// How long it takes until a broker that is restarted is in sync again: it stops with its second heartbeat, and is let back in when
+/// its session is over. Never less than with the defaults.
+fn restart_seconds(broker: &Reading) -> u64 {
+    let millis = |name| {
+        let number = |text: &str| text.trim().parse::<u32>().ok();
+        let default = key(Scope::Broker, name).and_then(|key| number(key.default));
+        u64::from(broker.value(name).and_then(number).or(default).unwrap_or_default())
+    };
+    let away = millis("broker.heartbeat.interval.ms") + millis("broker.session.timeout.ms");
+    (away.div_ceil(1000) + 1).clamp(RESTART_SECONDS, RESTART_SECONDS_MAX)
+}
+
+/// The values for the faults. Every fault of a broker lasts `away` seconds: it outlasts the session, and is over before the next.
+fn faults(shape: &Shape, topic: &str, away: u64) -> Vec<(&'static str, String)> {
+    let first = 10;
+    let restart = first + away + 4;
+    let power_loss = restart + u64::from(shape.brokers) * away + 1;
+    let cut = power_loss + away + 5;
+    let consumer_crash = cut + away + 8;
+    let has_followers = shape.replicas > 1;
+    let worst_moment = |seconds: u64, comment: &str| match has_followers {
+        true => format!("when = \"time >= {seconds}s and unreplicated({topic}/0) >= 1\"{comment}"),
+        false => format!("at = \"{seconds}s\""),
+    };
+    let followers = if has_followers { format!(", \"followers({topic}/0)\"") } else { String::new() };
+    let times = [
+        ("away", away),
+        ("restart", restart),
+        ("cut", cut),
+        ("consumer-crash", consumer_crash),
+        ("end", consumer_crash + 10),
+    ];
+    let others = [
+        ("leader-crash", worst_moment(first, "   # the worst moment: a record is not yet replicated")),
+        ("power-loss", worst_moment(power_loss, "")),
+        ("followers", followers),
+    ];
+    times.into_iter().map(|(name, seconds)| (name, format!("{seconds}s"))).chain(others).collect()
+}
+
+/// Replaces each `<name>` once, so that a value is never taken for a place. A place for whole lines also replaces its own.
+fn filled(template: &str, values: &[(&str, String)]) -> String {
+    let mut parts = template.split('<');
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (name, rest) = part.split_once('>').expect("every place in the template is closed");
+        let (_, value) = values.iter().find(|(known, _)| *known == name).expect("every place has a value");
+        let is_lines = name.ends_with("-file") || name.ends_with("-keys");
+        text.extend([value.as_str(), if is_lines { rest.strip_prefix('\n').unwrap_or(rest) } else { rest }]);
+    }
+    text
+}
+
+/// Whether a table of the scenario can have this name.
+fn is_plain(name: &str) -> bool {
+    name.starts_with(|first: char| first.is_ascii_lowercase())
+        && name.len() <= 40
+        && name.chars().all(|one| one.is_ascii_lowercase() || one.is_ascii_digit() || one == '-')
+        && !["shop", "orders", "billing"].contains(&name)
+}
+
+/// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.
+fn check_not_swapped(flags: [(Scope, &Option<File>); 3]) -> Result<(), String> {
+    let scopes = flags.map(|(scope, _)| scope);
+    let mut misplaced = Vec::new();
+    for (given_as, file) in flags {
+        let Some(file) = file else { continue };
+        let known = |scope| {
+            file.read(scope)
+                .entries
+                .iter()
+                .filter(|entry| kafka::setting(scope, &entry.name).is_some())
+                .count()
+        };
+        let likely = scopes.into_iter().max_by_key(|scope| known(*scope));
+        misplaced.extend(
+            likely.filter(|likely| known(*likely) > known(given_as)).map(|likely| (file, given_as, likely)),
+        );
+    }
+    let swapped = misplaced.iter().find(|(_, given_as, likely)| {
+        misplaced.iter().any(|other| (other.1, other.2) == (*likely, *given_as))
+    });
+    match swapped {
+        Some((file, given_as, likely)) => Err(format!(
+            "the files for --{given_as} and --{likely} appear to be swapped: {} contains {likely} settings",
+            file.name
+        )),
+        None => Ok(()),
+    }
+}
+
+/// `file` as a scenario in `folder` names it: relative to the folder, with `/`.
+fn relative(file: &Path, folder: &Path) -> io::Result<String> {
+    let absolute =
+        |path: &Path| std::path::absolute(if path.as_os_str().is_empty() { Path::new(".") } else { path });
+    let (file, folder) = (absolute(file)?, absolute(folder)?);
+    let (to, from): (Vec<Component<'_>>, Vec<Component<'_>>) =
+        (file.components().collect(), folder.components().collect());
+    let common = to.iter().zip(&from).take_while(|(to, from)| to == from).count();
+    let up = from[common..].iter().map(|_| "..");
+    let down = to[common..].iter().map(|part| part.as_os_str().to_str().unwrap_or_default());
+    Ok(up.chain(down).collect::<Vec<_>>().join("/"))
+}

@@ -1,0 +1,170 @@
+//! `trial` reads settings in the forms in which people keep them, and says what it has read.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::command::{done, folder, tribunal};
+
+/// A directory with the files of `settings_files/`.
+fn with_files(name: &str) -> PathBuf {
+    let folder = folder(name);
+    let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/settings_files"));
+    for file in files.expect("the files of this test").map(|file| file.expect("an entry")) {
+        fs::copy(file.path(), folder.join(file.file_name())).expect("copied");
+    }
+    folder
+}
+
+fn on_one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Runs one seed, and expects these parts in this order.
+#[track_caller]
+fn trial(folder: &Path, files: &str, parts: &[&str]) {
+    let said = on_one_line(&done(folder, &format!("trial --seed 1 --no-advice --out out {files}")));
+    parts.iter().fold(said.as_str(), |rest, part| {
+        rest.split_once(part).unwrap_or_else(|| panic!("no `{part}` in: {said}")).1
+    });
+}
+
+#[test]
+fn the_variables_of_a_container_are_broker_settings() {
+    let folder = with_files("containers");
+    let read = [
+        "default.replication.factor=2 compose.yml:8",
+        "unclean.leader.election.enable=true compose.yml:9",
+        "offsets.topic.replication.factor=1 compose.yml:7",
+    ];
+    trial(
+        &folder,
+        "--broker compose.yml",
+        &[&read[..], &["ALLOWED", "offsets.topic.replication.factor=1 allows it"]].concat(),
+    );
+    let page = fs::read_to_string(folder.join("out/report.html")).expect("a report");
+    let section = page.split("id=\"settings-read\"").nth(1).and_then(|rest| rest.split("</section>").next());
+    assert!(section.is_some_and(|section| section.contains("compose.yml:9")), "{section:?}");
+    assert!(done(&folder, "replay out/report.html").contains("replay   identical"));
+    let read = [
+        "default.replication.factor=3 environment.properties:3",
+        "min.insync.replicas=2 environment.properties:1",
+        "unclean.leader.election.enable=true environment.properties:2",
+    ];
+    trial(&folder, "--broker environment.properties", &read);
+}
+
+#[test]
+fn the_settings_of_a_framework_count_and_so_do_its_defaults() {
+    let folder = with_files("frameworks");
+    let read = [
+        "acks=1 application.yml:5",
+        "retries=3 application.yml:6",
+        "auto.offset.reset=earliest application.yml:9",
+    ];
+    trial(
+        &folder,
+        "--producer application.yml --consumer application.yml",
+        &[&read[..], &["acks=1 allows it"]].concat(),
+    );
+    let read = [
+        "acks=0 smallrye.properties:3",
+        "max.poll.records=10 smallrye.properties:6",
+        "were lost",
+        "acks=0 allows it",
+    ];
+    trial(&folder, "--producer smallrye.properties --consumer smallrye.properties", &read);
+    trial(
+        &folder,
+        "--producer quarkus.properties",
+        &["acks=0 quarkus.properties:1", "were lost", "acks=0 allows it"],
+    );
+    fs::write(
+        folder.join("two.properties"),
+        "mp.messaging.outgoing.a.acks=all\nmp.messaging.outgoing.b.topic=b\n",
+    )
+    .expect("written");
+    trial(
+        &folder,
+        "--producer two.properties#b",
+        &["acks=1 default of SmallRye, two.properties:2", "acks=1 allows it"],
+    );
+}
+
+#[test]
+fn the_description_of_a_topic_is_understood_under_either_flag() {
+    let folder = with_files("topics");
+    let read = [
+        "min.insync.replicas=2",
+        "cleanup.policy=compact",
+        "partitions=6",
+        "replication.factor=2 strimzi-topic.yaml:7",
+    ];
+    let outage = ["unavailable for writes", "min.insync.replicas=2"];
+    trial(&folder, "--broker strimzi-topic.yaml", &[&read[..], &outage].concat());
+    let read = ["min.insync.replicas=2 topics-describe.txt:1", "partitions=2", "replication.factor=2"];
+    trial(&folder, "--broker topics-describe.txt", &[&read[..], &outage].concat());
+    let read =
+        ["min.insync.replicas=3 configs-describe.txt:2", "retention.ms=7200000 configs-describe.txt:3"];
+    trial(&folder, "--broker configs-describe.txt", &read);
+    let written = ["broker", "topic"].map(|flag| {
+        done(&folder, &format!("new {flag} --{flag} strimzi-topic.yaml"));
+        fs::read_to_string(folder.join(format!("{flag}.toml")))
+            .expect("written")
+            .replace(&format!("name = \"{flag}\""), "")
+    });
+    assert_eq!(written[0], written[1]);
+}
+
+#[test]
+fn null_in_a_log_is_not_set() {
+    let folder = with_files("logs");
+    for (file, line) in [("producer-log.txt", 2), ("copied-from-a-log.properties", 1)] {
+        trial(
+            &folder,
+            &format!("--producer {file}"),
+            &[&format!("acks=1 {file}:{line}"), "acks=1 allows it"],
+        );
+    }
+}
+
+#[test]
+fn one_replica_gives_a_trial_that_shows_its_cost() {
+    trial(
+        &with_files("one-replica"),
+        "--broker one-replica.properties",
+        &["records were lost", "replication.factor=1"],
+    );
+}
+
+#[test]
+fn a_setting_after_a_byte_order_mark_is_ignored_with_a_warning() {
+    let folder = folder("byte-order-mark");
+    fs::write(folder.join("p.properties"), "\u{feff}acks=0\nlinger.ms=1\n").expect("written");
+    let output = tribunal(&folder, "trial --seed 1 --no-advice --no-report --producer p.properties");
+    let [out, err] = [output.stdout, output.stderr].map(|text| String::from_utf8(text).expect("UTF-8"));
+    assert!(
+        err.contains("T120 `acks` is ignored") && out.contains("linger.ms=1") && !out.contains("acks=0"),
+        "{err}{out}"
+    );
+}
+
+#[test]
+fn what_cannot_be_read_or_simulated_gets_no_verdict() {
+    let folder = with_files("refusals");
+    fs::write(folder.join("prefix.properties"), "bootstrap.servers=a:1\nshop.queue.acks=0\n")
+        .expect("written");
+    for (command, why) in [
+        ("run streams.toml", "`processing.guarantee` changes a guarantee"),
+        ("run connect.toml", "`offset.flush.interval.ms` changes a guarantee"),
+        ("trial --producer compose.yml", "no producer setting was found"),
+        ("trial --broker compose.yml#queue-2", "it has `queue-1`"),
+        ("trial --producer prefix.properties", "write `prefix.properties#shop.queue`"),
+    ] {
+        let output = tribunal(&folder, command);
+        let said = on_one_line(&String::from_utf8_lossy(&output.stderr));
+        assert!(
+            output.status.code() == Some(2) && output.stdout.is_empty() && said.contains(why),
+            "{command}: {said}"
+        );
+    }
+}
