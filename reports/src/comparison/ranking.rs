@@ -34,12 +34,14 @@ pub(super) struct Column {
 }
 
 impl Column {
-    /// Whether the median run of `other` is worse than every run of `one`, and worse than its median by more than the margin.
+    /// Whether the median run of `other` is a tenth worse than every run of `one`, and worse than its median by more than the
+    /// margin.
     pub(super) fn is_better(&self, one: usize, other: usize) -> bool {
         let (Some(one), Some(other)) = (self.figures[one], self.figures[other]) else { return false };
         let median = u128::from(one.median);
         let margin = (median * u128::from(self.margin.percent) / 100).max(self.margin.absolute.into());
-        other.median > one.worst && u128::from(other.median) > median + margin
+        let other = u128::from(other.median);
+        other * 10 > u128::from(one.worst) * 11 && other > median + margin
     }
 }
 

@@ -57,6 +57,12 @@ pub(crate) fn counts(scope: Scope, name: &str, value: &str) -> bool {
     key(scope, name).is_some_and(|key| value.contains("${") || key.parse(value).is_ok())
 }
 
+/// Whether a file that lists every setting means the same without this one. A scenario or a trial has other defaults for a few.
+pub(crate) fn is_implied(scope: Scope, name: &str, value: &str) -> bool {
+    let always = ["default.replication.factor", "enable.auto.commit", "isolation.level", "num.partitions"];
+    is_default(scope, name, value) && !always.contains(&name)
+}
+
 /// Whether a value is Kafka's default.
 pub(crate) fn is_default(scope: Scope, name: &str, value: &str) -> bool {
     let plain = |text: &str| text.replace("class ", "").replace(' ', "").to_lowercase();

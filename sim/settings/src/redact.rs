@@ -1,7 +1,7 @@
 //! A file as others may see it, with every setting on its original line.
 //!
-//! A properties file loses the values of names that look secret. The other forms hold much that is not about Kafka, such as the
-//! environment of a database, so they keep only the values that are read.
+//! Files hold much that is not about Kafka, such as the credentials of a database, so they keep only the values that are read.
+//! Properties that are written in a scenario lose only the values of names that look secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -25,7 +25,8 @@ pub fn without_secrets(file: &str, text: &str) -> String {
     let rest = text.trim_start_matches(BYTE_ORDER_MARK);
     let each_line = |hide: &dyn Fn(&str) -> String| rest.split('\n').map(hide).collect::<Vec<_>>().join("\n");
     let hidden = match Form::of(file, rest) {
-        Form::Properties => properties::without_secrets(rest),
+        Form::Properties if file.is_empty() => properties::without_secrets(rest),
+        Form::Properties => only_read(&properties::without_secrets(rest)),
         Form::Environment => each_line(&|line| match environment::assignment(line) {
             Some((name, value)) if is_shown(name, value) => format!("{name}={value}"),
             Some((name, _)) => format!("{name}={HIDDEN}"),
@@ -43,6 +44,39 @@ pub fn without_secrets(file: &str, text: &str) -> String {
 fn is_shown(name: &str, value: &str) -> bool {
     let is_read = |ending: &&str| relaxed(ending).is_some() || READ.contains(&squashed(ending));
     endings(name).iter().any(is_read) && shown(name, value) == value
+}
+
+/// The names that placeholders refer to.
+fn referenced(text: &str) -> BTreeSet<&str> {
+    text.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next()).collect()
+}
+
+/// A properties file without its comments and the values that are not read.
+fn only_read(text: &str) -> String {
+    let referenced = referenced(text);
+    let written: Vec<&str> = text.split('\n').collect();
+    let mut lines: Vec<String> =
+        written.iter().map(|line| if line.trim_end() == "#---" { "#---" } else { "" }.to_owned()).collect();
+    for line in properties::lines(text) {
+        let first = written.len().min(line.number) - 1;
+        match line.setting {
+            Ok((name, value)) if !is_shown(&name, &value) && !referenced.contains(name.as_str()) => {
+                let is_plain = !name.contains(|c: char| c.is_whitespace() || "=:#!\\".contains(c));
+                lines[first] = if is_plain { format!("{name}={HIDDEN}") } else { String::new() };
+            }
+            _ => {
+                let continued =
+                    written[first..].iter().take_while(|line| line.trim_end().ends_with('\\')).count();
+                lines
+                    .iter_mut()
+                    .zip(&written)
+                    .skip(first)
+                    .take(continued + 1)
+                    .for_each(|(line, text)| (*text).clone_into(line));
+            }
+        }
+    }
+    lines.join("\n")
 }
 
 /// `NAME=value` if it may be shown, and `NAME=(hidden)` if not; `None` for any other text.
@@ -65,7 +99,7 @@ enum Treatment {
 }
 
 fn yaml(file: &File, text: &str) -> String {
-    let referenced = text.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next()).collect();
+    let referenced = referenced(text);
     let mut found = BTreeMap::new();
     file.documents.iter().for_each(|document| treat(document, "", &referenced, &mut found));
     let (mut hidden, mut end) = (String::new(), 0);

@@ -77,6 +77,12 @@ fn a_file_without_a_setting_of_the_scope_is_refused_but_an_empty_one_is_not() {
 }
 
 #[test]
+fn a_properties_file_keeps_only_the_values_that_are_read() {
+    let text = "# the old key was hunter2\nshop.key=hunter2\nlevel=0\nother=a,\\\n  hunter2\nproducer.acks=${level}\nretries=\\\n  2";
+    check("p", text, Producer, "retries=2@7 acks=0@6");
+}
+
+#[test]
 fn a_byte_order_mark_hides_the_first_setting_of_a_properties_file_as_in_java() {
     check(
         "p",
@@ -155,7 +161,7 @@ fn a_channel_of_smallrye_has_its_own_defaults() {
 #[test]
 fn compose_has_anchors_lists_and_services_that_are_not_brokers() {
     let text = "x-copies: &copies 2\nx-common: &common\n  KAFKA_MIN_INSYNC_REPLICAS: *copies\n  KAFKA_NUM_PARTITIONS: 5\nservices:\n  \
-        db: { image: postgres, command: run hunter2, environment: [PG=hunter2] }\n  \
+        db: { image: postgres, command: run hunter2, environment: [PG=hunter2, KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS=a] }\n  \
         c: { environment: { KAFKA_PROCESS_ROLES: controller } }\n  a:\n    image: apache/kafka\n    environment:\n      <<: *common\n      \
         KAFKA_NUM_PARTITIONS: ${N:-6}\n      KAFKA_OPTS: >-\n        -Dx=hunter2\n        hunter2\n  b:\n    image: bitnami/kafka:3\n    \
         environment:\n      - KAFKA_CFG_NUM_PARTITIONS=7\n      - KAFKA_MIN_INSYNC_REPLICAS=2\n    env_file: more.env\n  \
@@ -194,10 +200,10 @@ fn helm_values_have_maps_texts_variables_and_topics() {
 
 #[test]
 fn strimzi_has_clusters_and_topics() {
-    let text = "apiVersion: kafka.strimzi.io/v1\nkind: Kafka\nspec: { kafka: { config: { min.insync.replicas: 2 } } }\n---\n\
+    let text = "apiVersion: kafka.strimzi.io/v1\nkind: Kafka\nspec: { kafka: { storage: { type: ephemeral }, config: { min.insync.replicas: 2 } } }\n---\n\
         kind: Secret\ndata: { a: hunter2== }\n---\nkind: List\nitems:\n- kind: KafkaTopic\n  metadata: { name: a }\n  \
         spec: { partitions: 6, replicas: 2, config: { cleanup.policy: compact } }\n- kind: KafkaTopic\n  spec: { topicName: b, replicas: 1 }\n";
-    check("k.yaml", text, Broker, "min.insync.replicas=2@3");
+    check("k.yaml", text, Broker, "min.insync.replicas=2@3 Partial@3");
     check(
         "k.yaml",
         text,
@@ -214,18 +220,18 @@ fn the_output_of_the_tools_describes_topics_and_brokers() {
         Topic: a\tTopicId: x\tPartitionCount: 2\tReplicationFactor: 2\tConfigs: cleanup.policy=compact,delete,retention.ms=5\n\
         \tTopic: a\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\nAll configs for topic a are:\n  \
         min.insync.replicas=1 sensitive=false synonyms={DEFAULT_CONFIG:min.insync.replicas=1}\nAll configs for broker 1 are:\n  \
-        log.retention.ms=null sensitive=false synonyms={}\n  num.partitions=3 sensitive=false synonyms={}\n  \
+        log.retention.ms=null sensitive=false synonyms={}\n  default.replication.factor=1 sensitive=false synonyms={}\n  \
         my.key=hunter2 sensitive=false synonyms={STATIC_BROKER_CONFIG:my.key=hunter2}\n";
     let topic = "partitions=2@3 replication.factor=2@3 cleanup.policy=compact,delete@3 retention.ms=5@3 min.insync.replicas=1@6 Partial@3";
     check("t.txt", text, Topic, topic);
-    check("t.txt", text, Broker, "num.partitions=3@9");
+    check("t.txt", text, Broker, "default.replication.factor=1@9");
     check("t.txt", "Configs for topic 'a' are retention.ms=5", Topic, "retention.ms=5@1");
 }
 
 #[test]
 fn librdkafka_commits_before_processing_unless_the_application_stores_offsets() {
     let is_early = |text: &str| reading("p", &format!("group.id=a\n{text}"), Consumer).commits_early;
-    assert!(is_early("sasl.mechanisms=PLAIN") && is_early("fetch.wait.max.ms=5"));
+    assert!(is_early("sasl.username=a") && is_early("fetch.wait.max.ms=5"));
     assert!(
         !is_early("")
             && !is_early("enable.auto.offset.store=false")

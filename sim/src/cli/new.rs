@@ -89,6 +89,7 @@ pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io
     if let [first, rest @ ..] = names.as_slice() {
         let others = match rest.len() {
             0 => String::new(),
+            1 => " and one other setting of these files".to_owned(),
             more => format!(" and {more} other settings of these files"),
         };
         let have = if rest.is_empty() { "has" } else { "have" };

@@ -60,7 +60,35 @@ impl File {
             .map_err(|error| problem(&error))?;
         let name = relative(path, folder).map_err(|error| problem(&error))?;
         let text = tribunal_settings::decode(&name, &bytes).map_err(|why| problem(&why))?;
-        Ok(File { text: tribunal_settings::without_secrets(&name, &text), name, choice: choice.to_owned() })
+        let file =
+            File { text: tribunal_settings::without_secrets(&name, &text), name, choice: choice.to_owned() };
+        file.check_no_profile_beside(path)?;
+        Ok(file)
+    }
+
+    /// Spring Boot and Quarkus override `application.yml` with `application-PROFILE.yml`.
+    fn check_no_profile_beside(&self, path: &Path) -> Result<(), String> {
+        let Some(ending) =
+            path.extension().filter(|_| path.file_stem().is_some_and(|stem| stem == "application"))
+        else {
+            return Ok(());
+        };
+        let profiles = self.read(Scope::Producer).profiles;
+        let mut beside = profiles.iter().flat_map(|profile| {
+            ["yml", "yaml", "properties"]
+                .map(|ending| path.with_file_name(format!("application-{profile}.{ending}")))
+        });
+        let is_about_kafka = |text: String| text.contains("kafka") || text.contains("messaging");
+        let limit = FileLimit { streams: false, ..FileLimit::SETTINGS };
+        let Some(other) = beside.find(|other| limit.read_text(other).is_ok_and(is_about_kafka)) else {
+            return Ok(());
+        };
+        let (path, other, ending) = (path.display(), other.display(), ending.display());
+        let separator = if self.name.ends_with(".properties") { "" } else { "---" };
+        Err(format!(
+            "{other} overrides {path}, and only one file is read. Join them, and pass the result: \
+             (cat {path}; echo; echo {separator}; cat {other}) > joined.{ending}"
+        ))
     }
 
     fn read(&self, scope: Scope) -> Reading {
@@ -160,7 +188,7 @@ impl Shape {
         let internal = internal.into_iter().filter_map(|name| number(broker.value(name)?));
         let brokers = internal.fold(replicas, u8::max).clamp(THREE, BROKERS_MAX);
         let (mut keys, mut assumed) = (String::new(), vec![format!("{brokers} brokers")]);
-        if topic.partitions.is_none() {
+        if topic.partitions.is_none() && broker.value("num.partitions").is_none() {
             keys += &format!("partitions = {THREE}\n");
             assumed.push(format!("{THREE} partitions"));
         }

@@ -265,7 +265,10 @@ fn tell_misplaced(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
     let Some(other) = others.first().filter(|_| key(scope, name).is_none()) else { return false };
     let message = format!("`{}` is a {} setting: a {scope} ignores it, as in Kafka", entry.key, other.scope);
     let problem = TextProblem::new(codes::NO_EFFECT, 0..0, message).label("accepted, has no effect");
-    sink.push(entry.key_span, problem.help(format!("to make it take effect, put it in {}", place(&others))));
+    sink.push(
+        entry.key_span,
+        problem.help(format!("it takes effect only among the {} settings: {}", other.scope, place(&others))),
+    );
     true
 }
 

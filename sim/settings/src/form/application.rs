@@ -3,7 +3,7 @@
 use super::{librdkafka, prefixed, smallrye, spring};
 use crate::names::{is_client, squashed};
 use crate::reader::Reader;
-use crate::{Entry, placeholder};
+use crate::{Entry, RemarkKind, placeholder};
 
 /// The key that limits a document of Spring Boot to some profiles, and its name before Spring Boot 2.4.
 const ON_PROFILE: [&str; 2] = ["spring.config.activate.on-profile", "spring.profiles"];
@@ -14,6 +14,10 @@ pub(super) fn read(reader: &mut Reader<'_>, documents: Vec<Vec<Entry>>) {
     let entries = of_profile(reader, documents);
     if !is_client(reader.scope) {
         return prefixed::read(reader, &entries);
+    }
+    if let Some(entry) = entries.iter().find(|entry| entry.name == "spring.config.import") {
+        let message = "the settings that `spring.config.import` names were not read".to_owned();
+        reader.remark(RemarkKind::Partial, entry.line, message, "the application's log has all settings");
     }
     if spring::is_form(&entries) {
         spring::read(reader, &resolved(&entries));
@@ -51,11 +55,12 @@ fn of_profile(reader: &mut Reader<'_>, documents: Vec<Vec<Entry>>) -> Vec<Entry>
             }
         }
     }
-    let Some((_, first)) = conditional.first() else { return common };
     let named = common.iter().rfind(|entry| is_any(entry, &ACTIVE));
-    let default = if of_quarkus { "prod" } else { "default" };
+    let default = if of_quarkus || smallrye::is_form(&common) { "prod" } else { "default" };
     let active =
         named.map_or_else(|| default.to_owned(), |entry| placeholder::of_application(&entry.value, &common));
+    reader.reading.profiles = split(&active).map(str::to_owned).collect();
+    let Some((_, first)) = conditional.first() else { return common };
     let mut profiles = vec![(active.as_str(), named.unwrap_or(first).line)];
     let about_kafka = conditional
         .iter()
@@ -68,6 +73,7 @@ fn of_profile(reader: &mut Reader<'_>, documents: Vec<Vec<Entry>>) -> Vec<Entry>
         }
     }
     let chosen = reader.choose("profile", &profiles).map_or("", |at| profiles[at].0);
+    reader.reading.profiles = split(chosen).map(str::to_owned).collect();
     let is_active = |name: &str| split(chosen).any(|active| active == name);
     let applies = |names: &str| {
         split(names)

@@ -3,12 +3,12 @@
 use tribunal_engine::config::Scope;
 
 use super::environment::{broker_setting, read_variables, variables};
-use crate::names::{endings, is_known, relaxed};
+use crate::names::{counts, endings, is_known, relaxed};
 use crate::reader::Reader;
 use crate::yaml::Node;
 use crate::{Entry, RemarkKind};
 
-pub(super) const KEYS: &[&str] = &["image", "volumes"];
+pub(super) const KEYS: &[&str] = &["env_file", "image", "volumes"];
 
 /// Settings that only a broker has, unlike the tools whose variables also start with `KAFKA_`.
 const OF_BROKERS: [&str; 7] = [
@@ -49,17 +49,21 @@ impl Service<'_> {
         })
     }
 
-    fn is_only_controller(&self) -> bool {
+    /// Whether it is read only if it is chosen, or there is no other: a controller, or a Connect worker.
+    fn is_unlikely(&self) -> bool {
         self.settings().any(|(name, value)| name == "process.roles" && !value.contains("broker"))
+            || self.variables.iter().any(|entry| entry.name.starts_with("CONNECT_"))
     }
 
+    /// Tools such as a user interface have the address of the cluster too, but no setting that counts.
     fn is_client(&self, scope: Scope) -> bool {
-        let is_about_kafka =
-            |name: &str| ["KAFKA", "MP_MESSAGING", "CONNECT_"].iter().any(|word| name.contains(word));
-        let is_setting =
-            |name: &str| endings(name).into_iter().filter_map(relaxed).any(|name| is_known(scope, name));
-        !self.is_broker()
-            && self.variables.iter().any(|entry| is_about_kafka(&entry.name) && is_setting(&entry.name))
+        let is_of_client = |Entry { name, value, .. }: &Entry| {
+            let is_about_kafka = name.contains("KAFKA") || name.starts_with("CONNECT_");
+            ["SPRING_KAFKA_", "MP_MESSAGING_"].iter().any(|prefix| name.starts_with(prefix))
+                || is_about_kafka
+                    && endings(name).into_iter().filter_map(relaxed).any(|name| counts(scope, name, value))
+        };
+        !self.is_broker() && self.variables.iter().any(is_of_client)
     }
 }
 
@@ -73,7 +77,7 @@ pub(super) fn read(reader: &mut Reader<'_>, services: &Node) {
     let mut services: Vec<Service<'_>> = services
         .filter(|service| if scope == Scope::Broker { service.is_broker() } else { service.is_client(scope) })
         .collect();
-    services.sort_by_key(Service::is_only_controller);
+    services.sort_by_key(Service::is_unlikely);
     let names: Vec<(&str, usize)> =
         services.iter().map(|service| (service.name, service.node.line)).collect();
     let Some(service) = reader.choose("service", &names).map(|chosen| &services[chosen]) else {

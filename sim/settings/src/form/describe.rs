@@ -8,7 +8,7 @@ use tribunal_engine::config::{Scope, key};
 use super::topic::{self, Topic};
 use crate::Entry;
 use crate::detect::content;
-use crate::names::is_default;
+use crate::names::is_implied;
 use crate::reader::Reader;
 
 /// What stands for the name in `Default configs for brokers in the cluster are:`.
@@ -106,7 +106,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
         let is_set = |entry: &Entry| {
             let overrides = scope == Scope::Topic && key(scope, &entry.name).is_some();
             !["null", HIDDEN].contains(&entry.value.as_str())
-                && (overrides || !is_default(scope, &entry.name, &entry.value))
+                && (overrides || !is_implied(scope, &entry.name, &entry.value))
         };
         one.entries.extend(entries.into_iter().filter(is_set));
     }

@@ -5,7 +5,7 @@ use tribunal_engine::config::{Scope, key};
 
 use crate::Entry;
 use crate::detect::content;
-use crate::names::is_default;
+use crate::names::is_implied;
 use crate::reader::Reader;
 
 const HEADERS: [(Scope, &str); 3] = [
@@ -13,9 +13,6 @@ const HEADERS: [(Scope, &str); 3] = [
     (Scope::Consumer, "ConsumerConfig values:"),
     (Scope::Broker, "KafkaConfig values:"),
 ];
-
-/// A scenario has other defaults for these, so they count even at Kafka's default.
-const ALWAYS: [&str; 2] = ["enable.auto.commit", "isolation.level"];
 
 struct Block {
     /// `None` if the lines were copied without their header.
@@ -86,9 +83,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
         let is_unset = ["null", "", "hidden", HIDDEN].contains(&entry.value.as_str())
             || entry.value.ends_with(".internals.DefaultPartitioner");
         // A log has every setting, and Kafka rejects some defaults if they are set explicitly.
-        let is_implied =
-            is_default(scope, &entry.name, &entry.value) && !ALWAYS.contains(&entry.name.as_str());
-        if is_unset || is_implied {
+        if is_unset || is_implied(scope, &entry.name, &entry.value) {
             reader.is_understood |= key(scope, &entry.name).is_some();
         } else {
             reader.add(entry);

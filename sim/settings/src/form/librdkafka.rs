@@ -20,6 +20,8 @@ const TYPICAL: &[&str] = &[
     "queued.max.messages.kbytes",
     "queued.min.messages",
     "sasl.mechanisms",
+    "sasl.password",
+    "sasl.username",
     "socket.keepalive.enable",
     "ssl.ca.location",
     "ssl.certificate.location",

@@ -3,10 +3,12 @@
 use tribunal_engine::config::Scope;
 
 use super::topic::{self, Topic};
+use crate::RemarkKind;
 use crate::reader::Reader;
 use crate::yaml::Node;
 
-pub(super) const KEYS: &[&str] = &["apiVersion", "kind", "name", "partitions", "replicas", "topicName"];
+pub(super) const KEYS: &[&str] =
+    &["apiVersion", "kind", "name", "partitions", "replicas", "storage.type", "topicName", "volumes.type"];
 
 /// Every resource, also those in the list that `kubectl get -o yaml` prints.
 fn resources(documents: &[Node]) -> impl Iterator<Item = &Node> {
@@ -39,6 +41,19 @@ pub(super) fn read(reader: &mut Reader<'_>, documents: &[Node]) {
                 clusters.iter().map(|cluster| (name(cluster), cluster.line)).collect();
             let Some(chosen) = reader.choose("cluster", &names) else { return };
             reader.is_understood = true;
+            let storage = of_kind("KafkaNodePool").filter_map(|pool| pool.get("spec/storage"));
+            let storage = storage.chain(clusters[chosen].get("spec/kafka/storage")).flat_map(Node::flattened);
+            for entry in storage.filter(|entry| entry.value == "ephemeral") {
+                let message =
+                    "ephemeral storage is not simulated: brokers keep their disks when they restart"
+                        .to_owned();
+                reader.remark(
+                    RemarkKind::Partial,
+                    entry.line,
+                    message,
+                    "`tribunal run disk-replaced` shows the loss of a disk",
+                );
+            }
             settings(clusters[chosen], "spec/kafka/config").into_iter().for_each(|entry| reader.add(entry));
         }
         Scope::Topic => {

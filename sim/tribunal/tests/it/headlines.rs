@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_sim::scenario::library;
+use tribunal_sim::scenario::load;
 
 use crate::command::{done, folder};
 
@@ -21,7 +21,7 @@ fn every_scenario_that_compares_variants_has_an_expected_headline() {
             let Some(name) = file.file_name().and_then(|name| name.to_str()?.strip_suffix(".toml")) else {
                 continue;
             };
-            let (scenario, _) = library::load(name).expect("of the library").expect("valid");
+            let (scenario, _) = load(&file).expect("valid");
             assert_eq!(expected(name).is_some(), scenario.variants.len() > 1, "{name}");
             compared += usize::from(scenario.variants.len() > 1);
         }
@@ -41,7 +41,7 @@ fn the_member_that_was_paused_is_the_one_that_lost_the_partition() {
     let command =
         "run exactly-once --variant commit=after-processing --seed 1 --no-advice --no-report --json";
     let json = done(&folder("roles"), command);
-    assert!(json.contains("PAUSED"), "billing-2 is paused");
+    assert!(json.contains("Fault hang (pause) hits client billing-2."));
     let cause = "billing-2 receives the same record, because it has not yet noticed that it lost the partition to billing-1";
     assert!(json.contains(cause) && !json.contains("billing-1 lost the partition"));
 }

@@ -153,7 +153,11 @@ fn what_cannot_be_read_or_simulated_gets_no_verdict() {
     let folder = with_files("refusals");
     fs::write(folder.join("prefix.properties"), "bootstrap.servers=a:1\nshop.queue.acks=0\n")
         .expect("written");
+    let profile = "spring.profiles.active: prod\nspring.kafka.producer.acks: all\n";
+    fs::write(folder.join("application.yml"), profile).expect("written");
+    fs::write(folder.join("application-prod.yml"), "spring.kafka.producer.acks: 1\n").expect("written");
     for (command, why) in [
+        ("trial --producer application.yml", "application-prod.yml overrides application.yml"),
         ("run streams.toml", "`processing.guarantee` changes a guarantee"),
         ("run connect.toml", "`offset.flush.interval.ms` changes a guarantee"),
         ("trial --producer compose.yml", "no producer setting was found"),
