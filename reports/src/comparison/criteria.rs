@@ -166,8 +166,8 @@ pub(super) static CONSUMER_WAIT: Measure = Measure {
     problem_from: None,
 };
 
-/// At-least-once processing allows it, so it is not a matter of safety. Output records have a guarantee of their own.
-static REPROCESSED: Measure = Measure {
+/// Named as a cost, but not ranked: at-least-once processing allows it, and output records have a guarantee of their own.
+pub(super) static REPROCESSED: Measure = Measure {
     priority: Priority::Availability,
     margin: Margin { percent: 50, absolute: 10 },
     total: |variant| {

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use super::criteria::{self, Criterion, REQUESTS};
+use super::criteria::{self, Criterion, REPROCESSED, REQUESTS};
 use super::ranking::{Column, Figure, Priority};
 use crate::artifact::{AxisValue, RunArtifact, Variant};
 
@@ -82,7 +82,10 @@ impl<'a> Table<'a> {
     /// The rows that decide. The others are only named as costs.
     pub(super) fn ranked(&self) -> impl Iterator<Item = &Row<'a>> {
         let counts = |row: &&Row<'a>| self.ranks_latency || row.column.priority != Priority::Latency;
-        self.rows.iter().filter(counts).filter(|row| !row.criterion.is(&REQUESTS))
+        self.rows
+            .iter()
+            .filter(counts)
+            .filter(|row| !row.criterion.is(&REQUESTS) && !row.criterion.is(&REPROCESSED))
     }
 
     pub(super) fn name(&self, choice: usize) -> &str {
