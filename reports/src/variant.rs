@@ -1,5 +1,7 @@
 //! What several kinds of sentences ask of a variant: its name, its losses and its longest outage.
 
+use std::collections::BTreeSet;
+
 use crate::artifact::{GuaranteeVerdict, Percentiles, RunArtifact, Variant};
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -38,6 +40,20 @@ impl RunArtifact {
 }
 
 impl Variant {
+    /// Acknowledged records that a fault lost, in all runs.
+    #[must_use]
+    pub fn lost_by(&self, fault: &str) -> u64 {
+        self.figures.lost_by_fault.get(fault).copied().unwrap_or(0)
+    }
+
+    /// The faults for which losses are shown one by one: all that fired, if there are several and any of them lost a record.
+    #[must_use]
+    pub fn faults_that_share_losses(variants: &[Variant]) -> BTreeSet<&str> {
+        let all = || variants.iter().flat_map(|variant| &variant.figures.lost_by_fault);
+        let faults: BTreeSet<&str> = all().map(|(fault, _)| fault.as_str()).collect();
+        if faults.len() > 1 && all().any(|(_, lost)| *lost > 0) { faults } else { BTreeSet::new() }
+    }
+
     /// Its verdict on the guarantee with this id.
     #[must_use]
     pub fn verdict(&self, guarantee: &str) -> Option<&GuaranteeVerdict> {

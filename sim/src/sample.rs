@@ -157,6 +157,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         ProducerInfo { name: "shop-0".to_owned(), table: Some("shop".to_owned()), acks: Acks::All };
     RunOutcome {
         seed,
+        ledger: crate::ledger::Ledger::default(),
         history: History {
             producers: vec![producer],
             sends: vec![sends],

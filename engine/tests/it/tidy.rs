@@ -89,9 +89,10 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("scenario", &[]),
     ("runtime", &[]),
     ("evidence", &["scenario"]),
-    ("checker", &["scenario", "evidence"]),
-    ("run", &["scenario", "runtime", "evidence", "checker"]),
-    ("judge", &["scenario", "evidence", "checker", "run"]),
+    ("ledger", &["scenario", "evidence"]),
+    ("checker", &["scenario", "evidence", "ledger"]),
+    ("run", &["scenario", "runtime", "evidence", "ledger", "checker"]),
+    ("judge", &["scenario", "evidence", "ledger", "checker", "run"]),
     ("campaign", &["scenario", "run", "judge"]),
     ("report", &["scenario", "evidence", "run", "judge", "campaign"]),
     ("cli", &["scenario", "runtime", "evidence", "run", "judge", "campaign", "report"]),
@@ -187,6 +188,23 @@ fn every_room_of_the_simulation_uses_only_rooms_before_it() {
         for used in named(code).into_iter().filter(|used| *used != room && !allowed.contains(&used.as_str()))
         {
             broken.push(format!("{}: {room} may not use {used}", path.display()));
+        }
+    }
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+}
+
+#[test]
+fn rules_and_lookups_know_no_checker_and_the_ledger_no_guarantee() {
+    let mut broken = Vec::new();
+    for (path, text) in sources().into_iter().filter(|(path, _)| !path.ends_with("tests.rs")) {
+        let is_in = |directory: &str| path.starts_with(root().join("sim/src").join(directory));
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        let mut used = code.split("crate::checker::").skip(1).chain(code.split("super::super::").skip(1));
+        if (is_in("checker/rule") || is_in("checker/trail"))
+            && used.any(|rest| !rest.starts_with("FinishedRun"))
+            || (is_in("ledger") || is_in("checker/rule")) && code.contains("Guarantee")
+        {
+            broken.push(path.display().to_string());
         }
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));

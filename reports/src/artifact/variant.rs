@@ -47,6 +47,9 @@ pub struct Figures {
     pub unknown: u64,
     /// Acknowledged records that no reader ever saw.
     pub lost: u64,
+    /// How many of them each fault that fired has lost, by its name; empty if none was lost. The rest has no known fault.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lost_by_fault: BTreeMap<String, u64>,
     /// The seed that lost most; absent if none lost any.
     pub worst_loss: Option<WorstSeed>,
     /// Produce latency.

@@ -205,6 +205,9 @@ fn per_variant(variant: &Variant, verdict: &GuaranteeVerdict) -> Markup {
         h3 { (parts::variant_name(variant)) ": " (parts::outcome(verdict.outcome)) }
         p {
             (verdict.explanation) " "
+            @if let Some((harm, seed)) = verdict.follows_from.as_ref().zip(verdict.first_seed) {
+                "With seed " (seed) " it follows from " (harm) ". "
+            }
             @if verdict.checked > 0 { (format::count(verdict.checked)) " " (verdict.checked_what) " checked." }
             @if verdict.outcome == Outcome::Held {
                 " No violation in " (format::plural(variant.seeds, "run")) ": the failure rate is "

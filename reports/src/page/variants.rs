@@ -168,6 +168,12 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
                 @for variant in variants { td.number { (format::count(variant.seeds)) } }
             }
             @for row in ROWS.iter().filter(|row| says_something(row, variants)) { (figure_row(row, variants)) }
+            @for fault in Variant::faults_that_share_losses(variants) {
+                tr {
+                    th scope="row" { "records lost by fault " code { (fault) } }
+                    @for variant in variants { td.number { (format::count(variant.lost_by(fault))) } }
+                }
+            }
         }
     };
     let mut columns = vec![words("Figure")];

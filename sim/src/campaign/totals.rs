@@ -128,6 +128,9 @@ pub struct Totals {
     pub counts: Counts,
     /// Lost records.
     pub lost: u64,
+    /// Those that each fault lost, by its name.
+    #[serde(default)]
+    pub lost_by_fault: BTreeMap<String, u64>,
     /// Seed and lost records of the seed that lost most; the first of them.
     pub worst_loss: Option<(u64, u64)>,
     worst_place: usize,
@@ -200,6 +203,7 @@ impl Totals {
             runs: vec![RunFigures::of(&measured, summary)],
             counts: measured.counts,
             lost: summary.lost,
+            lost_by_fault: measured.lost_by_fault,
             worst_loss: (summary.lost > 0).then_some((summary.seed, summary.lost)),
             worst_place: place,
             latency: measured.latency,
@@ -266,6 +270,9 @@ impl Totals {
 
     fn add_loss(&mut self, other: &Totals) {
         self.lost += other.lost;
+        for (fault, lost) in &other.lost_by_fault {
+            *self.lost_by_fault.entry(fault.clone()).or_default() += lost;
+        }
         let Some((_, lost)) = other.worst_loss else { return };
         let worse = self
             .worst_loss

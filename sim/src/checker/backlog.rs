@@ -7,7 +7,9 @@ use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::{Excuse, FinishedRun, Pending};
+use super::{FinishedRun, Pending};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::view::{PartitionView, Phase, holds};
 use crate::scenario::plan::Action;
@@ -151,13 +153,13 @@ impl<'a, 'r> Ending<'a, 'r> {
         waiting
     }
 
-    /// Excuses that the clients of a table get nothing through, though the cluster may be well.
-    pub(super) fn held_up_by_its_own(&self, table: &str) -> Option<Excuse> {
+    /// What allows that the clients of a table get nothing through, though the cluster may be well.
+    pub(super) fn held_up_by_its_own(&self, table: &str) -> Option<Allowance> {
         let run = self.run;
-        run.stopped_by_a_limit(Some(table)).or_else(|| {
+        run.stopped_by_a_limit(Some(table)).map(Allowance::from).or_else(|| {
             let group = run.plan.consumers.iter().find(|it| it.name == table)?;
-            run.restarts_for_refused_writes(group, self.over)
-                .or_else(|| run.writes_with_an_old_epoch(group, self.over))
+            let subject = Subject::new(Reach::Coordination, self.over).written_by([table]);
+            run.judge(&subject, || run.restarts_for_refused_writes(group, self.over))
         })
     }
 

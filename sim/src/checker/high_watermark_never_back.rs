@@ -7,6 +7,8 @@
 //! - a legitimate leader whose high watermark has reached the start of its epoch shows one below the true one;
 //! - a consumer was given a record that never became committed.
 //!
+//! The ledger follows the logs of coordinators, too. A loss there counts only if no setting permits it.
+//!
 //! After a violation the lower mark counts, so that one loss is one violation.
 //!
 //! Why not stricter: a follower's high watermark may lag and go back (it follows its leader's, and what is on disk
@@ -24,8 +26,11 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::found::Found;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Rot, What, partition_of};
+use crate::ledger::Scope;
 use crate::scenario::Guarantee;
 
 /// What is remembered of a partition.
@@ -75,22 +80,18 @@ impl Checker for HighWatermarkNeverBack {
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         self.judge_reads(run);
-        self.found.finding(self.guarantee(), self.checked, "leader high watermarks and consumer reads")
+        let mut finding =
+            self.found.finding(self.guarantee(), self.checked, "leader high watermarks and consumer reads");
+        let unnoticed = unnoticed_losses(run, &finding.violations);
+        finding.violations.extend(unnoticed);
+        finding
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        // Only a read names no broker.
-        if violation.broker.is_some() {
-            return run.committed_records_given_up(violation);
-        }
-        let is_read = |_, at| violation.at == at;
-        // A loss after the read may be why the log never got so far again.
-        run.after_unclean_election(violation)
-            .or_else(|| {
-                run.too_many_copies_lost(violation.partition.as_ref()?, violation.offset?, None, run.end)
-            })
-            .or_else(|| run.read_before_unclean_election(violation))
-            .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, is_read))
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
+        // Only a read names no broker. A loss after the read may be why the log never got so far again.
+        let by = violation.broker.and(violation.at).unwrap_or(run.end);
+        run.follows(&Subject::new(Reach::Present, by).at(partition, offset..=offset))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -179,6 +180,26 @@ impl HighWatermarkNeverBack {
             }
         }
     }
+}
+
+/// The losses without a permit that are not among these violations: those in the logs of coordinators, for example.
+fn unnoticed_losses(run: &FinishedRun<'_>, found: &[Violation]) -> Vec<Violation> {
+    let forbidden = run.ledger.entries().filter(|entry| entry.permit.is_none());
+    let unnoticed = forbidden.filter_map(|entry| {
+        let (Scope::Log(log), Some(takeover)) = (&entry.scope, entry.takeover) else { return None };
+        let first = entry.harm.committed_places()?.offsets()?.start;
+        let is_known = found.iter().any(|one| {
+            one.at == Some(entry.at) && one.partition.as_ref() == Some(log) && one.broker.is_some()
+        });
+        let text = format!(
+            "no setting allows {}; broker {} is the leader in epoch {}",
+            entry.in_words(run.faults),
+            takeover.leader,
+            takeover.epoch
+        );
+        (!is_known).then(|| violation(entry.at, log, takeover.leader, first, text))
+    });
+    unnoticed.collect()
 }
 
 fn enough_in_sync(state: &PartitionView) -> bool {
@@ -325,6 +346,14 @@ mod tests {
     fn a_log_that_came_back_longer_after_a_power_failure_is_believed() {
         let mut sample = committed_two();
         sample.truncate(3, 0);
+        sample.event(
+            3,
+            Event::RecoveredEpoch {
+                partition: sample.partition.clone(),
+                epoch: LeaderEpoch(0),
+                end: Offset(2),
+            },
+        );
         sample.power_cycle(3, 2);
         let (partition, epoch) = (sample.partition.clone(), LeaderEpoch(1));
         let (leader, isr) = (Some(NodeId(3)), vec![NodeId(3), NodeId(2)]);
@@ -346,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_with_too_few_in_sync_is_not_judged_by_its_high_watermark() {
+    fn what_a_leader_with_too_few_in_sync_has_shown_to_readers_must_stay() {
         let mut sample = committed_two();
         let partition = sample.partition.clone();
         let (isr, partition_epoch) = (vec![NodeId(1)], tribunal_engine::epoch::PartitionEpoch(9));
@@ -354,7 +383,7 @@ mod tests {
         sample.append(1, 2, 2, 0, true);
         sample.high_watermark(1, 3);
         sample.elect(2, 1, &[2, 1]);
-        assert_eq!(sample.finding().violated(), 0);
+        assert_eq!(sample.finding().violated(), 1);
     }
 
     #[test]
@@ -370,9 +399,13 @@ mod tests {
             let (at, partition) = (Some(sample.tick()), Some(sample.partition.clone()));
             let read =
                 Violation { at, partition, offset: Some(Offset(2)), ..Violation::saying(String::new()) };
-            sample.elect_because(next, 2, 1, &[2]);
+            if next == Unclean {
+                sample.elects_uncleanly(2, 1)
+            } else {
+                sample.elect(2, 1, &[2])
+            }
             sample.power_cycle(1, 0);
-            sample.elect_because(Unclean, 1, 2, &[1]);
+            sample.elects_uncleanly(1, 2);
             sample.allows(&HighWatermarkNeverBack::default(), &read).is_some()
         };
         assert!(allowed(3, Unclean, false));

@@ -17,9 +17,13 @@ use tribunal_engine::id::NodeId;
 use tribunal_engine::offset::Offset;
 
 use super::found::Found;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
 use crate::evidence::view::{ClusterView, Happening, What};
+use crate::ledger::Entry;
+use crate::ledger::Harm;
 use crate::scenario::Guarantee;
+use tribunal_engine::id::TopicPartition;
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -111,10 +115,15 @@ impl Checker for MetadataQuorumSafe {
         finding
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let at = violation.at?;
-        // Of several controllers none may lead without the metadata, however many disks are lost.
-        run.quorum_lost_by(at).filter(|_| run.view.voters.len() == 1).or_else(|| run.voter_forgot(violation))
+        // Votes are no metadata: a second leader of an epoch has an entry of its own.
+        let is_its = |entry: &&Entry| match entry.harm {
+            Harm::Forked(_) if entry.at == at => true,
+            Harm::Lost(_) | Harm::Forked(_) => entry.at <= at && violation.offset.is_some(),
+            _ => false,
+        };
+        Some(run.ledger.of_log(&TopicPartition::cluster_metadata()).rfind(is_its)?.permit.as_ref()?.into())
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

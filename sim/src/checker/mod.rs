@@ -15,18 +15,21 @@ use tribunal_engine::time::{Duration, Instant};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
 use crate::evidence::view::{ClusterView, Happening};
+use crate::ledger::Ledger;
 use crate::scenario::{Guarantee, Plan};
 
 mod backlog;
 mod found;
 pub mod group;
 pub mod high_watermark_never_back;
+mod known;
 pub mod metadata_quorum_safe;
 pub mod no_acked_record_lost;
 pub mod no_duplicates;
 pub mod no_skipped_records;
 pub mod offset_means_one_record;
 pub mod order_per_partition;
+mod readership;
 pub mod recovers;
 mod recovery;
 pub mod replicas_identical_below_hw;
@@ -34,11 +37,13 @@ pub mod rule;
 #[cfg(test)]
 pub(crate) mod sample;
 pub mod single_leader_per_epoch;
+mod trail;
 pub mod transaction;
 
+pub use known::Known;
 pub use recovery::{Pending, Recovery};
-pub(crate) use rule::TOO_SOON;
-pub use rule::{Excuse, Known};
+use rule::Subject;
+pub use rule::{Allowance, Excuse};
 
 /// One way in which a property failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -123,6 +128,8 @@ pub struct FinishedRun<'a> {
     pub history: &'a History,
     /// What machines said.
     pub view: &'a ClusterView,
+    /// The harm that was done.
+    pub ledger: &'a Ledger,
     /// What faults did.
     pub faults: &'a [FaultRecord],
     /// The log of each replica as its disk holds it: the segments one after the other. Of large logs, what all replicas have in common may be left out.
@@ -131,7 +138,7 @@ pub struct FinishedRun<'a> {
     pub recovery: &'a Recovery,
     /// True virtual time at the end.
     pub end: Instant,
-    /// What rules have worked out.
+    /// What has been looked up.
     pub known: Known<'a>,
 }
 
@@ -163,11 +170,15 @@ pub trait Checker {
     /// Gives everything that was found, when the run is over.
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding;
 
-    /// The setting that allows a violation of this run. Without one the settings promise that it never happens: by
-    /// default nothing allows it.
+    /// What allows a violation of this run. Without it the settings promise that it never happens: by default only lost metadata
+    /// allows it.
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        run.follows(&Subject::cluster(violation.at.unwrap_or(run.end)))
+    }
+
+    /// The setting that allows a violation of this run.
     fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let _ = (run, violation);
-        None
+        self.allowance(run, violation).map(|allowance| allowance.excuse)
     }
 
     /// The setting because of which nothing is promised at all: a run in which it held had luck. By default there is none.

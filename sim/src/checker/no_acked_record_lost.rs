@@ -24,6 +24,7 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
 use crate::evidence::history::{History, ProducerInfo, RecordId, Send, TransactionEnd};
 use crate::scenario::{Guarantee, Plan};
 
@@ -47,6 +48,11 @@ impl<'a> Lost<'a> {
         let (partition, offset) = send.acknowledged()?;
         let producer = history.producers.get(send.record.producer as usize)?;
         Some(Lost { producer, send, partition, offset })
+    }
+
+    /// Whether retention took it, as the topic's settings ask.
+    pub(crate) fn is_deleted(&self, run: &FinishedRun<'_>) -> bool {
+        deleted(run, self).is_some()
     }
 }
 
@@ -151,10 +157,16 @@ fn is_not_readable_yet(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
 
 /// Whether retention took a record that nobody misses: everybody has read it, or its transaction is not known to count.
 fn is_deleted_and_not_missed(run: &FinishedRun<'_>, lost: &Lost<'_>) -> bool {
-    let deleted = record::deleted(run, lost);
+    let deleted = deleted(run, lost);
     let is_uncommitted =
         || run.transaction_of(lost.send.record).is_some_and(|(_, one)| one.end != TransactionEnd::Committed);
     deleted.is_some() && (run.all_have_read(lost.partition, lost.send.record) || is_uncommitted())
+}
+
+/// Whether retention has taken it. With acks=0 only a consumer knows where it stood.
+fn deleted(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
+    let offset = lost.offset.or_else(|| run.removed_from(lost.partition, lost.send.record))?;
+    run.retention(lost.partition, offset, lost.send)
 }
 
 /// The checker.
@@ -179,8 +191,9 @@ impl Checker for NoAckedRecordLost {
             .undecided_if(run.history.why_unseen())
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        record::loss(run, &Lost::of(run.history, violation)?)
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let lost = Lost::of(run.history, violation)?;
+        deleted(run, &lost).map(Allowance::from).or_else(|| record::gone(run, lost.send))
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {

@@ -13,6 +13,7 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
 use crate::evidence::history::RecordId;
 use crate::scenario::{Guarantee, Plan};
 
@@ -60,6 +61,26 @@ fn times(seen: &mut [Vec<u8>], record: RecordId) -> Option<&mut u8> {
     seen.get_mut(record.producer as usize)?.get_mut(usize::try_from(record.sequence).ok()?)
 }
 
+/// What allows that a record is stored again.
+pub(super) fn allowance(run: &FinishedRun<'_>, Copy { record, first, again }: &Copy) -> Option<Allowance> {
+    let writer = run.producer(record.producer)?;
+    if !writer.config.enable_idempotence && record::repeats(writer.config) {
+        return Some(without_idempotence().into());
+    }
+    let between = if first.0 == again.0 { first.1 } else { again.1 }..=again.1;
+    let subject = run.written_at(&again.0, between.clone()).written_by([writer.name]);
+    run.judge(&subject, || {
+        run.producer_forgotten(*record, &again.0, &between).filter(|_| writer.config.enable_idempotence)
+    })
+}
+
+pub(super) fn without_idempotence() -> Excuse {
+    Excuse::new(
+        "enable.idempotence=false",
+        "Without idempotence, if a request is written but not acknowledged, the retry writes it again.",
+    )
+}
+
 /// The checker.
 #[derive(Debug, Default)]
 pub struct NoDuplicates;
@@ -91,9 +112,9 @@ impl Checker for NoDuplicates {
         found.finding(self.guarantee(), checked, "records").undecided_if(run.history.why_unread(|_| true))
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Copy(copy) = &violation.case else { return None };
-        record::copy(run, copy)
+        allowance(run, copy)
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {

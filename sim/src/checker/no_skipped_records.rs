@@ -21,8 +21,10 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::found::Found;
-use super::rule::compaction;
+use super::trail::was_cleaned_up;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Delivery, History, MemberLife, Read, Reader, RecordId, TransactionEnd};
 use crate::evidence::view::holds;
 use crate::scenario::Guarantee;
@@ -92,17 +94,17 @@ impl Checker for NoSkippedRecords {
         found.finding_of_load(run, self.guarantee(), checked, "pairs of consecutive reads")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
-        let by_retention = deleted(run, partition, offset..offset.next(), false).map(|(_, excuse)| excuse);
-        // The record that the reader jumped to, or the one that the final read has in between.
-        let is_meant = |got, at: Option<Instant>| {
-            if at.is_some() { at == violation.at && got > offset } else { got == offset }
-        };
+        let by_retention =
+            deleted(run, partition, offset..offset.next(), false).map(|(_, excuse)| excuse.into());
+        // The final read may have been given the record at a corrupted offset.
+        let at_the_end = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));
         by_retention
-            .or_else(|| run.after_unclean_election(violation))
-            .or_else(|| run.moved_by_rot(violation, offset..=Offset(i64::MAX), is_meant))
-            .or_else(|| run.misplaced(partition, offset))
+            .or_else(|| {
+                run.follows(&Subject::new(Reach::Present, violation.at?).at(partition, offset..=offset))
+            })
+            .or_else(at_the_end)
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -122,7 +124,7 @@ fn came_later(
 ) -> bool {
     let send = record.and_then(|record| run.history.send(record));
     was_another(run, partition, step, offset) == Some(true)
-        || send.is_some_and(|send| compaction::was_cleaned_up(run, send, partition, offset, step.at))
+        || send.is_some_and(|send| was_cleaned_up(run, send, partition, offset, step.at))
 }
 
 /// Whether the log from which a reader got `step` had another batch at `offset` than the log has at the end.

@@ -20,8 +20,12 @@ use tribunal_engine::time::Instant;
 
 use super::found::Found;
 use super::rule::record;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{History, RecordId};
+use crate::evidence::view::Acknowledgement;
+use crate::ledger::Harm;
 use crate::scenario::Guarantee;
 
 /// Who said that a record is at an offset.
@@ -209,9 +213,8 @@ fn compare(
         let epochs = || of_brokers(ack).map(|it| it.epoch);
         (epochs().min(), epochs().max())
     };
-    let counts = |ack: &Sighting<'_>| {
-        !ack.record.is_some_and(|it| record::never_counted(run, partition, ack.offset, it))
-    };
+    let counts =
+        |ack: &Sighting<'_>| !ack.record.is_some_and(|it| never_counted(run, partition, ack.offset, it));
     // In a cluster that has not recovered, a log may be given up and written anew even after the final read.
     let follows_the_final_read = |ack: &Sighting<'_>| {
         let there =
@@ -223,7 +226,9 @@ fn compare(
         last_read.is_none_or(|read| {
             let Witness::Reader(_, old) = read.witness else { return follows_the_final_read(ack) };
             read.at < given(ack).0
-                || epochs(ack).1.is_some_and(|new| record::superseded(run, partition, ack.offset, (old, new)))
+                || epochs(ack)
+                    .1
+                    .is_some_and(|new| old < new && run.left_behind(partition, ack.offset, old).is_some())
         })
     };
     let newest = acks.iter().max_by_key(|ack| (counts(ack), epochs(ack), given(ack), ack.at));
@@ -237,6 +242,22 @@ fn compare(
             report(true, ack, measure);
         }
     }
+}
+
+/// Whether a record was acknowledged at an offset that it never had in the committed log: its leader gave it up before it was
+/// committed, or took it for the retry of an older one.
+fn never_counted(
+    run: &FinishedRun<'_>,
+    partition: &TopicPartition,
+    offset: Offset,
+    record: RecordId,
+) -> bool {
+    let Some(send) = run.history.send(record) else { return false };
+    let is_older = |given: &Acknowledgement| {
+        run.append_of(partition, offset, given).is_some_and(|batch| batch.at < send.invoked)
+    };
+    run.takers(partition, Some(offset), send).iter().any(|entry| matches!(entry.harm, Harm::Dropped(_)))
+        || run.acknowledgements(partition, offset, send).next().is_some_and(is_older)
 }
 
 fn name_of(record: Option<RecordId>) -> String {
@@ -267,10 +288,21 @@ impl Checker for OffsetMeansOneRecord {
         found.finding(self.guarantee(), checked, "offsets seen more than once")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        record::disagreement(run, violation)
-            .or_else(|| run.moved_by_rot(violation, violation.offset?..=violation.offset?, |_, _| true))
-            .or_else(|| run.leapt_to(violation.partition.as_ref()?, violation.offset?))
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let (partition, offset) = (violation.partition.as_ref()?, violation.offset?);
+        let subject = |by| {
+            Subject::new(Reach::Records, by)
+                .at(partition, offset..=offset)
+                .written_by(record::writers_of(run.plan, partition))
+        };
+        match violation.record.and_then(|record| run.history.send(record)) {
+            // Readers see only what is committed: it must have been given up, and the offset used again.
+            None => run.follows(&subject(violation.at.unwrap_or(run.end))),
+            Some(send) if run.takers(partition, Some(offset), send).is_empty() => {
+                run.follows(&subject(run.end))
+            }
+            Some(send) => record::taken(run, send),
+        }
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

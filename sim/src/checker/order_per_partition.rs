@@ -15,8 +15,13 @@ use tribunal_engine::offset::Offset;
 use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::RecordId;
+use crate::evidence::history::Send;
 use crate::scenario::{Guarantee, Plan};
+use tribunal_engine::config::ProducerConfig;
+use tribunal_engine::message::Acks;
 
 /// Two records of one producer in one partition that stand the wrong way round.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -86,10 +91,19 @@ impl Checker for OrderPerPartition {
             .undecided_if(run.history.why_unread(|_| true))
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Inversion(pair) = &violation.case else { return None };
-        // No checksum covers the offset of a batch.
-        record::inversion(run, pair).or_else(|| run.rot(&Violation { at: None, ..violation.clone() }))
+        let writer = run.producer(pair.first.0.producer)?;
+        // It was certain when the later of the two was written.
+        let subject = run.written_at(&pair.partition, pair.second.1..=pair.first.1).written_by([writer.name]);
+        match writer.config.enable_idempotence {
+    true if run.history.session(pair.first.0) != run.history.session(pair.second.0) => Some(Excuse::new(
+        "a producer restart",
+        "Idempotence preserves order only within one producer session. A restarted producer has a new producer id, and requests from its previous session may arrive late.",
+    ).into()),
+    true => run.judge(&subject, || run.producer_forgotten(pair.first.0, &pair.partition, &(Offset::ZERO..=pair.first.1))),
+    false => without_idempotence(run, writer.config, pair).map(Allowance::from).or_else(|| run.follows(&Subject::new(Reach::Present, run.end).within(&pair.partition))),
+}
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
@@ -99,6 +113,37 @@ impl Checker for OrderPerPartition {
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
         "no producer had two records in one partition at the end".to_owned()
     }
+}
+
+/// The setting that allows it for a producer without idempotence.
+fn without_idempotence(run: &FinishedRun<'_>, config: &ProducerConfig, pair: &Inversion) -> Option<Excuse> {
+    if config.acks == Acks::None {
+        return Some(Excuse::new(
+            "acks=0",
+            "With acks=0, the producer does not detect a broken connection in time, so records sent on a new connection may overtake those still in flight on the old one.",
+        ));
+    }
+    if record::repeats(config) && config.max_in_flight_requests_per_connection > 1 {
+        return Some(Excuse::new(
+            format!(
+                "enable.idempotence=false, max.in.flight.requests.per.connection={}",
+                config.max_in_flight_requests_per_connection
+            ),
+            "Without idempotence, a request that is retried after an error is written after the requests that were in flight with it.",
+        ));
+    }
+    // One request at a time keeps the order of what is acknowledged, and of nothing else: a request the client gave
+    // up may arrive after the next one, and a first copy may be lost and a late second one stay.
+    let in_place = |(record, offset): (RecordId, Offset)| {
+        let send = run.history.send(record);
+        send.and_then(Send::acknowledged).is_some_and(|(_, acked)| acked == Some(offset))
+    };
+    (!in_place(pair.first) || !in_place(pair.second)).then(|| {
+        Excuse::new(
+            "enable.idempotence=false",
+            "Without idempotence, the leader cannot distinguish a delayed copy of an old request from a new request.",
+        )
+    })
 }
 
 #[cfg(test)]

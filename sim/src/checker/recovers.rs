@@ -23,8 +23,11 @@ use tribunal_engine::variant::Flushes;
 
 use super::backlog::{Ending, Writes, settled, waiting_within_quota};
 use super::found::Found;
-use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation, rule};
-use crate::evidence::view::{GroupView, Phase, What};
+use super::{Case, Checker, Excuse, Finding, FinishedRun, Pending, Recovery, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
+use crate::evidence::view::{Phase, What};
+use crate::ledger::{Harm, Scope};
 use crate::scenario::Guarantee;
 use crate::scenario::plan::{Action, ConsumerPlan, RECORD_BYTES};
 
@@ -44,6 +47,7 @@ impl Checker for Recovers {
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let mut found = Found::default();
+        overdue_elections(run).for_each(|violation| found.add(|| violation));
         let partitions = run.view.partitions.len() as u64;
         let ending = Ending::of(run);
         let writes = |pending: &[Pending]| ending.as_ref()?.writes(pending);
@@ -74,10 +78,7 @@ impl Checker for Recovers {
                 false => "a backlog of writes is still being processed".to_owned(),
             };
             let reason = format!("after {} s {first}; {why}: raise `settle` in [run]", given.as_secs());
-            return Finding {
-                undecided: Some(reason),
-                ..found.finding(self.guarantee(), partitions, "partitions")
-            };
+            return found.finding(self.guarantee(), partitions, "partitions").undecided_if(Some(reason));
         }
         // Something else is stuck, and may have its excuse. Writes that move beside it need none.
         let (moving, stuck): (Vec<Pending>, _) =
@@ -106,43 +107,26 @@ impl Checker for Recovers {
         found.finding(self.guarantee(), partitions, "partitions")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        // Every fault has been healed and every process runs again: only rot and what was lost stay.
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Pending(pending) = &violation.case else { return None };
-        let about = pending.partition();
-        let group = match pending {
-            Pending::Rebalance(name) => run.plan.consumers.iter().find(|table| table.name == *name),
-            _ => None,
-        };
-        if matches!(pending, Pending::Sends(_)) && stuck_without_cause(run) > 0 {
-            return None;
+        // Every fault has been repaired and every process runs again. Replicas must recover from a loss.
+        let replicas = Subject::new(Reach::Replicas, violation.at.unwrap_or(run.end)).waiting();
+        let limit = || run.stopped_by_a_limit(None);
+        match pending {
+            Pending::NoLeader(partition) | Pending::OutOfSync(partition, _) => {
+                run.judge(&replicas.within(partition), limit)
+            }
+            Pending::Behind { partition, .. } | Pending::Uncommitted { partition, .. } => run
+                .judge(&replicas.within(partition), limit)
+                .or_else(|| written_again_and_again(run, partition)),
+            Pending::Sends(_) if stuck_without_cause(run) > 0 => None,
+            Pending::Sends(_) => {
+                run.judge(&replicas.needing_all(), || limit().or_else(|| all_wait_for_a_limit(run)))
+            }
+            Pending::Operation(_) | Pending::Probe => run.judge(&replicas.needing_all(), limit),
+            // Any partition that does not recover keeps the run going to its last moment, at which a group may happen to rebalance.
+            Pending::Rebalance(table) => held_up(run, table).or_else(|| run.follows(&replicas.needing_all())),
         }
-        cluster_stands_still(run)
-            .or_else(|| run.rot_in_the_way(pending))
-            .or_else(|| run.voter_cannot_start(pending, run.end))
-            // Such a partition keeps the run going to its last moment, at which any group may happen to rebalance.
-            .or_else(|| {
-                run.awaits_operator(
-                    |partition| about.is_none_or(|about| about == partition),
-                    (run.end, run.end),
-                )
-            })
-            .or_else(|| {
-                // A member that waits for the offsets of its group does not join it again.
-                let table =
-                    group.filter(|it| run.view.group_of(&it.name).is_some_and(GroupView::is_rebalancing))?;
-                rule::group::waits_for_a_lost_end(run, table, run.end)
-            })
-            .or_else(|| run.restarts_for_refused_writes(group?, settled(run)?))
-            .or_else(|| run.writes_with_an_old_epoch(group?, settled(run)?))
-            .or_else(|| run.stopped_by_a_limit(group.map(|table| table.name.as_str())))
-            .or_else(|| match pending {
-                Pending::Sends(_) => all_wait_for_a_limit(run),
-                Pending::Behind { partition, .. } | Pending::Uncommitted { partition, .. } => {
-                    written_again_and_again(run, partition)
-                }
-                _ => None,
-            })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -150,8 +134,28 @@ impl Checker for Recovers {
     }
 }
 
-fn cluster_stands_still(run: &FinishedRun<'_>) -> Option<Excuse> {
-    run.quorum_lost().or_else(|| run.fenced_again_and_again(run.end))
+/// What allows that the group of a table has not come to rest at the end.
+fn held_up(run: &FinishedRun<'_>, table: &str) -> Option<Allowance> {
+    let plan = run.plan.consumers.iter().find(|one| one.name == table)?;
+    let terms = || run.restarts_for_refused_writes(plan, settled(run)?);
+    run.judge(&Subject::new(Reach::Clients, run.end).read_by(table).waiting(), || {
+        terms().or_else(|| run.stopped_by_a_limit(Some(table)))
+    })
+}
+
+/// The logs that had no leader for longer than any setting permits, and got one again before the end.
+fn overdue_elections<'r>(run: &'r FinishedRun<'_>) -> impl Iterator<Item = Violation> + use<'r> {
+    run.ledger.entries().filter(|entry| entry.permit.is_none()).filter_map(|entry| {
+        let (Scope::Log(log), Harm::Unavailable { until: Some(until), .. }) = (&entry.scope, &entry.harm)
+        else {
+            return None;
+        };
+        let text = format!(
+            "{log} had no leader for {} s, longer than recovery may take after a fault",
+            until.since(entry.at).as_secs()
+        );
+        Some(Violation { at: Some(entry.at), partition: Some(log.clone()), ..Violation::saying(text) })
+    })
 }
 
 /// How many sends are stuck although nothing is wrong with what their clients need: their topic, and for transactions the internal
@@ -164,14 +168,8 @@ fn stuck_without_cause(run: &FinishedRun<'_>) -> u64 {
     }
     let unexplained = run.plan.writers().filter_map(|writer| {
         let count = *stuck.get(writer.name)?;
-        let is_needed = |log: &TopicPartition| {
-            log.topic == *writer.topic || log.topic.is_internal() && writer.config.transactional_id.is_some()
-        };
-        let cause = cluster_stands_still(run)
-            .or_else(|| run.rot_in_any(is_needed))
-            .or_else(|| run.voter_cannot_start(&Pending::Sends(count), run.end))
-            .or_else(|| run.awaits_operator(is_needed, (run.end, run.end)))
-            .or_else(|| ending.held_up_by_its_own(writer.name));
+        let subject = Subject::new(Reach::Records, run.end).written_by([writer.name]).waiting();
+        let cause = run.judge(&subject, || ending.held_up_by_its_own(writer.name));
         cause.is_none().then_some(count)
     });
     unexplained.sum()
@@ -187,14 +185,14 @@ fn all_wait_for_a_limit(run: &FinishedRun<'_>) -> Option<Excuse> {
     excuses?.into_iter().next()
 }
 
-/// Excuses that a partition is not level at the end: a group with a limit that is too tight still tries to write the same results.
-fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) -> Option<Excuse> {
+/// What allows that a partition is not level at the end: a group that is held up still tries to write the same results.
+fn written_again_and_again(run: &FinishedRun<'_>, partition: &TopicPartition) -> Option<Allowance> {
     let last = run.partition(partition)?.appends.last()?;
     let is_written = Ending::of(run)?.is_late(last.at);
     let writes_there =
         |table: &&ConsumerPlan| table.output.as_ref().is_some_and(|to| to.topic == partition.topic);
     let mut groups = run.plan.consumers.iter().filter(writes_there);
-    groups.find_map(|table| run.stopped_by_a_limit(Some(&table.name))).filter(|_| is_written)
+    groups.find_map(|table| held_up(run, &table.name)).filter(|_| is_written)
 }
 
 /// How long it may take to copy all that was written to topics with throttled replicas, to every replica; nothing if no

@@ -105,14 +105,6 @@ impl Pending {
             Pending::Rebalance(_) | Pending::Operation(_) | Pending::Probe | Pending::Sends(_) => None,
         }
     }
-
-    /// The broker whose replica has not caught up.
-    pub(super) fn follower(&self) -> Option<NodeId> {
-        match self {
-            Pending::OutOfSync(_, broker) | Pending::Behind { follower: (broker, _), .. } => Some(*broker),
-            _ => None,
-        }
-    }
 }
 
 impl fmt::Display for Pending {

@@ -27,7 +27,9 @@ use tribunal_engine::record::{Record, RecordBatch, batches};
 use tribunal_engine::time::Instant;
 
 use super::found::Found;
-use super::{Checker, Excuse, Finding, FinishedRun, Violation};
+use super::{Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::view::{ClusterView, Cut, Happening, PartitionView, ReplicaView, What, holds};
 use crate::scenario::Guarantee;
 
@@ -78,10 +80,13 @@ impl Checker for ReplicasIdentical {
         self.found.finding(self.guarantee(), self.checked, "batches compared between two replicas")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
         // At the end followers have cut what differs; until then a rewritten log and its old copies coexist.
-        let given_up = violation.at.and_then(|_| run.committed_records_given_up(violation));
-        given_up.or_else(|| run.rot(violation))
+        run.follows(&match violation.at {
+            Some(at) => Subject::new(Reach::Replicas, at).at(partition, offset..=offset),
+            None => Subject::new(Reach::Replicas, run.end).within(partition),
+        })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -7,18 +7,22 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::epoch::{LeaderEpoch, PartitionEpoch};
 use tribunal_engine::event::{BatchId, ElectionReason, Event, TruncationReason};
-use tribunal_engine::id::{NodeId, ProducerId, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Instant, Timestamp};
 
 use super::{Checker, Excuse, Finding, FinishedRun, Known, Recovery, Violation};
+use crate::evidence::damage::{Damage, DamageKind};
 use crate::evidence::history::{History, ProducerInfo, Read, Reader, RecordId, Send, SendOutcome};
 use crate::evidence::view::{ClusterView, Happening, PartitionView, Phase, Rot, What};
 use crate::judge::promise::{Verdict, judge};
+use crate::ledger::{Evidence, Ledger, Listener};
 use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::disk_fault::DiskFaultKind;
+use crate::scenario::plan::Action;
 use crate::scenario::{self, Guarantee, Plan};
 
 /// A scenario with one producer table; `changes` replaces parts of the text.
@@ -56,6 +60,15 @@ topics = ["orders"]
     scenario.variants.remove(0)
 }
 
+/// What the ledger hears.
+enum Heard {
+    Happening(Happening),
+    Damage(Damage),
+    Start(Instant, NodeId, Offset),
+}
+
+const END_NANOS: u64 = 60_000_000_000;
+
 /// A run made by hand.
 pub(crate) struct Sample {
     pub(crate) partition: TopicPartition,
@@ -66,6 +79,7 @@ pub(crate) struct Sample {
     pub(crate) plan: Plan,
     pub(crate) faults: Vec<FaultRecord>,
     checker: Option<Box<dyn Checker>>,
+    heard: Vec<Heard>,
     now: u64,
     /// The next producer that sends has waited since then: for the acknowledgement that was given.
     waiting_since: Option<Instant>,
@@ -90,6 +104,7 @@ impl Sample {
             plan: plan(&[]),
             faults: Vec::new(),
             checker: None,
+            heard: Vec::new(),
             now: 0,
             waiting_since: None,
         }
@@ -129,15 +144,39 @@ impl Sample {
         checker.allowed_by(&self.finished(), violation)
     }
 
+    /// The ledger of all that has happened, under the plan as it is now.
+    pub(crate) fn ledger(&self) -> Ledger {
+        let mut listener = Listener::new(&self.plan);
+        for broker in 1..=i32::from(self.plan.topics[0].replication) {
+            let what = What::Event(Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
+            listener.hear(&Happening { at: Instant::START, node: Some(NodeId(broker)), what });
+        }
+        for heard in &self.heard {
+            match heard {
+                Heard::Happening(happening) => listener.hear(happening),
+                Heard::Damage(damage) => listener.take_damage(std::slice::from_ref(damage)),
+                Heard::Start(at, broker, start) => listener.take_start(*at, &self.partition, *broker, *start),
+            }
+        }
+        listener.close(Evidence {
+            plan: &self.plan,
+            history: &self.history,
+            view: &self.view,
+            faults: &self.faults,
+            end: Instant::from_nanos(END_NANOS),
+        })
+    }
+
     pub(crate) fn finished(&self) -> FinishedRun<'_> {
         FinishedRun {
             plan: &self.plan,
             history: &self.history,
             view: &self.view,
+            ledger: Box::leak(Box::new(self.ledger())),
             faults: &self.faults,
             replica_logs: &self.replica_logs,
             recovery: &self.recovery,
-            end: Instant::from_nanos(60_000_000_000),
+            end: Instant::from_nanos(END_NANOS),
             known: Known::default(),
         }
     }
@@ -148,6 +187,7 @@ impl Sample {
             seed: 1,
             history: self.history.clone(),
             view: self.view.clone(),
+            ledger: self.ledger(),
             findings: super::all(&self.plan)
                 .iter_mut()
                 .map(|checker| checker.finish(&self.finished()))
@@ -261,6 +301,11 @@ impl Sample {
         let (name, began) = ("one".to_owned(), Some(self.tick()));
         let targets = brokers.iter().map(|broker| format!("broker {broker}")).collect();
         self.faults.push(FaultRecord { name, firing: None, strike: 0, began, ended: began, targets, struck });
+        if let Action::LoseFiles(loss) = self.plan.faults[0].strikes[0].action.clone() {
+            brokers
+                .iter()
+                .for_each(|broker| self.damage(*broker, &self.segment(), DamageKind::Removed(loss.kind)));
+        }
     }
 
     /// Such a fault of their disks. Rot strikes the records of the partition.
@@ -275,15 +320,66 @@ impl Sample {
     pub(crate) fn rots(&mut self, broker: i32, file: &str) {
         let at = self.tick();
         self.view.rot.push(Rot { at, node: NodeId(broker), file: file.into() });
+        self.damage(broker, file, DamageKind::Corrupted);
     }
 
-    /// Something happened to a process.
-    pub(crate) fn process(&mut self, broker: i32, what: What) {
-        let happening = Happening { at: self.tick(), node: Some(NodeId(broker)), what };
+    /// A disk reports damage that may be anywhere in a file.
+    pub(crate) fn damage(&mut self, broker: i32, file: &str, kind: DamageKind) {
+        let at = Instant::from_nanos(self.now);
+        self.report(Damage::anywhere(at, NodeId(broker), file.into(), kind));
+    }
+
+    pub(crate) fn report(&mut self, damage: Damage) {
+        self.heard.push(Heard::Damage(damage));
+    }
+
+    /// The file with the records of the partition.
+    pub(crate) fn segment(&self) -> String {
+        format!("{}-{}/0.log", self.partition.topic, self.partition.partition)
+    }
+
+    /// A log that was just read back starts at this offset.
+    pub(crate) fn starts_at(&mut self, broker: i32, start: i64) {
+        let at = self.tick();
+        self.heard.push(Heard::Start(at, NodeId(broker), Offset(start)));
+    }
+
+    /// The next event comes just after so many milliseconds.
+    pub(crate) fn time_is(&mut self, millis: u64) {
+        self.now = millis * 1_000_000;
+    }
+
+    /// Sets `min.insync.replicas` of the topic.
+    pub(crate) fn needs_in_sync(&mut self, min: usize) {
+        self.plan.topics[0].config.min_insync_replicas = min;
+        self.view.partitions.values_mut().for_each(|state| state.min_insync_replicas = min);
+    }
+
+    pub(crate) fn take(&mut self, happening: Happening) {
         self.view.take(&happening);
         if let Some(checker) = &mut self.checker {
             checker.on_happening(&self.view, &happening);
         }
+        self.heard.push(Heard::Happening(happening));
+    }
+
+    /// The scenario allows unclean elections, a fault cuts the leader off, and a broker is elected from outside the ISR.
+    pub(crate) fn elects_uncleanly(&mut self, leader: i32, epoch: i32) {
+        self.plan.topics[0].config.unclean_leader_election_enable = true;
+        self.plan.cluster.config.topic_defaults.unclean_leader_election_enable = true;
+        self.fault("action = \"pause\", target = \"broker 1\"", &[1], None);
+        self.elect_because(ElectionReason::Unclean, leader, epoch, &[leader]);
+    }
+
+    /// Nobody is eligible, so the controller elects the last known leader.
+    pub(crate) fn elects_last_known(&mut self, leader: i32, epoch: i32) {
+        self.elect_because(ElectionReason::LastKnownLeader, leader, epoch, &[leader]);
+    }
+
+    /// Something happened to a process.
+    pub(crate) fn process(&mut self, broker: i32, what: What) {
+        let at = self.tick();
+        self.take(Happening { at, node: Some(NodeId(broker)), what });
     }
 
     /// A broker said something.
@@ -303,6 +399,54 @@ impl Sample {
         let leader_id = Some(NodeId(leader));
         self.event(100, Event::LeaderElected { partition, leader: leader_id, epoch: epoch_id, isr, reason });
         self.became_leader(leader, epoch);
+    }
+
+    /// A log of the coordinators has a committed record, and its next leader begins without it at this time. If `by_power`, all
+    /// replicas have lost it in a power failure; otherwise nothing explains it.
+    pub(crate) fn loses(&mut self, when: u64, partition: &TopicPartition, by_power: bool) {
+        self.time_is(when - 1);
+        let at = Instant::from_nanos(self.now);
+        let mut tell = |broker: i32, event: Event| {
+            self.take(Happening { at, node: Some(NodeId(broker)), what: What::Event(event) })
+        };
+        let (all, log, epoch) = ([1, 2, 3].map(NodeId).to_vec(), || partition.clone(), LeaderEpoch(70));
+        let (leader, batch) = (Some(NodeId(1)), BatchId { base: Offset(0), last: Offset(0), epoch, crc: 0 });
+        tell(
+            100,
+            Event::LeaderElected {
+                partition: log(),
+                leader,
+                epoch,
+                isr: all.clone(),
+                reason: ElectionReason::Created,
+            },
+        );
+        tell(1, Event::BecameLeader { partition: log(), epoch, start: Offset(0), isr: all });
+        (1..=3).for_each(|broker| {
+            tell(broker, Event::Appended { partition: log(), batch, as_leader: broker == 1 })
+        });
+        tell(1, Event::HighWatermark { partition: log(), high_watermark: Offset(1) });
+        for broker in (1..=3).filter(|_| by_power) {
+            self.take(Happening { at, node: Some(NodeId(broker)), what: What::PowerLost });
+            self.damage(
+                broker,
+                &format!("{}-{}/0.log", partition.topic, partition.partition),
+                DamageKind::Unflushed,
+            );
+        }
+        let (epoch, isr, reason) = (LeaderEpoch(71), vec![NodeId(1)], ElectionReason::LastKnownLeader);
+        self.time_is(when - 1);
+        self.event(1, Event::Recovered { partition: log(), end: Offset(0) });
+        self.time_is(when - 1);
+        self.event(100, Event::LeaderElected { partition: log(), leader, epoch, isr: isr.clone(), reason });
+        self.time_is(when - 1);
+        self.event(1, Event::BecameLeader { partition: log(), epoch, start: Offset(0), isr });
+    }
+
+    /// The controller changes the ISR.
+    pub(crate) fn in_sync(&mut self, isr: &[i32]) {
+        let (partition, isr) = (self.partition.clone(), isr.iter().copied().map(NodeId).collect());
+        self.event(100, Event::IsrChanged { partition, isr, partition_epoch: PartitionEpoch(0) });
     }
 
     /// A broker takes the leadership.
@@ -362,27 +506,16 @@ impl Sample {
         self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset::ZERO });
     }
 
-    /// A machine loses power, and misses the first segments of a log that ends at `end`.
-    pub(crate) fn comes_back_without_its_start(&mut self, broker: i32, end: i64) {
-        self.process(broker, What::PowerLost);
-        self.process(broker, What::Started);
-        let (partition, reason) = (self.partition.clone(), Event::MISSING_START);
-        self.event(broker, Event::RecoveryCut { partition, at: Offset(1), bytes: 0, reason });
-        self.event(broker, Event::Recovered { partition: self.partition.clone(), end: Offset(end) });
-    }
-
-    /// A broker is elected, and gets a marker of producer 7 at the end of its log.
-    pub(crate) fn leads_and_ends(&mut self, reason: ElectionReason, broker: i32, epoch: i32) {
-        self.elect_because(reason, broker, epoch, &[broker]);
-        let (partition, producer) = (self.partition.clone(), ProducerId(7));
-        let at = self.view.partitions[&partition].replicas[&NodeId(broker)].end();
-        self.append(broker, at.0, at.0, epoch, true);
-        self.event(broker, Event::TransactionEnded { partition, producer, epoch: 1, committed: true, at });
-    }
-
-    /// A machine loses power and comes back with its log up to `end`.
+    /// A machine loses power and comes back with its log up to `end`. Nothing of it was durable.
     pub(crate) fn power_cycle(&mut self, broker: i32, end: i64) {
         self.process(broker, What::PowerLost);
+        let mut actions = self.plan.faults.iter().map(|fault| &fault.strikes[0].action);
+        let lied = actions.any(|action| matches!(action, Action::Disk(disk) if matches!(disk.kind, DiskFaultKind::FsyncLies { .. })));
+        self.damage(
+            broker,
+            &self.segment(),
+            if lied { DamageKind::FlushLied } else { DamageKind::Unflushed },
+        );
         self.process(broker, What::Started);
         let partition = self.partition.clone();
         self.event(broker, Event::Recovered { partition, end: Offset(end) });

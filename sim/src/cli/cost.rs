@@ -90,8 +90,6 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     let load = plan.run.duration;
     let virtual_time = load.as_secs_f64() + 10.0;
     let (mut records, mut batches, mut bytes) = (0.0, 0.0, 0.0);
-    // With rot the checkers get every log whole.
-    let kept = if plan.has_rot() { 1.0 } else { KEPT_OF_VALUE };
     for producer in &plan.producers {
         let sent = producer.rate.per_second() * f64::from(producer.count) * load.as_secs_f64();
         let replicas = plan.topics.iter().find(|topic| topic.name == producer.topic);
@@ -101,7 +99,7 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
         );
         records += sent;
         batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
-        bytes += sent * replicas * value * kept;
+        bytes += sent * replicas * value * KEPT_OF_VALUE;
     }
     let members: u32 =
         plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
@@ -159,10 +157,13 @@ mod tests {
     }
 
     #[test]
-    fn with_rot_the_logs_count_whole() {
-        let rot = "[fault]\nrot = { at = \"1s\", action = \"disk-corrupt\", target = \"disk(broker 1)\" }";
+    fn corruption_takes_no_more_memory() {
+        let corrupt =
+            "[fault]\nbit = { at = \"1s\", action = \"disk-corrupt\", target = \"disk(broker 1)\" }";
         let logs = 60 * 10_000 * 1_000 * 3;
-        assert!(cost("60s", "10000/s").bytes < logs / 2 && logs < cost_with("60s", "10000/s", rot).bytes);
+        assert!(
+            cost("60s", "10000/s").bytes < logs / 2 && cost_with("60s", "10000/s", corrupt).bytes < logs / 2
+        );
     }
 
     #[test]

@@ -308,7 +308,11 @@ fn footnotes(artifact: &RunArtifact) -> Vec<String> {
 
 /// `allowed by acks=1`.
 fn allowed_note(verdict: &GuaranteeVerdict) -> Option<String> {
-    verdict.allowed_by.as_ref().map(|setting| format!("allowed by {setting}"))
+    let setting = verdict.allowed_by.as_ref()?;
+    Some(match verdict.follows_from.as_ref().zip(verdict.first_seed) {
+        Some((harm, seed)) => format!("allowed by {setting}; with seed {seed} it follows from {harm}"),
+        None => format!("allowed by {setting}"),
+    })
 }
 
 /// It held, and the settings do not promise that it does.
@@ -384,6 +388,11 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
+    for fault in Variant::faults_that_share_losses(&artifact.variants) {
+        rows.push(plain(&format!("lost by fault {fault}"), &|variant| {
+            format::plural(variant.lost_by(fault), "record")
+        }));
+    }
     if artifact.variants.iter().any(|variant| variant.figures.transactions.is_some()) {
         rows.push(plain("transactions committed / aborted / failed", &|variant| {
             let counts = variant.figures.transactions.as_ref();

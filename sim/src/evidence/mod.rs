@@ -1,6 +1,7 @@
 //! What is known of a run: what clients saw ([`history`]) and what machines said ([`view`]),
-//! and what faults did ([`fault`]). Nothing here is judged.
+//! what faults did ([`fault`]) and what that took from disks ([`damage`]). Nothing here is judged.
 
+pub mod damage;
 pub mod fault;
 pub mod history;
 pub mod view;

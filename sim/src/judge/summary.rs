@@ -53,6 +53,9 @@ pub struct Judged {
     pub examples: Vec<String>,
     /// The setting because of which nothing is promised: if it held, that was luck.
     pub luck: Option<String>,
+    /// The harm that the first violation follows from which is allowed as a consequence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follows_from: Option<String>,
 }
 
 /// What a run answers to an expectation that is a condition.
@@ -206,7 +209,7 @@ pub fn summarise(
     measured: &Measured,
     judgements: &[Judgement<'_>],
 ) -> RunSummary {
-    let judged: Vec<Judged> = judgements.iter().map(|judgement| judged(plan, judgement)).collect();
+    let judged: Vec<Judged> = judgements.iter().map(|judgement| judged(plan, run, judgement)).collect();
     let facts = RunFacts { run, measured };
     let answers = plan
         .expectations
@@ -244,7 +247,7 @@ pub fn summarise(
 }
 
 /// The first violations are those that decide: a broken promise before what a setting allows.
-fn judged(plan: &Plan, judgement: &Judgement<'_>) -> Judged {
+fn judged(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>) -> Judged {
     let finding = judgement.finding;
     let broken = judgement.verdict == Verdict::Broken;
     let all = finding.violations.iter().zip(&judgement.excuses);
@@ -256,6 +259,12 @@ fn judged(plan: &Plan, judgement: &Judgement<'_>) -> Judged {
         unit: finding.unit,
         violated: finding.violated(),
         luck: checker::of(finding.guarantee).unpromised(plan),
+        follows_from: judgement
+            .follows_from
+            .iter()
+            .flatten()
+            .next()
+            .map(|entry| run.ledger.entry(*entry).in_words(&run.faults)),
         first_at: decisive.clone().next().and_then(|violation| violation.at),
         examples: decisive.take(EXAMPLES_MAX).map(|violation| violation.text.clone()).collect(),
     }

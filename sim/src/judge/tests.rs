@@ -43,7 +43,10 @@ fn run_of(fates: &[Fate], compacted: bool) -> (Plan, RunOutcome) {
     sample.elect(1, 0, &[1, 2, 3]);
     let producers = [Acks::None, Acks::Leader, Acks::All].map(|acks| sample.producer(acks));
     let mut log = Vec::new();
-    for (offset, fate) in (0_i64..).zip(fates) {
+    // Followers copy a log from its start.
+    let (copied, others): (Vec<&Fate>, Vec<&Fate>) =
+        fates.iter().partition(|fate| fate.replicated || fate.producer == 2);
+    for (offset, fate) in (0_i64..).zip(copied.into_iter().chain(others)) {
         let acks = [Acks::None, Acks::Leader, Acks::All][fate.producer as usize];
         let replicated = fate.replicated || acks == Acks::All;
         sample.append(1, offset, offset, 0, true);

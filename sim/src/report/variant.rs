@@ -88,6 +88,12 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         failed: totals.counts.failed,
         unknown: totals.counts.unknown,
         lost: totals.lost,
+        lost_by_fault: totals
+            .lost_by_fault
+            .iter()
+            .filter(|_| totals.lost > 0)
+            .map(|(fault, lost)| (fault.clone(), *lost))
+            .collect(),
         worst_loss: totals.worst_loss.map(|(seed, records)| WorstSeed { seed, records }),
         latency: latency(&totals.latency),
         longest_outage: totals.longest_outage.as_ref().map(outage),

@@ -62,9 +62,7 @@ const KEPT_LOG_BYTES: u64 = 64 << 20;
 
 /// The same run with less memory, for a campaign. Of a large run, logs that are byte for byte the same on all their replicas are
 /// empty in [`RunOutcome::replica_logs`], and others begin with the last batch that they have in common: the checker looks there only for differences,
-/// and the pictures take the names of records from what was read, too. A run with rot keeps all logs: only their bytes tell what it has
-/// done, and so what it excuses.
+/// and the pictures take the names of records from what was read, too.
 pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
-    let kept = if plan.has_rot() { u64::MAX } else { KEPT_LOG_BYTES };
-    phases::Run::new(plan, seed, RunOptions::default(), kept).play()
+    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play()
 }

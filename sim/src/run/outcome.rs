@@ -10,6 +10,7 @@ use crate::checker::{Finding, FinishedRun, Known, Recovery};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::History;
 use crate::evidence::view::{ClusterView, Phase};
+use crate::ledger::Ledger;
 use crate::scenario::Plan;
 
 /// A finished run.
@@ -21,6 +22,8 @@ pub struct RunOutcome {
     pub history: History,
     /// What machines said.
     pub view: ClusterView,
+    /// The harm that was done.
+    pub ledger: Ledger,
     /// What each checker found, one for each guarantee.
     pub findings: Vec<Finding>,
     /// How the cluster came back.
@@ -67,6 +70,7 @@ impl RunOutcome {
             plan,
             history: &self.history,
             view: &self.view,
+            ledger: &self.ledger,
             faults: &self.faults,
             replica_logs: &self.replica_logs,
             recovery: &self.recovery,

@@ -12,6 +12,7 @@ use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome};
 use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
+use crate::ledger::Evidence;
 use crate::run::cluster::{Cluster, Recorder};
 use crate::run::fault::Schedule;
 use crate::run::workload::{self, Load, Progress};
@@ -228,12 +229,20 @@ impl<'a> Run<'a> {
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
         let end = self.cluster.now();
+        let evidence = Evidence { plan: self.plan, history: &history, view: &view, faults: &faults, end };
+        let ledger = self
+            .cluster
+            .recorder()
+            .take_listener()
+            .map(|listener| listener.close(evidence))
+            .unwrap_or_default();
         // The checkers can use its memory.
         drop(self.cluster);
         let finished = FinishedRun {
             plan: self.plan,
             history: &history,
             view: &view,
+            ledger: &ledger,
             faults: &faults,
             replica_logs: &replica_logs,
             recovery: &recovery,
@@ -245,6 +254,7 @@ impl<'a> Run<'a> {
             seed: self.seed,
             history,
             view,
+            ledger,
             findings,
             recovery,
             faults,

@@ -53,6 +53,7 @@ mod trace;
 pub use clock::{ClockSettings, SimClock, WALL_START_MS};
 pub use cpu::CpuSettings;
 pub use disk::{DiskFault, DiskFaultId, DiskScope, DiskSettings, FileStatus, PowerLoss, SimDisk};
+pub(crate) use disk::{Loss, Promise};
 pub use host::{HostId, HostSettings, HostStatus};
 pub use latency::Latency;
 pub use link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};

@@ -334,6 +334,11 @@ impl Simulation {
         }
     }
 
+    /// What the last power loss or cut of files took from a host's disk, unless it was asked for before.
+    pub(crate) fn take_disk_report(&mut self, host: HostId) -> Vec<super::Loss> {
+        std::mem::take(&mut self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().report)
+    }
+
     /// What every link has carried.
     #[must_use]
     pub fn traffic(&self) -> Vec<LinkTraffic> {

@@ -117,6 +117,7 @@ fn figures(shape: &Shape) -> Figures {
         failed: SEEDS * 12,
         unknown: SEEDS * 31,
         lost: shape.lost * 12,
+        lost_by_fault: std::collections::BTreeMap::new(),
         worst_loss: (shape.lost > 0).then_some(WorstSeed { seed: shape.seed, records: shape.lost }),
         latency: Latency {
             all,

@@ -69,6 +69,7 @@ pub(crate) fn verdicts(shape: &Shape, seeds: u64) -> Vec<GuaranteeVerdict> {
         first_at_ns: None,
         explanation: "No case was seen.".to_owned(),
         allowed_by: None,
+        follows_from: None,
         examples: Vec::new(),
         undecided: 0,
         luck: None,

@@ -85,6 +85,9 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
             [(Quantity::Lost | Quantity::LostWindow, _)] => {
                 "no record was acknowledged, or the partitions could not be read at the end"
             }
+            [(Quantity::LostBy(_), _)] => {
+                "the fault did not fire, no record was acknowledged, or the partitions could not be read at the end"
+            }
             [(Quantity::Unavailable(_), _)] => "nothing was produced to that partition",
             [(quantity, None)] if quantity.metric() == Some(Metric::Produce) => {
                 "nothing was produced after a client's first response, and client startup is not measured"

@@ -98,6 +98,9 @@ fn of_guarantee(guarantee: Guarantee, result: &VariantResult) -> GuaranteeVerdic
         first_at_ns: first.filter(|_| happened).and_then(|(_, judged)| Some(judged.first_at?.as_nanos())),
         explanation: explanation(outcome, checked, &judged),
         allowed_by: allowed_by(&judged).filter(|_| outcome == Outcome::Allowed),
+        follows_from: first
+            .filter(|_| outcome == Outcome::Allowed)
+            .and_then(|(_, judged)| judged.follows_from.clone()),
         undecided,
         broken: Some(broken).filter(|broken| (1..affected.len() as u64).contains(&broken.seeds)),
         luck: judged.iter().find_map(|(_, judged)| judged.luck.clone()).filter(|_| outcome == Outcome::Held),

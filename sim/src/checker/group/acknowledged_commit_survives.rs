@@ -14,10 +14,11 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::rule::group;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::Group;
+use crate::checker::Allowance;
 use crate::evidence::history::{CommitOutcome, Delivery, History, MemberLife, Ownership};
+use crate::ledger::Harm;
 use crate::scenario::Guarantee;
 
 /// The checker.
@@ -54,12 +55,23 @@ impl Checker for AcknowledgedCommitSurvives {
         for one in &lost {
             found.add(|| violation(one));
         }
+        // Nobody may have looked for offsets that expired too early.
+        for entry in run
+            .ledger
+            .entries()
+            .filter(|entry| entry.harm == Harm::Expired && entry.permit.is_none() && lost.is_empty())
+        {
+            found.add(|| Violation {
+                at: Some(entry.at),
+                ..Violation::saying(format!("no setting allows {}", entry.in_words(run.faults)))
+            });
+        }
         found.finding(self.guarantee(), checked, "lookups of committed offsets")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::LostCommit(lost) = &violation.case else { return None };
-        group::lost_commit(run, lost)
+        run.follows(&run.coordination_of(&lost.group, lost.at.unwrap_or(run.end))?)
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

@@ -17,8 +17,10 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::{Group, SLACK, Stored};
+use crate::checker::Allowance;
+use crate::checker::rule::Subject;
 use crate::evidence::view::{Assigned, GroupView};
 use crate::scenario::Guarantee;
 
@@ -51,11 +53,21 @@ impl Checker for AssignmentComplete {
         found.finding(self.guarantee(), checked, "assignments")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let Case::Stored(stored) = &violation.case else { return None };
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let Case::Stored(stored) = &violation.case else {
+            return run.follows(&Subject::cluster(violation.at?));
+        };
         let partition = violation.partition.as_ref()?;
+        let without_coordinator = || {
+            run.follows(
+                &run.coordination_of(&stored.group, second_round_due_again(run, stored, partition)?)?
+                    .waiting(),
+            )
+        };
         run.left_to_nobody(stored, partition)
-            .or_else(|| second_round_has_no_coordinator(run, stored, partition))
+            .map(Allowance::from)
+            .or_else(without_coordinator)
+            .or_else(|| run.follows(&Subject::cluster(violation.at?)))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -139,21 +151,19 @@ fn due_without_coordinator(
     Some(back.chain(moves).max()?.after(group.patience(run.plan)))
 }
 
-/// Excuses that the last assignment stands to the end: the coordinator went down before the second round, and by the time that
-/// was due again the cluster had lost what a coordinator needs.
-fn second_round_has_no_coordinator(
+/// When the second round was due again, if the last assignment stands to the end and the coordinator went down before that round.
+fn second_round_due_again(
     run: &FinishedRun<'_>,
     stored: &Stored,
     partition: &TopicPartition,
-) -> Option<Excuse> {
+) -> Option<Instant> {
     let group = run.group(&stored.group)?;
     let (index, assigned) = group.view?.assignments.iter().enumerate().next_back()?;
     if assigned.at != stored.since || stands_until(group.view?, index).is_some() {
         return None;
     }
     let due = second_round_due(run, group, assigned, partition)?;
-    let later = due_without_coordinator(run, group, (assigned.at, due), run.end)?;
-    rule::group::coordinator_stays_away(run, group.id, later)
+    due_without_coordinator(run, group, (assigned.at, due), run.end)
 }
 
 fn incomplete(

@@ -22,10 +22,10 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::rule::group;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::Group;
 use super::succession::Succession;
+use crate::checker::Allowance;
 use crate::evidence::history::{MemberLife, Progress, RecordId, Send};
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
@@ -69,9 +69,9 @@ impl Checker for AtLeastOnceProcessing {
             .undecided_if(run.history.why_unread(is_read))
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Unprocessed(one) = &violation.case else { return None };
-        group::unprocessed(run, one)
+        super::unprocessed::allowance(run, one, Instant::START)
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
@@ -123,11 +123,11 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
             let is_passed = |(offset, record): &&(Offset, Option<RecordId>)| {
                 *offset < passed.end && passed.asks_for(run, (partition, *offset), *record)
             };
-            let reached = LazyCell::new(|| progress(run, group, partition));
+            let reached = LazyCell::new(|| progress(group, partition));
             let mut deleted = match history.compacted.contains(partition) {
                 true => {
                     let mut gone =
-                        run.compacted_behind(partition, &reached[0], |one| !passed.processed.contains(one));
+                        run.compacted_behind(partition, &reached, |one| !passed.processed.contains(one));
                     gone.extend(last_of_keys_jumped_over(run, group, partition));
                     gone.into_iter().collect()
                 }
@@ -140,14 +140,13 @@ fn unprocessed(run: &FinishedRun<'_>) -> (u64, Vec<Unprocessed>) {
                 checked += 1;
                 let key = (*offset, *record);
                 if !passed.processed.contains(&key) && !passed.in_work.contains(&key) {
-                    let [lasting, any] = &*reached;
                     missed.push(Unprocessed {
                         group: group.id.to_owned(),
                         partition: partition.clone(),
                         offset: *offset,
                         record: *record,
                         was_given: passed.given.contains(&(*offset, *record)),
-                        passed: lasting.passed(*offset).or(any.passed(*offset)),
+                        passed: reached.passed(*offset),
                     });
                 }
             }
@@ -252,7 +251,7 @@ impl Passed {
             is_kept && delivery.processed.is_none()
         });
         let done = || deliveries().filter(|delivery| delivery.processed.is_some());
-        let end = steps(group, partition).into_iter().map(|step| step.to).max().unwrap_or(Offset::ZERO);
+        let end = steps(group, partition).into_iter().map(|(_, to)| to).max().unwrap_or(Offset::ZERO);
         Passed {
             start: first.unwrap_or(end),
             placed,
@@ -280,42 +279,20 @@ impl Passed {
     }
 }
 
-/// A group came to a position in a partition.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Step {
-    at: Instant,
-    to: Offset,
-    is_commit: bool,
-}
-
-/// The steps of a group: by what it finished, by what it committed, and by where it began anew.
-fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<Step> {
+/// When a group came to which position: by what it finished, by what it committed, and by where it began anew.
+fn steps(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
     let owners = &Succession::of(group, partition);
     let given = group.deliveries_of(partition).filter(|(life, one)| !owners.has_lost(life, one.at));
     let done = given.filter_map(|(_, one)| Some((one.processed?, one.offset.next())));
-    let commits = group.commits_accepted(partition);
-    let own = done.chain(owners.resets(group, partition)).map(|(at, to)| Step { at, to, is_commit: false });
-    own.chain(commits.map(|one| Step { at: one.at, to: one.offset, is_commit: true })).collect()
+    let commits = group.commits_accepted(partition).map(|one| (one.at, one.offset));
+    done.chain(owners.resets(group, partition)).chain(commits).collect()
 }
 
-/// How far a group came: first without the leaps that it took back, then with them. A group leaps to a record that rot has moved, and
-/// may begin again further back. What it skips after that has another reason.
-fn progress(run: &FinishedRun<'_>, group: &Group<'_>, partition: &TopicPartition) -> [Progress; 2] {
+/// How far a group came.
+fn progress(group: &Group<'_>, partition: &TopicPartition) -> Progress {
     let mut all = steps(group, partition);
     all.sort_unstable();
-    let behind_moved: BTreeSet<Offset> =
-        run.moved_for(group.id, partition).iter().map(|one| one.offset.next()).collect();
-    let mut lowest = Offset(i64::MAX);
-    let mut lasting = all.clone();
-    for step in lasting.iter_mut().rev() {
-        if behind_moved.contains(&step.to) {
-            step.to = lowest.min(step.to);
-        } else if !step.is_commit {
-            // A lower commit may just have been slow.
-            lowest = lowest.min(step.to);
-        }
-    }
-    [lasting, all].map(|steps| Progress::of(steps.iter().map(|step| (step.at, step.to))))
+    Progress::of(all)
 }
 
 /// When the load began, and the start of the log, if members were running by then and no coordinator had let any of them in: all that was

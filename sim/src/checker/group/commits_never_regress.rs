@@ -13,11 +13,15 @@ use std::collections::BTreeMap;
 use tribunal_engine::id::TopicPartition;
 
 use super::super::found::Found;
-use super::super::rule::group;
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::Stored;
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
+use crate::evidence::history::{Commit, CommitOutcome, PositionReset};
+use crate::evidence::view::What;
 use crate::evidence::view::{AcceptedCommit, GroupView};
 use crate::scenario::Guarantee;
+use tribunal_engine::{config::OffsetReset, event::Event, time::Instant};
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -48,24 +52,16 @@ impl Checker for CommitsNeverRegress {
         found.finding(self.guarantee(), checked, "pairs of consecutive commits")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let Case::Stored(stored) = &violation.case else { return None };
+        let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
         // A position that had to follow a log that lost records goes back with it.
-        let in_the_log = run.committed_records_given_up(violation);
-        let Case::Stored(stored) = &violation.case else { return in_the_log };
-        in_the_log
-            .or_else(|| group::lost_what_it_stored(run, stored, violation.at))
-            .or_else(|| group::came_late(run, stored, violation))
-            .or_else(|| group::began_again(run, stored, violation))
-            .or_else(|| run.misplaced(violation.partition.as_ref()?, violation.offset?))
-            .or_else(|| run.committed_behind_a_moved_record(stored, violation))
-            .or_else(|| {
-                let place = (violation.partition.as_ref()?, violation.offset?);
-                run.began_again_behind_a_moved_batch(
-                    run.group(&stored.group)?.table,
-                    place,
-                    &(stored.since..=violation.at?),
-                )
-            })
+        let subject = Subject::new(Reach::Clients, violation.at?)
+            .at(partition, offset..=offset)
+            .read_by(&run.group(&stored.group)?.table.name);
+        run.judge(&subject, || {
+            came_late(run, stored, violation).or_else(|| began_again(run, stored, violation))
+        })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -92,6 +88,58 @@ fn violation(group: &str, before: &AcceptedCommit, commit: &AcceptedCommit) -> V
         case: Case::Stored(Stored { group: group.to_owned(), since: before.at }),
         ..Violation::saying(text)
     }
+}
+
+/// Whether a lower commit is one that its member had sent before, and had sent again or given up since: the first request
+/// lay with a broker that hung, and the member went on over another connection. Kafka keeps the order of requests within
+/// a connection only. What was answered within `retry.backoff.ms` was sent once.
+fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<Excuse> {
+    let table = run.group(&higher.group)?.table;
+    let config = &table.config;
+    let mut commits = run.group(&higher.group)?.commits_sent(lower.partition.as_ref()?);
+    let sent_again = |commit: &Commit| {
+        let answered = commit.answered.filter(|_| commit.outcome == CommitOutcome::Acknowledged);
+        answered.is_none_or(|answered| answered.since(commit.sent) >= config.retry_backoff)
+    };
+    let late = commits.any(|(_, commit)| {
+        Some(commit.offset) == lower.offset && commit.sent < higher.since && sent_again(commit)
+    });
+    late.then(|| {
+        Excuse::new(
+            table.request_timeout_setting(),
+            "The member had already continued on another connection when the coordinator handled this request. Kafka preserves the order of requests only within one connection.",
+        )
+    })
+}
+
+/// Whether a lower commit follows from `earliest`: one leader had deleted the position, and the next one, which had deleted
+/// less, was asked where the log starts. In Kafka the start of a log reaches followers with their fetches, and nobody waits for it.
+fn began_again(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Option<Excuse> {
+    let table = run
+        .group(&higher.group)
+        .map(|group| group.table)
+        .filter(|table| table.config.auto_offset_reset == OffsetReset::Earliest)?;
+    let (partition, offset, at) = (lower.partition.as_ref()?, lower.offset?, lower.at?);
+    let (group, state) = (run.group(&higher.group)?, run.partition(partition)?);
+    let elected_between = |since: Instant, until: Instant| {
+        let mut within = run.happenings_of(partition).iter().filter(|it| since <= it.at && it.at <= until);
+        within.any(|it| matches!(&it.what, What::Event(Event::LeaderElected { leader: Some(_), .. })))
+    };
+    let explains = |reset: &PositionReset| {
+        let Some(from) = reset.from.filter(|from| reset.to <= offset && offset < *from) else { return false };
+        // One reset is one step back.
+        let mut since = group.commits_accepted(partition).filter(|one| reset.at < one.at);
+        let is_next = !since.any(|one| one.at <= higher.since && one.offset != from);
+        let deleted = state.deletions_past(from).first();
+        is_next && reset.at <= at && deleted.is_some_and(|one| elected_between(one.at, reset.at))
+    };
+    let was_reset = group.resets_of(partition).any(|(_, reset)| explains(reset));
+    was_reset.then(|| {
+        Excuse::new(
+            table.offset_reset(),
+            "One leader had deleted the record at the group's position, but the next leader had not yet. The group was reset to the new leader's log start offset, which was before its position.",
+        )
+    })
 }
 
 #[cfg(test)]

@@ -26,11 +26,13 @@ use std::collections::BTreeSet;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::Group;
 use super::gaps::{Gap, gaps, steps};
 use super::hindrance::{calm, outlived, reason};
 use super::lag::Lag;
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::scenario::plan::Commit;
 use crate::scenario::{Guarantee, Plan};
 
@@ -80,21 +82,18 @@ impl Checker for GroupsProgress {
             .undecided_if(too_short)
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Standstill(standstill) = &violation.case else { return None };
         let table = run.plan.consumers.iter().find(|table| table.name == standstill.group)?;
-        standstill.reason.excuse(run, table).or_else(|| {
-            let table = Some(table).filter(|_| standstill.reason == Reason::Unknown)?;
-            rule::group::waits_for_an_operator(run, table, standstill.until)
-                .or_else(|| run.stopped_by_rot(table, standstill.until))
-                .or_else(|| rule::group::waits_for_a_lost_end(run, table, standstill.until))
-                .or_else(|| rule::group::waits_at_a_hanging_transaction(run, table, standstill.until))
-                .or_else(|| run.quorum_lost_by(standstill.until))
-                .or_else(|| run.fenced_again_and_again(standstill.until))
-                .or_else(|| run.waits_for_a_second_round(table, standstill.until))
-                .or_else(|| run.writes_with_an_old_epoch(table, standstill.until))
-                .or_else(|| run.transaction_hung_before_a_later_fault(table, standstill.until))
-                .or_else(|| run.stopped_by_a_limit(Some(&table.name)))
+        let subject = match standstill.reason {
+            Reason::Refused(_) => Subject::new(Reach::Coordination, standstill.until),
+            _ => Subject::new(Reach::Clients, standstill.until).waiting(),
+        };
+        run.judge(&subject.read_by(&table.name), || match standstill.reason {
+            Reason::Unknown => run
+                .waits_for_a_second_round(table, standstill.until)
+                .or_else(|| run.stopped_by_a_limit(Some(&table.name))),
+            reason => reason.excuse(run, table),
         })
     }
 
@@ -565,8 +564,13 @@ mod tests {
 
     #[test]
     fn a_group_may_wait_at_a_transaction_that_may_stay_open() {
+        use tribunal_engine::id::ProducerId;
+        use tribunal_engine::message::Acks;
+
+        use crate::evidence::history::{Transaction, TransactionEnd};
+
         // The group stands at 10. The final read of committed records did not come to its end.
-        let is_allowed = |read_committed: bool, verifies: bool, begins: i64, log: &[i64]| {
+        let is_allowed = |read_committed: bool, verifies: bool, end: TransactionEnd| {
             let mut sample = GroupSample::new();
             sample.drop_timeouts();
             sample.life("billing-0", "a");
@@ -576,19 +580,28 @@ mod tests {
             run.plan.consumers[0].config.read_committed = read_committed;
             run.plan.protocol.transactions = TransactionProtocol::EpochOfProducer;
             run.plan.cluster.config.transaction.partition_verification_enable = verifies;
-            let open = [(run.partition.clone(), (Offset(begins), Offset(20)))].into();
+            let open = [(run.partition.clone(), (Offset(10), Offset(20)))].into();
             run.history.committed_read = Some(CommittedRead { open, ..CommittedRead::default() });
-            let log = log.iter().map(|offset| (Offset(*offset), None)).collect();
-            run.history.final_reads.insert(run.partition.clone(), log);
+            run.plan.producers[0].config.transactional_id = Some("shop".to_owned());
+            let (id, owner, producer) = ("shop".to_owned(), (ProducerId(7), 0), run.producer(Acks::All));
+            let began = run.tick();
+            run.history.transactions.push(Transaction {
+                id,
+                owner,
+                producer,
+                records: 0..0,
+                began,
+                asked: None,
+                ended: Some(began),
+                end,
+            });
             let finding = run.finish(GroupsProgress);
             run.allows(&GroupsProgress, &finding.violations[0]).is_some()
         };
-        assert!(is_allowed(true, false, 10, &[]));
-        assert!(is_allowed(true, false, 13, &[9, 13]), "compaction has left a gap");
-        assert!(!is_allowed(true, false, 13, &[12, 13]), "it could read a record");
-        assert!(!is_allowed(true, false, 13, &[9]), "nobody knows what lies between");
-        assert!(!is_allowed(true, true, 10, &[]), "nothing allows that it stays open");
-        assert!(!is_allowed(false, false, 10, &[]), "it reads everything");
+        assert!(is_allowed(true, false, TransactionEnd::Open));
+        assert!(!is_allowed(true, false, TransactionEnd::Committed), "no write can have come late");
+        assert!(!is_allowed(true, true, TransactionEnd::Open), "nothing allows that it stays open");
+        assert!(!is_allowed(false, false, TransactionEnd::Open), "it reads everything");
     }
 
     #[test]

@@ -259,25 +259,6 @@ fn positions(group: &Group<'_>, partition: &TopicPartition, by_work: bool) -> Ve
     }
 }
 
-/// The first record that a group had to get to in a partition at a time, as its lag counts it.
-pub(in crate::checker) fn next_record(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Offset {
-    let own = positions(group, partition, false).into_iter().filter(|(since, _)| *since <= at);
-    let position =
-        own.max_by_key(|(since, ..)| *since).map_or_else(|| start(group, partition), |(.., offset)| offset);
-    let hidden = [group.markers(), group.aborted()];
-    let hidden = hidden.into_iter().filter_map(|all| all.get(partition)).flatten();
-    // The final read shows the last record at each offset. What was hidden there before may be another.
-    let state = group.cluster.partitions.get(partition);
-    let setbacks: Vec<(Instant, Offset)> = state.into_iter().flat_map(PartitionView::setbacks).collect();
-    let hidden = hidden.filter(|(since, offset)| !setbacks.iter().any(|(at, to)| since < at && to <= offset));
-    let hidden: BTreeSet<Offset> = hidden.map(|(_, offset)| *offset).collect();
-    // Compaction may have left a gap, too.
-    let left = group.history.final_reads.get(partition).into_iter().flatten().map(|(offset, _)| *offset);
-    let mut ahead = left.filter(|offset| position <= *offset);
-    let last = ahead.clone().next_back();
-    ahead.find(|offset| !hidden.contains(offset)).or(last).unwrap_or(position)
-}
-
 /// How far a group has ever processed, each time it got further. After a log went back, a record is further at any offset.
 fn worked_off(group: &Group<'_>, partition: &TopicPartition) -> Vec<(Instant, Offset)> {
     let state = group.cluster.partitions.get(partition);

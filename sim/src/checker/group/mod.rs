@@ -14,14 +14,20 @@ pub mod groups_progress;
 mod hidden;
 pub(crate) mod hindrance;
 pub mod lag;
+mod late_member;
 pub(crate) mod ownership;
 pub mod rebalance_ends;
 mod refusal;
+mod refused_writes;
 #[cfg(test)]
 pub(crate) mod sample;
+mod second_round;
 pub mod single_owner_per_generation;
 mod standstill;
 mod succession;
+#[cfg(test)]
+mod tests;
+pub(super) mod unprocessed;
 pub mod zombie_commit_fenced;
 
 use std::cell::OnceCell;
@@ -36,6 +42,7 @@ use self::absence::{Absence, absences};
 use self::by_partition::Indexes;
 use self::hidden::Hidden;
 use super::FinishedRun;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{History, MemberLife};
 use crate::evidence::view::{ClusterView, GroupView, Phase};
 use crate::scenario::Plan;
@@ -151,6 +158,11 @@ impl<'a> FinishedRun<'a> {
     /// The group of an id.
     pub(super) fn group(&self, id: &str) -> Option<&Group<'a>> {
         self.groups().iter().find(|group| group.id == id)
+    }
+
+    /// The subject of something that the coordinators of a group got wrong by a time.
+    pub(super) fn coordination_of(&self, group: &str, by: Instant) -> Option<Subject<'a>> {
+        Some(Subject::new(Reach::Coordination, by).read_by(&self.group(group)?.table.name))
     }
 
     /// The group of a consumer's table, if it has one.

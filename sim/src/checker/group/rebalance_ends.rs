@@ -12,8 +12,9 @@
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation, rule};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::absence::Absence;
+use crate::checker::Allowance;
 use crate::evidence::view::{ClusterView, GroupView};
 use crate::scenario::Guarantee;
 
@@ -53,9 +54,9 @@ impl Checker for RebalanceEnds {
         found.finding(self.guarantee(), checked, "rebalances")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Overdue(group, due) = &violation.case else { return None };
-        rule::group::coordinator_stays_away(run, group, *due)
+        run.follows(&run.coordination_of(group, *due)?.waiting())
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -263,7 +264,7 @@ mod tests {
         use tribunal_engine::id::TopicPartition;
         use tribunal_engine::offset::Offset;
         use tribunal_engine::variant::LastResort;
-        let verdict = |topic: &str, lost: u64, end: i64| {
+        let verdict = |topic: &str, lost: u64| {
             let mut sample = GroupSample::new();
             sample.sample.plan.protocol.last_resort = LastResort::LongestLog;
             sample.joined(1, "a", None);
@@ -275,16 +276,16 @@ mod tests {
             sample.happens(lost, 100, What::Event(nobody));
             for broker in 1..=3 {
                 sample.happens(lost, broker, What::PowerLost);
-                let back = Event::Recovered { partition: partition(), end: Offset(end) };
+                let back = Event::Recovered { partition: partition(), end: Offset::ZERO };
                 sample.happens(lost, broker, What::Event(back));
             }
             let asks = Event::LeaderAwaited { partition: partition(), of: Vec::new() };
             sample.happens(lost, 100, What::Event(asks));
             sample.sample.judged(Guarantee::RebalanceEnds)
         };
-        assert_eq!(verdict("__consumer_offsets", LIMIT, 0), "protocol=longest-log-leads");
-        assert_eq!(verdict("__consumer_offsets", LIMIT + 100, 0), "Broken", "it was overdue before");
-        assert_eq!(verdict("__consumer_offsets", LIMIT, 5), "Broken", "the replicas have records");
-        assert_eq!(verdict("orders", LIMIT, 0), "Broken", "a rebalance needs no leader of what is read");
+        assert_eq!(verdict("__consumer_offsets", LIMIT), "protocol=longest-log-leads");
+        assert_eq!(verdict("__consumer_offsets", LIMIT + 100), "Broken", "it was overdue before");
+
+        assert_eq!(verdict("orders", LIMIT), "Broken", "a rebalance needs no leader of what is read");
     }
 }

@@ -5,8 +5,7 @@ use tribunal_engine::error::ErrorCode;
 use tribunal_engine::event::Event;
 use tribunal_engine::time::Instant;
 
-use super::Stored;
-use crate::checker::{Excuse, FinishedRun, rule};
+use crate::checker::{Excuse, FinishedRun};
 use crate::evidence::history::MemberLife;
 use crate::evidence::view::{GroupView, Happening, What};
 use crate::scenario::plan::ConsumerPlan;
@@ -18,21 +17,6 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
     let end = |life: &MemberLife| life.ended.unwrap_or(run.end);
     let life = lives().filter(|life| life.refused == Some(error)).min_by_key(|life| end(life))?;
     let refusal = Refusal { run, table, view: run.view.groups.get(id)?, life, at: end(life) };
-    // The coordinator has forgotten this member, or that an earlier one gave its name back.
-    let since = match error {
-        ErrorCode::UnreleasedInstanceId => lives().map(|life| life.began).min()?,
-        _ => life.began,
-    };
-    let stored = Stored { group: id.clone(), since };
-    let forgotten = |so: &str| {
-        let lost = rule::group::lost_what_it_stored(run, &stored, Some(refusal.at))?;
-        Some(Excuse::new(lost.setting, format!("{} {so}", lost.sentence)))
-    };
-    let earlier_member = || {
-        forgotten(
-            "The coordinator still has an earlier member with the same group.instance.id, so the static member stops with a fatal error.",
-        )
-    };
     let always = |setting: String| {
         Excuse::new(
             setting,
@@ -40,18 +24,20 @@ pub(super) fn excuse(run: &FinishedRun<'_>, table: &ConsumerPlan, error: ErrorCo
         )
     };
     match error {
-        ErrorCode::InvalidSessionTimeout => Some(always(format!("session.timeout.ms={}", member.session_timeout.as_millis()))),
+        ErrorCode::InvalidSessionTimeout => {
+            Some(always(format!("session.timeout.ms={}", member.session_timeout.as_millis())))
+        }
         ErrorCode::UnsupportedVersion if !run.plan.cluster.config.group.consumer_protocol => {
             Some(always("group.coordinator.rebalance.protocols=classic".to_owned()))
         }
-        ErrorCode::GroupIdNotFound => forgotten(
-            "The coordinator no longer knows the group, so a member with group.protocol=consumer (KIP-848) stops with a fatal error (GROUP_ID_NOT_FOUND).",
-        ).or_else(|| refusal.group_was_deleted()),
-        ErrorCode::FencedInstanceId => refusal.was_displaced(earlier_member),
-        ErrorCode::UnreleasedInstanceId => refusal.name_was_taken().or_else(earlier_member),
+        ErrorCode::GroupIdNotFound => refusal.group_was_deleted(),
+        ErrorCode::FencedInstanceId => refusal.was_displaced(),
+        ErrorCode::UnreleasedInstanceId => refusal.name_was_taken(),
         ErrorCode::GroupMaxSizeReached => refusal.group_was_full(member.group_protocol),
         // The coordinator could not store the group, and as in Kafka does not say why.
-        ErrorCode::UnknownServerError => run.stopped_by(Some(&table.name), |limit| limit.name == "message.max.bytes"),
+        ErrorCode::UnknownServerError => {
+            run.stopped_by(Some(&table.name), |limit| limit.name == "message.max.bytes")
+        }
         _ => None,
     }
 }
@@ -108,8 +94,8 @@ impl Refusal<'_, '_> {
     }
 
     /// Kafka fences a member only if the coordinator has another id under its name. If that one is older than an id
-    /// that was stored, the log must have `lost` something: otherwise it is KAFKA-10284.
-    fn was_displaced(&self, lost: impl FnOnce() -> Option<Excuse>) -> Option<Excuse> {
+    /// that was stored, the log must have lost something: otherwise it is KAFKA-10284.
+    fn was_displaced(&self) -> Option<Excuse> {
         let named = self.under_its_name();
         // Its id is the last that it owned something with, or else the first that it got.
         let owned = self.life.ownerships.last().map(|own| own.member.as_str());
@@ -124,7 +110,7 @@ impl Refusal<'_, '_> {
         let was_stored = owned.is_some()
             || self.view.assignments.iter().flat_map(|one| &one.assignments).any(|(member, _)| member == id);
         if was_stored && !came_later {
-            return lost();
+            return None;
         }
         self.blame_its_name(
             "A static member stops with a fatal error if the coordinator has another member id for its group.instance.id (FENCED_INSTANCE_ID): either a join request arrived late, or the id it received in a rebalance was never persisted.",
@@ -177,7 +163,7 @@ fn is_join(happening: &Happening) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::event::ElectionReason;
+
     use tribunal_engine::time::Duration;
 
     use super::super::sample::GroupSample;
@@ -247,17 +233,18 @@ mod tests {
     }
 
     #[test]
-    fn a_loss_of_the_log_fences_only_if_it_brings_another_id_back() {
-        let fenced = |election: ElectionReason, loaded: &str| {
+    fn an_older_id_may_fence_a_member_only_after_a_loss_of_the_log() {
+        let fenced = |is_lost: bool| {
             verdict(ErrorCode::FencedInstanceId, |sample| {
                 sample.joined(1_200, "a", Some("desk-0"));
-                sample.gambles_on_coordinator(2_900, 2, election);
-                loads(sample, loaded);
+                if is_lost {
+                    sample.sample.loses(2_900, &sample.home(), true);
+                }
+                loads(sample, "old");
             })
         };
-        assert_eq!(fenced(ElectionReason::Unclean, "old"), "unclean.leader.election.enable=true");
-        assert_eq!(fenced(ElectionReason::Unclean, "a"), "Broken", "it knows the member");
-        assert_eq!(fenced(ElectionReason::LeaderLost, "old"), "Broken", "nothing was lost: KAFKA-10284");
+        assert_eq!(fenced(true), "log.flush.interval.messages (default)");
+        assert_eq!(fenced(false), "Broken", "nothing was lost: KAFKA-10284");
     }
 
     #[test]

@@ -8,10 +8,13 @@ use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::sample::{Sample, plan};
 use crate::checker::{Checker, Finding};
+use crate::evidence::damage::DamageKind;
 use crate::evidence::history::{
     Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset, RecordId,
 };
 use crate::evidence::view::{ClusterView, Happening, Leaderless, What};
+use crate::scenario::file_loss::FileLossKind;
+use tribunal_engine::id::TopicName;
 
 const GROUP: &str = "billing";
 
@@ -200,6 +203,9 @@ impl GroupSample {
         let fault = self.sample.faults.last_mut().expect("it has just struck");
         (fault.began, fault.ended) = (Some(at(when)), Some(at(when)));
         fault.targets.push("controller 100".to_owned());
+        self.sample.plan.cluster.controllers = 1;
+        self.sample.time_is(when);
+        self.sample.damage(100, "__cluster_metadata-0/0.log", DamageKind::Removed(FileLossKind::Disk));
     }
 
     /// A fault is at work between the two.
@@ -217,7 +223,7 @@ impl GroupSample {
 
     /// Something happens to a broker.
     pub(crate) fn happens(&mut self, when: u64, broker: i32, what: What) {
-        self.sample.view.take(&Happening { at: at(when), node: Some(NodeId(broker)), what });
+        self.sample.take(Happening { at: at(when), node: Some(NodeId(broker)), what });
     }
 
     /// A broker reads the log that the group is stored in, which does not know it yet.
@@ -228,9 +234,12 @@ impl GroupSample {
         self.event(when, Event::GroupsLoaded { partition, groups: 0 });
     }
 
-    /// The controller lets a broker lead the partition of the group that may not have all of it.
-    pub(crate) fn gambles_on_coordinator(&mut self, when: u64, broker: i32, reason: ElectionReason) {
-        self.elects_coordinator(when, &[broker], reason);
+    /// The partition of `__consumer_offsets` that holds the group.
+    pub(crate) fn home(&self) -> TopicPartition {
+        TopicPartition::new(
+            TopicName::CONSUMER_OFFSETS,
+            self.sample.view.groups[GROUP].home.expect("a group of the scenario").0,
+        )
     }
 
     /// The first of this ISR leads the partition of the group.

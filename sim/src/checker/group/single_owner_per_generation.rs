@@ -5,16 +5,15 @@
 //!
 //! Why not stricter: a member that has not noticed yet that its session has ended goes on processing, and the
 //! coordinator cannot stop it. That overlap is allowed by every protocol and shows as records processed twice. A static
-//! member that is late does the same while it is still counted: a rule allows it. So do rules for a coordinator that has
-//! lost the first assignment, and for one that an unclean election has deposed without its knowing.
+//! member that is late does the same while it is still counted: `late_member` allows it.
 
 use std::collections::BTreeSet;
 
 use super::super::found::Found;
-use super::super::rule::group;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::ownership::{Interval, intervals};
 use super::{Group, Stored};
+use crate::checker::Allowance;
 use crate::scenario::Guarantee;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
@@ -49,12 +48,11 @@ impl Checker for SingleOwnerPerGeneration {
         found.finding(self.guarantee(), checked, "periods of partition ownership")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        // A coordinator that has lost the assignment makes another, and an owner that hangs does not hear of it.
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Stored(stored) = &violation.case else { return None };
-        group::lost_what_it_stored(run, stored, violation.at)
-            .or_else(|| group::assigned_by_the_deposed(run, stored, assigned_again(run, stored, violation)?))
-            .or_else(|| run.owner_was_absent(&stored.group, violation))
+        run.judge(&run.coordination_of(&stored.group, violation.at?)?, || {
+            run.owner_was_absent(&stored.group, violation)
+        })
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -89,14 +87,6 @@ fn violation(
         }),
         ..Violation::saying(text)
     }
-}
-
-/// When a coordinator gave the partition of a violation to its second owner.
-fn assigned_again(run: &FinishedRun<'_>, stored: &Stored, violation: &Violation) -> Option<Instant> {
-    let group = run.group(&stored.group)?;
-    let (partition, from) = violation.partition.as_ref().zip(violation.at)?;
-    let owners = intervals(group, partition, run.end);
-    assigned(group, partition, owners.iter().rfind(|owner| owner.from == from)?)
 }
 
 /// When the coordinator decided that this member gets the partition; the member hears of it later.

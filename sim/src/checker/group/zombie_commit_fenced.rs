@@ -13,6 +13,7 @@ use tribunal_engine::config::GroupProtocol;
 
 use super::super::found::Found;
 use super::super::{Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
 use crate::evidence::view::{AcceptedCommit, GroupView};
 use crate::scenario::Guarantee;
 
@@ -44,6 +45,11 @@ impl Checker for ZombieCommitFenced {
             }
         }
         found.finding(self.guarantee(), checked, "offset commits by group members")
+    }
+
+    /// Nothing does: the coordinator took what it knew to be stale, whatever was lost.
+    fn allowance(&self, _: &FinishedRun<'_>, _: &Violation) -> Option<Allowance> {
+        None
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {

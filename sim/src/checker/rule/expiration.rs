@@ -2,7 +2,7 @@
 //! `producer.id.expiration.ms`, and then takes any sequence number from it (docs/bugs.md B51). Nor does a replica know one whose
 //! last batch retention had deleted before the replica copied the log: Apache Kafka 4.4.0 appends the retry there, too.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::evidence::view::{Append, What};
 impl FinishedRun<'_> {
     /// Excuses that a record was not recognised, or was overtaken: after it was sent, and between two batches of its
     /// producer `within` these offsets, the partition may have forgotten the producer.
-    pub(super) fn producer_forgotten(
+    pub(in crate::checker) fn producer_forgotten(
         &self,
         record: RecordId,
         partition: &TopicPartition,
@@ -93,7 +93,10 @@ impl FinishedRun<'_> {
                 // Where each transaction has its own epoch, the coordinator refuses what comes late.
                 Some(_) if self.plan.protocol.transactions == TransactionProtocol::EpochEach => return None,
                 // Nobody is forgotten in an open transaction: only a request that outlives its own is affected.
-                Some((_, one)) => self.marked(one, partition, *offset).filter(|ended| sent <= *ended)?,
+                Some((_, one)) => self
+                    .marker_after(partition, one.owner.0, *offset)
+                    .map(|(_, (_, at))| at)
+                    .filter(|ended| sent <= *ended)?,
                 None if self.history.broker_time.contains(&partition.topic) => written(*offset)?.at,
                 // The age of a batch counts from its timestamp, however long it has waited in the client.
                 None => self.history.send(*last)?.invoked,
@@ -107,17 +110,6 @@ impl FinishedRun<'_> {
                 format!("producer.id.expiration.ms={}", expiration.as_millis()),
                 "A partition expires the state of a producer whose last batch is older than producer.id.expiration.ms, and then accepts a retry as a new batch, in any order. Keep this setting well above delivery.timeout.ms.",
             )
-        })
-    }
-
-    /// Excuses that a record stands twice in a partition, wherever that is.
-    pub(super) fn stored_again(&self, record: RecordId) -> Option<Excuse> {
-        self.history.final_reads.keys().find_map(|partition| {
-            let places = self.stored_in(partition).filter(|(one, _)| *one == record);
-            let mut places: BTreeSet<Offset> = places.map(|(_, offset)| offset).collect();
-            let (first, last) = (places.pop_first()?, places.pop_last()?);
-            self.producer_forgotten(record, partition, &(first..=last))
-                .or_else(|| self.one_given_up([(partition, first), (partition, last)]))
         })
     }
 
@@ -269,16 +261,5 @@ mod tests {
         assert_eq!(verdict(TransactionProtocol::EpochOfProducer, 0, 100), EXPIRED);
         assert_eq!(verdict(TransactionProtocol::EpochOfProducer, 100, 0), "Broken");
         assert_eq!(verdict(TransactionProtocol::EpochEach, 0, 100), "Broken");
-    }
-
-    #[test]
-    fn a_result_is_stored_again_only_if_it_stands_twice() {
-        let allowed = |log: &[(u32, u64)]| {
-            let sample = written(log);
-            let record = RecordId { producer: 0, sequence: 0 };
-            sample.outcome().finished(&sample.plan).stored_again(record).is_some()
-        };
-        assert!(allowed(&[(0, 0), (100, 0)]));
-        assert!(!allowed(&[(0, 0), (100, 1)]));
     }
 }

@@ -14,7 +14,7 @@ use super::super::FinishedRun;
 use super::Excuse;
 use super::record::repeats;
 use crate::evidence::history::Send;
-use crate::evidence::view::{Append, Deletion, What};
+use crate::evidence::view::{Deletion, What};
 
 /// What a record may take in a log besides its value: the header of a batch of its own, its key and its own fields.
 const RECORD_OVERHEAD_MAX: usize = 128;
@@ -55,33 +55,6 @@ impl FinishedRun<'_> {
                 "Records older than the newest retention.bytes of a partition are deleted whether or not they have been consumed.",
             )
         })
-    }
-
-    /// The deletion that took a record.
-    pub(in crate::checker) fn deletion_of(
-        &self,
-        wanted: &TopicPartition,
-        offset: Offset,
-        send: &Send,
-    ) -> Option<&Deletion> {
-        // An earlier one took another record: the offset was given up and used again.
-        let written = self.written(wanted, offset, send);
-        let (epoch, since) =
-            written.map_or((None, send.invoked), |append| (Some(append.batch.epoch), append.at));
-        let state = self.partition(wanted)?;
-        state.deletion_of(offset, epoch, since).or_else(|| {
-            // No checksum covers the epoch of a batch. For a rotten one a follower cuts its own copy, and gets the same records again.
-            let (own, rot) = (written?.batch, self.rot_in(wanted, ".log").next()?);
-            let mut copies = self.appends_at(wanted, offset, None).into_iter();
-            let copy = copies
-                .rfind(|it| rot.at <= it.at && it.batch.crc == own.crc && it.batch.epoch != own.epoch)?;
-            state.deletion_of(offset, Some(copy.batch.epoch), copy.at)
-        })
-    }
-
-    /// The append that a send was acknowledged for.
-    fn written(&self, wanted: &TopicPartition, offset: Offset, send: &Send) -> Option<&Append> {
-        self.append_of(wanted, offset, self.acknowledgements(wanted, offset, send).next()?)
     }
 
     /// Whether a deletion left at least so many bytes of what had been sent: no segment goes before that.

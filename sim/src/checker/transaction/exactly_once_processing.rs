@@ -17,10 +17,10 @@ use tribunal_engine::offset::Offset;
 use super::super::found::Found;
 use super::super::group::Group;
 use super::super::group::at_least_once_processing::{Passed, deleted};
-use super::super::rule::transaction;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::is_seen;
 use super::results::{may_be_hidden, results, why_unseen};
+use crate::checker::Allowance;
 use crate::evidence::history::{Progress, RecordId};
 use crate::scenario::plan::{Commit, ConsumerPlan};
 use crate::scenario::{Guarantee, Plan};
@@ -123,9 +123,9 @@ impl Checker for ExactlyOnceProcessing {
             .undecided_if(super::why_unread(run).or(unseen))
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Miscounted(one) = &violation.case else { return None };
-        transaction::miscounted(run, one)
+        super::miscounted::allowance(run, one)
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
@@ -230,9 +230,7 @@ fn committed<'g>(
 mod tests {
     use std::time::Duration;
 
-    use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::{ElectionReason, Event};
-    use tribunal_engine::id::{NodeId, ProducerId};
+    use tribunal_engine::id::ProducerId;
     use tribunal_engine::time::Instant;
     use tribunal_engine::variant::TransactionProtocol;
 
@@ -288,12 +286,14 @@ mod tests {
         let mut sample = TransactionSample::new();
         sample.group_wrote(3, &[(3, 0), (4, 1), (5, 2), (6, 1)]);
         sample.committed_are(&[0, 1, 2, 3, 4, 5, 6]);
-        let mut plan = sample.sample.plan.clone();
+        let run = &mut sample.sample;
+        let plan = &mut run.plan;
+        plan.consumers[0].output.as_mut().expect("it writes").config.transactional_id =
+            Some("audit".to_owned());
         plan.protocol.transactions = protocol;
         plan.consumers.iter_mut().filter_map(|table| table.group.as_mut()).for_each(|group| {
             group.commit = Commit::InTransaction;
         });
-        let mut run = sample.sample.outcome();
         for (records, seconds) in [(0..1, seconds), (1..4, 0)] {
             let began = Instant::from_nanos(1_000_000_000);
             run.history.transactions.push(Transaction {
@@ -308,7 +308,7 @@ mod tests {
             });
         }
         let finding = sample.finish(ExactlyOnceProcessing);
-        let excuse = ExactlyOnceProcessing.allowed_by(&run.finished(&plan), finding.violations.first()?);
+        let excuse = sample.sample.allows(&ExactlyOnceProcessing, finding.violations.first()?);
         excuse.map(|excuse| excuse.setting)
     }
 
@@ -322,7 +322,7 @@ mod tests {
 
     #[test]
     fn a_result_of_a_transaction_that_its_coordinator_forgot_may_count() {
-        let setting = |end: TransactionEnd, reason: ElectionReason| {
+        let setting = |is_permitted: bool| {
             let mut run = TransactionSample::new();
             run.group_wrote(1, &[(1, 0), (2, 0)]);
             run.committed_are(&[0, 1, 2]);
@@ -332,19 +332,25 @@ mod tests {
                 group.commit = Commit::InTransaction;
             }
             let (id, owner, began) = ("audit".to_owned(), (ProducerId(7), 0), sample.tick());
-            let first =
-                Transaction { id, owner, producer: 1, records: 0..1, began, asked: None, ended: None, end };
+            let first = Transaction {
+                id,
+                owner,
+                producer: 1,
+                records: 0..1,
+                began,
+                asked: None,
+                ended: None,
+                end: TransactionEnd::Aborted(None),
+            };
             sample.history.transactions.push(first);
-            let partition = TopicPartition::new("__transaction_state", 0);
-            let (leader, isr) = (Some(NodeId(2)), vec![NodeId(2)]);
-            sample.event(100, Event::LeaderElected { partition, leader, epoch: LeaderEpoch(1), isr, reason });
+            sample.plan.consumers[0].output.as_mut().expect("it writes").config.transactional_id =
+                Some("audit".to_owned());
+            sample.loses(100, &TopicPartition::new("__transaction_state", 0), is_permitted);
             let finding = sample.finish(ExactlyOnceProcessing);
             sample.allows(&ExactlyOnceProcessing, &finding.violations[0]).map(|excuse| excuse.setting)
         };
-        let (aborted, unclean) = (TransactionEnd::Aborted(None), ElectionReason::Unclean);
-        assert_eq!(setting(aborted.clone(), unclean).as_deref(), Some("unclean.leader.election.enable=true"));
-        assert_eq!(setting(aborted, ElectionReason::LeaderLost), None, "nothing was forgotten");
-        assert_eq!(setting(TransactionEnd::Committed, unclean), None, "it counts as it should");
+        assert_eq!(setting(true).as_deref(), Some("log.flush.interval.messages (default)"));
+        assert_eq!(setting(false), None);
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! over. Only records are judged whose place that reader got past. Where retention or compaction has been, the markers tell.
 
 pub mod exactly_once_processing;
+mod miscounted;
 pub mod no_aborted_read;
 mod results;
 pub mod transactions_atomic;
@@ -19,8 +20,10 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 
 use super::FinishedRun;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{RecordId, Send, Transaction};
 use crate::evidence::view::PartitionView;
+use tribunal_engine::time::Instant;
 
 /// A record of a transaction that is, or is not, as its producer was told.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -102,4 +105,18 @@ fn why_unread(run: &FinishedRun<'_>) -> Option<String> {
             .has_committed_read()
             .then(|| format!("the committed records of {name} could not be read at the end"))
     })
+}
+
+impl Torn {
+    /// Its subject. It was certain once the producer knew the outcome, and each record had the marker that it still has.
+    fn subject<'s, 'r: 's>(&'s self, run: &FinishedRun<'r>) -> Option<Subject<'s>> {
+        let one = run.history.transactions.get(self.transaction)?;
+        let subject = Subject::new(Reach::Clients, one.ended.unwrap_or(Instant::START))
+            .written_by([run.producer(one.producer)?.name]);
+        let places = [&self.place].into_iter().chain(&self.counted);
+        Some(places.fold(subject, |subject, (partition, offset)| {
+            let (marker, at) = run.decided(one, partition, *offset);
+            subject.at(partition, *offset..=marker).not_before(at)
+        }))
+    }
 }

@@ -18,9 +18,9 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use super::super::found::Found;
-use super::super::rule::{late_request, transaction};
 use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use super::{Torn, counts};
+use crate::checker::Allowance;
 use crate::evidence::history::{RecordId, TransactionEnd};
 use crate::scenario::{Guarantee, Plan};
 
@@ -124,18 +124,20 @@ impl Checker for NoAbortedRead {
         found.finding(self.guarantee(), checked, "reads of transactional records")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Torn(torn) = &violation.case else { return None };
         if torn.reads_all {
-            return Some(Excuse::new(
-                "isolation.level=read_uncommitted",
-                "By default, consumers also read records of open and aborted transactions.",
-            ));
+            let why = "By default, consumers also read records of open and aborted transactions.";
+            return Some(Excuse::new("isolation.level=read_uncommitted", why).into());
         }
-        transaction::lost_decision(run, torn, violation.at)
-            .or_else(|| transaction::joined_the_next(run, torn))
-            .or_else(|| late_request::decided_by_a_late_request(run, torn.transaction))
-            .or_else(|| transaction::misread(run, torn, violation.at))
+        // If it was delivered before its producer asked for the commit, no later harm explains that.
+        let (one, given) = (run.history.transactions.get(torn.transaction)?, violation.at?);
+        let subject = torn.subject(run)?.not_before(given);
+        run.follows(&if one.asked.is_none_or(|asked| given < asked) {
+            subject.certain_by(given)
+        } else {
+            subject
+        })
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {

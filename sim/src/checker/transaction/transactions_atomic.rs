@@ -2,17 +2,21 @@
 //!
 //! Source: KIP-98. A reader of committed records, when all is over, finds every record of a transaction whose commit was
 //! acknowledged, and none of one that was aborted, or whose producer died before it asked for a commit. Where the producer
-//! heard nothing, it finds all or none.
+//! heard nothing, it finds all or none. That includes the records that were never acknowledged: a producer must not commit without them.
 //!
 //! Why not stricter: Kafka promises it for the end, not for a moment: the partitions of a transaction are told one after the
 //! other. Records that were lost from the log are no matter of transactions if a setting allows their loss.
 
 use super::super::found::Found;
-use super::super::rule::{late_request, record, transaction};
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::rule::record;
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
 use super::{Torn, counts, written};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
+use crate::evidence::history::{Send, SendOutcome};
 use crate::evidence::history::{Transaction, TransactionEnd};
 use crate::scenario::Guarantee;
+use tribunal_engine::{id::TopicPartition, offset::Offset};
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -40,10 +44,26 @@ impl Checker for TransactionsAtomic {
                 let (partition, offset) = *seen.get(&record)?;
                 Some((send, partition, offset, true))
             }));
-            checked += u64::from(!known.is_empty());
             // If its producer heard nothing, a record that is there shows that it was committed.
             let counted = known.iter().find(|(.., is_there)| *is_there && one.end == TransactionEnd::Unknown);
             let wanted = one.end == TransactionEnd::Committed || counted.is_some();
+            let sends = super::records(one).filter_map(|record| run.history.send(record));
+            let absent = sends
+                .filter(|send| wanted && send.acknowledged().is_none() && !seen.contains_key(&send.record));
+            let absent: Vec<&Send> = absent.filter(|send| would_be_seen(run, send)).collect();
+            checked += u64::from(!known.is_empty() || !absent.is_empty());
+            for send in absent {
+                let text = format!(
+                    "{} was sent in the transaction and is missing for read_committed consumers: {}",
+                    send.record,
+                    told(one)
+                );
+                found.add(|| Violation {
+                    at: one.ended.or(one.asked),
+                    record: Some(send.record),
+                    ..Violation::saying(text)
+                });
+            }
             for (send, partition, offset, _) in known.iter().filter(|(.., is_there)| *is_there != wanted) {
                 found.add(|| {
                     let text = format!(
@@ -74,23 +94,21 @@ impl Checker for TransactionsAtomic {
         found.finding(self.guarantee(), checked, "transactions").undecided_if(super::why_unread(run))
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let Case::Torn(torn) = &violation.case else { return None };
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let send = run.history.send(violation.record?)?;
-        let acks = run.history.producers.get(send.record.producer as usize)?.acks;
+        let Case::Torn(torn) = &violation.case else {
+            // Nobody knows where the record was, or until when.
+            let subject =
+                Subject::new(Reach::Clients, run.end).written_by([run.producer(send.record.producer)?.name]);
+            return run.follows(&subject).filter(|_| !matches!(send.outcome, SendOutcome::Failed(_)));
+        };
         let (partition, offset) = (&torn.place.0, torn.place.1);
+        let misread = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));
         if run.must_count(send.record, partition, offset) == Some(torn.is_missing) {
             // The log has what the producer was told, so no loss explains it.
-            return transaction::misread(run, torn, None);
+            return misread();
         }
-        transaction::lost_decision(run, torn, None)
-            .or_else(|| match torn.is_missing {
-                true => record::gone(run, acks, send, partition, Some(offset)),
-                false => record::taken_for_a_retry(run, send, partition, offset),
-            })
-            .or_else(|| transaction::joined_the_next(run, torn))
-            .or_else(|| late_request::decided_by_a_late_request(run, torn.transaction))
-            .or_else(|| transaction::misread(run, torn, None))
+        record::taken(run, send).or_else(|| run.follows(&torn.subject(run)?)).or_else(misread)
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -102,6 +120,24 @@ impl Checker for TransactionsAtomic {
             false => "committed records were not read at the end".to_owned(),
         }
     }
+}
+
+/// Whether the final read would have found an unacknowledged record of a committed transaction, or it was never written for certain.
+fn would_be_seen(run: &FinishedRun<'_>, send: &Send) -> bool {
+    let Some((read, writer)) = run.history.committed_read.as_ref().zip(run.producer(send.record.producer))
+    else {
+        return false;
+    };
+    let may_hold = |name: &TopicPartition| {
+        name.topic == *writer.topic && send.placed.is_none_or(|placed| placed == name.partition)
+    };
+    let mut partitions = run.view.partitions.iter().filter(|(name, _)| may_hold(name));
+    matches!(send.outcome, SendOutcome::Failed(_))
+        || partitions.all(|(name, state)| {
+            state.whole_from() == Offset::ZERO
+                && read.stable.contains_key(name)
+                && !read.open.contains_key(name)
+        })
 }
 
 /// What the producer knows of the end of its transaction.
@@ -124,7 +160,7 @@ fn told(one: &Transaction) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::event::Event;
     use tribunal_engine::id::ProducerId;
     use tribunal_engine::offset::Offset;
 
@@ -148,6 +184,45 @@ mod tests {
     }
 
     #[test]
+    fn a_committed_transaction_contains_the_records_that_were_never_acknowledged() {
+        let judged = |outcome: SendOutcome,
+                      end: TransactionEnd,
+                      seen: &[i64],
+                      alter: fn(&mut TransactionSample)| {
+            let mut run = TransactionSample::new();
+            run.transaction(3, end);
+            run.committed_are(seen);
+            run.sample.history.sends[0][2].outcome = outcome;
+            alter(&mut run);
+            let finding = run.finish(TransactionsAtomic);
+            assert!(
+                finding.violations.iter().all(|one| run.sample.allows(&TransactionsAtomic, one).is_none())
+            );
+            if finding.violations.is_empty() { "Held" } else { "Broken" }
+        };
+        let (failed, unknown) = (
+            || SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned()),
+            || SendOutcome::Unknown("timed out".to_owned()),
+        );
+        let compacted: fn(&mut TransactionSample) = |run| run.sample.compacts(1, 1);
+        assert_eq!(judged(failed(), TransactionEnd::Committed, &[0, 1], |_| {}), "Broken");
+        assert_eq!(judged(unknown(), TransactionEnd::Committed, &[0, 1], |_| {}), "Broken");
+        assert_eq!(
+            judged(unknown(), TransactionEnd::Unknown, &[0, 1], |_| {}),
+            "Broken",
+            "the others show that it was committed"
+        );
+        assert_eq!(judged(unknown(), TransactionEnd::Committed, &[0, 1, 2], |_| {}), "Held");
+        assert_eq!(judged(failed(), TransactionEnd::Aborted(None), &[], |_| {}), "Held");
+        assert_eq!(
+            judged(unknown(), TransactionEnd::Committed, &[0, 1], compacted),
+            "Held",
+            "it may have been there"
+        );
+        assert_eq!(judged(failed(), TransactionEnd::Committed, &[0, 1], compacted), "Broken", "it never was");
+    }
+
+    #[test]
     fn a_transaction_whose_end_is_unknown_is_whole_or_not_there() {
         assert_eq!(violated(TransactionEnd::Unknown, &[]), 0);
         assert_eq!(violated(TransactionEnd::Unknown, &[0, 1, 2]), 0);
@@ -162,9 +237,11 @@ mod tests {
             run.sample.log_is(&[(0, 0, 0)]);
             run.committed_are(&[0]);
             let sample = &mut run.sample;
+            sample.elect(1, 0, &[1, 3]);
+            [0, 1].into_iter().for_each(|offset| sample.append(1, offset, offset, 0, true));
+            sample.high_watermark(1, 2);
             sample.append(2, 0, 0, 0, false);
-            sample.elect_because(ElectionReason::Unclean, 2, 1, &[2]);
-            sample.became_leader(2, 1);
+            sample.elects_uncleanly(2, 1);
             sample.append(2, 1, 1, 1, true);
             let (partition, producer) = (sample.partition.clone(), ProducerId(7));
             sample.event(

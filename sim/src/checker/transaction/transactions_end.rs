@@ -6,10 +6,13 @@
 //! that it has not ended, or its producer could never begin another.
 
 use super::super::found::Found;
-use super::super::rule::transaction;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
 use crate::checker::Recovery;
+use crate::checker::rule::record::writers_of;
+use crate::checker::rule::{Reach, Subject};
 use crate::scenario::Guarantee;
+use tribunal_engine::offset::Offset;
 
 /// The checker.
 #[derive(Debug, Default)]
@@ -41,12 +44,20 @@ impl Checker for TransactionsEnd {
         found.finding(self.guarantee(), checked, "transactions")
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
-        let own = match &violation.case {
-            Case::Unfinished(id, state) => transaction::stays_unfinished(run, id, state),
-            _ => transaction::hangs(run, violation.partition.as_ref()?, violation.offset?),
-        };
-        own.or_else(|| run.never_calm_for(run.plan.transactions_end_within()))
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let subject = Subject::new(Reach::Clients, run.end).waiting();
+        if let Case::Unfinished(id, _) = &violation.case {
+            let tables = run
+                .plan
+                .writers()
+                .map(|writer| writer.name)
+                .filter(|table| run.plan.transactional_ids(table).any(|own| own == *id));
+            return run.judge(&subject.written_by(tables), || run.stopped_by_a_limit(None));
+        }
+        let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
+        run.follows(
+            &subject.at(partition, offset..=Offset(i64::MAX)).written_by(writers_of(run.plan, partition)),
+        )
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
@@ -64,7 +75,7 @@ fn stays_in(id: &str, state: &str) -> String {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::{ElectionReason, Event};
+    use tribunal_engine::event::Event;
     use tribunal_engine::id::{NodeId, TopicPartition};
     use tribunal_engine::log::directory_of;
     use tribunal_engine::offset::Offset;
@@ -95,34 +106,35 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_may_stay_unfinished_while_rot_keeps_followers_from_a_log_that_it_needs() {
-        // The group writes transactions. A bit rots in this log at its leader, and broker 3 comes to it.
-        let is_allowed = |state: &str, topic: &str, index: i32, isr: &[i32]| {
+    fn a_transaction_may_stay_unfinished_if_a_leader_serves_corrupted_records_of_a_log_that_it_needs() {
+        // The group writes transactions, and broker 1 leads this log.
+        let is_allowed = |topic: &str, index: i32, corrupted: i32| {
             let mut run = TransactionSample::new();
             run.transaction(1, TransactionEnd::Unknown);
             run.committed_are(&[]);
             let sample = &mut run.sample;
             let read = sample.history.committed_read.as_mut().expect("it was read");
-            read.unfinished.insert("shop".to_owned(), state.to_owned());
-            sample.history.producers[0].table = Some("audit".to_owned());
+            read.unfinished.insert("audit-0".to_owned(), "PrepareCommit".to_owned());
+            sample.plan.consumers[0].output.as_mut().expect("it writes").config.transactional_id =
+                Some("audit".to_owned());
             let config = &mut sample.plan.cluster.config;
             config.transaction.state_log_num_partitions = 1;
             config.group.offsets_topic_num_partitions = 1;
-            config.topic_defaults.min_insync_replicas = 2;
-            let partition = TopicPartition::new(topic, index);
-            sample.rots(1, &format!("{}/0.log", directory_of(&partition)));
-            sample.event(3, Event::BatchDamaged { partition: partition.clone(), at: Offset(3), file: None });
-            let isr = isr.iter().copied().map(NodeId).collect();
-            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(2), ElectionReason::LeaderLost);
-            sample.event(100, Event::LeaderElected { partition, leader, epoch, isr, reason });
+            let (partition, epoch, isr) =
+                (TopicPartition::new(topic, index), LeaderEpoch(2), vec![NodeId(1)]);
+            sample.event(3, Event::Recovered { partition: partition.clone(), end: Offset::ZERO });
+            sample.event(
+                1,
+                Event::BecameLeader { partition: partition.clone(), epoch, start: Offset::ZERO, isr },
+            );
+            sample.rots(corrupted, &format!("{}/0.log", directory_of(&partition)));
             let finding = sample.finish(TransactionsEnd);
             sample.allows(&TransactionsEnd, &finding.violations[0]).is_some()
         };
-        assert!(is_allowed("Ongoing", "__transaction_state", 0, &[1]));
-        assert!(!is_allowed("Ongoing", "__transaction_state", 0, &[1, 2]), "enough are in sync");
-        assert!(!is_allowed("Ongoing", "__transaction_state", 1, &[1]), "it is kept in another log");
-        assert!(is_allowed("PrepareCommit", "__consumer_offsets", 0, &[1]));
-        assert!(!is_allowed("Ongoing", "__consumer_offsets", 0, &[1]), "an abort can be decided");
+        assert!(is_allowed("__transaction_state", 0, 1));
+        assert!(!is_allowed("__transaction_state", 0, 3), "nobody reads that replica");
+        assert!(!is_allowed("__transaction_state", 1, 1), "it is kept in another log");
+        assert!(is_allowed("__consumer_offsets", 0, 1));
     }
 
     #[test]

@@ -11,8 +11,9 @@ use std::collections::BTreeMap;
 use tribunal_engine::id::ProducerId;
 
 use super::super::found::Found;
-use super::super::rule::transaction;
-use super::super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use super::super::{Case, Checker, Finding, FinishedRun, Violation};
+use crate::checker::Allowance;
+use crate::checker::rule::{Reach, Subject};
 use crate::evidence::history::{Transaction, TransactionEnd};
 use crate::scenario::Guarantee;
 
@@ -73,9 +74,10 @@ impl Checker for ZombieProducerFenced {
         )
     }
 
-    fn allowed_by(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Excuse> {
+    fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let Case::Zombie(number) = &violation.case else { return None };
-        transaction::successor_forgotten(run, *number)
+        let table = run.producer(run.history.transactions.get(*number)?.producer)?.name;
+        run.follows(&Subject::new(Reach::Coordination, violation.at.unwrap_or(run.end)).written_by([table]))
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
@@ -85,9 +87,8 @@ impl Checker for ZombieProducerFenced {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::epoch::LeaderEpoch;
-    use tribunal_engine::event::{ElectionReason, Event};
-    use tribunal_engine::id::{NodeId, TopicPartition};
+
+    use tribunal_engine::id::TopicPartition;
 
     use super::super::sample::TransactionSample;
     use super::*;
@@ -106,31 +107,29 @@ mod tests {
     }
 
     #[test]
-    fn an_old_epoch_may_commit_only_if_the_coordinator_lost_the_newer_ones() {
-        // The successor commits so many transactions before and after these brokers lose their power. Then the old owner commits.
-        let setting = |before: u32, dark: &[i32], after: u32| {
+    fn an_old_epoch_may_commit_only_after_a_permitted_loss_in_the_transaction_log() {
+        // A successor commits, a log loses records at this time, and the old owner commits after one second.
+        let setting = |topic: &str, lost: u64, by_power: bool| {
             let mut run = TransactionSample::new();
             run.sample.plan.cluster.config.transaction.state_log_num_partitions = 1;
-            let (partition, isr) =
-                (TopicPartition::new("__transaction_state", 0), [1, 2, 3].map(NodeId).to_vec());
-            let (leader, epoch, reason) = (Some(NodeId(1)), LeaderEpoch(0), ElectionReason::Created);
-            run.sample.event(100, Event::LeaderElected { partition, leader, epoch, isr, reason });
+            run.sample.plan.producers[0].config.transactional_id = Some("shop".to_owned());
             run.transaction(1, TransactionEnd::Committed);
             run.another_producer();
-            (0..before).for_each(|_| run.transaction(1, TransactionEnd::Committed));
-            for broker in dark {
-                run.sample.power_cycle(*broker, 0);
-            }
-            (0..after).for_each(|_| run.transaction(1, TransactionEnd::Committed));
+            run.transaction(1, TransactionEnd::Committed);
+            run.sample.loses(lost, &TopicPartition::new(topic, 0), by_power);
+            run.sample.time_is(1_000);
             let late = Some(run.sample.tick());
             let old = &mut run.sample.history.transactions[0];
             (old.asked, old.ended) = (late, late);
             let finding = run.finish(ZombieProducerFenced);
             run.sample.allows(&ZombieProducerFenced, &finding.violations[0]).map(|excuse| excuse.setting)
         };
-        assert_eq!(setting(1, &[1, 2, 3], 0).as_deref(), Some("log.flush.interval.messages (default)"));
-        assert_eq!(setting(1, &[1], 0), None, "the others have the epoch");
-        assert_eq!(setting(0, &[1, 2, 3], 1), None, "the id was taken over afterwards");
-        assert_eq!(setting(1, &[1, 2, 3], 1), None, "the coordinator still knew the successor");
+        assert_eq!(
+            setting("__transaction_state", 500, true).as_deref(),
+            Some("log.flush.interval.messages (default)")
+        );
+        assert_eq!(setting("__transaction_state", 500, false), None, "nothing permits the loss");
+        assert_eq!(setting("__transaction_state", 1_500, true), None, "it came later");
+        assert_eq!(setting("orders", 500, true), None, "a topic has no epochs to lose");
     }
 }

@@ -54,8 +54,6 @@ pub struct GroupView {
     back_at_once: Vec<Departure>,
     /// The last epoch that a coordinator has told of; `None` for a classic group, whose members join before anything is stored.
     stored_epoch: Option<i32>,
-    /// Who told of commits and assignments, by time: a deposed coordinator that is alone in sync goes on storing them.
-    tellers: Vec<(Instant, Option<NodeId>)>,
     /// Every commit a coordinator took, one entry a partition, in the order of the log.
     pub commits: Vec<AcceptedCommit>,
     /// Offsets that were dropped because they were too old.
@@ -292,12 +290,6 @@ impl GroupView {
         self.forgotten.iter().find(|(id, out)| id == member && since < out.end).map(|(_, out)| out.start)
     }
 
-    /// The broker that told of a commit or an assignment at this very time.
-    pub(crate) fn teller(&self, at: Instant) -> Option<NodeId> {
-        let first = self.tellers.partition_point(|(told, _)| *told < at);
-        self.tellers.get(first).filter(|(told, _)| *told == at)?.1
-    }
-
     /// A broker has read the partition of `__consumer_offsets` that the group belongs to. If anything is stored of the
     /// group, it has said so just before, with [`Event::GroupLoaded`].
     pub(super) fn moved(&mut self, at: Instant, coordinator: Option<NodeId>) {
@@ -400,7 +392,6 @@ impl GroupView {
                 } else {
                     self.members.keys().cloned().collect()
                 };
-                self.tellers.push((at, node));
                 self.assignments.push(Assigned {
                     at,
                     epoch: *epoch,
@@ -414,7 +405,6 @@ impl GroupView {
                 }
             }
             Event::OffsetCommitted { partition, offset, member, epoch, current_epoch, fenced, .. } => {
-                self.tellers.push((at, node));
                 self.committed.insert(partition.clone(), *offset);
                 self.commits.push(AcceptedCommit {
                     at,

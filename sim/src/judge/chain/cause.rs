@@ -31,6 +31,8 @@ pub enum Cause {
     Deleted,
     /// No election and no cut explains it.
     Unexplained,
+    /// The new leader itself lost the record with files that were removed or corrupted.
+    LostWithFiles,
 }
 
 impl Cause {
@@ -39,6 +41,7 @@ impl Cause {
             Cause::NeverAppended => "never appended",
             Cause::UncleanElection => "unclean election",
             Cause::LostWithPower => "not flushed before the power failure",
+            Cause::LostWithFiles => "in files that were removed or corrupted",
             Cause::LeaderAlone => "acknowledged by the leader alone",
             Cause::NotOnTheNewLeader => "acknowledged before the next leader had it",
             Cause::AcknowledgedTooEarly => "acknowledged with acks=all before all in-sync replicas had it",
@@ -127,6 +130,7 @@ pub(super) fn cause(lost: &Lost<'_>, trace: &Trace<'_>) -> Cause {
         .iter()
         .find(|cut| cut.broker == election.leader && given.at <= cut.at && cut.at <= election.effective);
     match cut {
+        Some(cut) if cut.why == LOST_AT_RESTART && trace.took_files => Cause::LostWithFiles,
         Some(cut) if cut.why == LOST_AT_RESTART => Cause::LostWithPower,
         Some(_) => Cause::CutBeforeElection,
         None if lost.producer.acks == Acks::All && missing_in_isr => Cause::AcknowledgedTooEarly,
@@ -171,6 +175,10 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
             "The record was only in the page cache: {} lost it in a power failure, then led the partition \
              without it.",
             if elected.is_empty() { acker } else { elected }
+        ),
+        Cause::LostWithFiles => format!(
+            "{} lost the record with its files, then led the partition without it.",
+            capital(&elected)
         ),
         Cause::LeaderAlone if lost.producer.acks == Acks::None => format!(
             "The producer did not wait for a response: only {acker} had the record, and {elected} was \

@@ -6,9 +6,9 @@ use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::StepKind;
 
 use super::cause::brokers;
-use super::trace::{Election, Trace};
+use super::trace::{Election, Trace, start_of};
 use crate::checker::no_acked_record_lost::Lost;
-use crate::evidence::fault::listed;
+use crate::evidence::fault::{FaultRecord, listed};
 use crate::evidence::view::{Append, Cut, Deletion, Happening, LOST_AT_RESTART, Phase, What};
 use crate::run::RunOutcome;
 
@@ -51,7 +51,10 @@ pub(super) fn steps(run: &RunOutcome, lost: &Lost<'_>, trace: &Trace<'_>) -> Vec
     let mut steps = vec![sent(lost, trace)];
     steps.extend(appended(trace));
     steps.push(acked(lost, trace));
-    steps.extend(trace.fault.map(struck));
+    // A fault that hit several hosts, or did more than stop a process, is told as a whole.
+    let is_whole = |fault: &&FaultRecord| fault.targets.len() > 1 || trace.took_files;
+    let whole = trace.blamed.filter(is_whole).and_then(|fault| start_of(run, fault));
+    steps.extend(whole.or(trace.fault).map(|happening| struck(happening, trace.blamed)));
     steps.extend(trace.election.map(|election| elected(&election, lost, trace)));
     steps.extend(trace.cuts.iter().map(|cut| removed(run, cut, trace)));
     steps.extend(trace.deletion.map(|deletion| deleted(deletion, lost)));
@@ -158,14 +161,15 @@ pub(super) fn verb(what: &What) -> &'static str {
     }
 }
 
-fn struck(happening: &Happening) -> ChainStep {
+fn struck(happening: &Happening, blamed: Option<&FaultRecord>) -> ChainStep {
+    let by = blamed.map_or_else(String::new, |fault| format!(" (fault {})", fault.label()));
     let (from, label, text) = match (&happening.what, happening.node) {
         (What::FaultBegan { fault, action, targets }, _) => (
             format!("fault {fault}"),
             action.as_str(),
             format!("Fault {fault} ({action}) hits {}.", listed(targets.split(", "))),
         ),
-        (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}.", verb(what))),
+        (what, Some(node)) => (broker(node), verb(what), format!("Broker {node} {}{by}.", verb(what))),
         (what, None) => ("fault".to_owned(), verb(what), "A fault occurs.".to_owned()),
     };
     ChainStep::new(happening.at, StepKind::Fault, from, label, text)

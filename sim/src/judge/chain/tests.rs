@@ -151,7 +151,7 @@ fn a_record_some_followers_had_is_no_loss_of_the_leader_alone() {
 fn an_unclean_election_is_named() {
     let mut sample = acknowledged(Acks::All, &[1, 2], &[1, 2]);
     sample.process(1, What::Crashed);
-    sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]);
+    sample.elects_uncleanly(3, 1);
     sample.log_is(&[]);
     let chain = only(&sample);
     assert_eq!(chain.cause, Cause::UncleanElection);

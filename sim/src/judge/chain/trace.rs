@@ -8,19 +8,21 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
-use tribunal_engine::time::{Duration, Instant};
+use tribunal_engine::time::Instant;
 
 use super::cause::{Removal, Strike};
 use crate::checker::no_acked_record_lost::Lost;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId, Send, key_bytes};
 use crate::evidence::view::{
     Acknowledgement, Append, Cut, Deletion, Happening, LOST_AT_RESTART, PartitionView, What,
 };
+use crate::ledger::{Entry, IN_TRANSIT, Place, Takeover};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::disk_fault::DiskFaultKind;
+use crate::scenario::plan::Action;
 
-/// How long after a send with acks=0 a fault may have kept it from its broker.
-const IN_TRANSIT: Duration = Duration::from_secs(1);
 /// Bytes of values packed into batches to find a record by its content: that takes a few milliseconds.
 const BUILT_MAX: usize = 1 << 20;
 
@@ -53,7 +55,11 @@ pub(super) struct Trace<'a> {
     pub(super) leader: Option<NodeId>,
     /// What struck that broker.
     pub(super) fault: Option<&'a Happening>,
-    /// The first election of a leader without the record.
+    /// The fault of the scenario that the ledger has for the loss.
+    pub(super) blamed: Option<&'a FaultRecord>,
+    /// That fault removed or corrupted files.
+    pub(super) took_files: bool,
+    /// The election of the leader that went on without the record.
     pub(super) election: Option<Election>,
     /// The cuts that removed copies, by time.
     pub(super) cuts: Vec<&'a Cut>,
@@ -94,28 +100,33 @@ impl<'a> Trace<'a> {
         });
         let leader =
             given.map(|given| given.broker).or_else(|| led_at(run, lost.partition, lost.send.invoked));
-        let election = state
-            .zip(batch)
-            .zip(given)
-            .and_then(|((state, batch), given)| election(run, lost.partition, state, &batch, given));
+        let entry = batch.zip(offset).and_then(|(batch, offset)| {
+            run.ledger.taker(lost.partition, Place { epoch: batch.epoch, offset })
+        });
+        // A replica that had the record again had not lost it.
         let cuts: Vec<&Cut> = state.zip(batch).map_or(Vec::new(), |(state, batch)| {
-            state.cuts.iter().filter(|cut| cut.lost.contains(&batch)).collect()
+            let is_last = |cut: &Cut| {
+                !state.appends.iter().any(|it| it.broker == cut.broker && it.batch == batch && cut.at < it.at)
+            };
+            state.cuts.iter().filter(|cut| cut.lost.contains(&batch) && is_last(cut)).collect()
         });
         let since = given.map_or(lost.send.invoked, |given| given.at);
         // It was there until it was deleted: no fault and no election has to do with it.
         let deletion = state.zip(offset).and_then(|(state, offset)| state.deletion_of(offset, epoch, since));
-        let (election, cuts) = match deletion {
+        let (entry, cuts) = match deletion {
             Some(_) => (None, Vec::new()),
-            None => (election, cuts),
+            None => (entry, cuts),
         };
-        // The only copy is gone before its broker is elected again.
-        let own_cut = cuts.iter().find(|cut| Some(cut.broker) == leader).map(|cut| cut.at);
-        let until = election.map(|election| own_cut.map_or(election.at, |cut| cut.min(election.at)));
-        let until = until.or(cuts.first().map(|cut| cut.at));
-        // A record that no broker is known to have had was on its way: only what struck then matters.
-        let until = until.or(given.is_none().then(|| since.after(IN_TRANSIT)));
-        let struck = leader.filter(|_| deletion.is_none());
-        let fault = struck.and_then(|leader| fault(run, leader, since, until));
+        let election = entry.and_then(|entry| election(run, lost.partition, entry));
+        let blamed = entry.and_then(|entry| run.faults.get(entry.fault?));
+        let fault = match entry {
+            Some(entry) if let Some(blamed) = blamed => of_entry(run, entry, blamed),
+            Some(entry) => entry.origin.and_then(|(node, at)| fault(run, node, since, at, false)),
+            // A record that no broker is known to have had was on its way: only what struck then matters.
+            None => leader
+                .filter(|_| given.is_none())
+                .and_then(|leader| fault(run, leader, since, since.after(IN_TRANSIT), true)),
+        };
         Trace {
             state,
             offset,
@@ -125,6 +136,13 @@ impl<'a> Trace<'a> {
             held_by: held_by.unwrap_or_default(),
             leader,
             fault,
+            blamed,
+            took_files: blamed.and_then(|fault| fault.planned(plan)).is_some_and(|(_, strike)| match &strike
+                .action
+            {
+                Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Corrupt { .. }),
+                action => matches!(action, Action::LoseFiles(_)),
+            }),
             election,
             cuts,
             deletion,
@@ -271,44 +289,55 @@ fn led_at(run: &RunOutcome, wanted: &TopicPartition, at: Instant) -> Option<Node
     leaders.last()
 }
 
-/// The first leader elected after the acknowledgement that did not have the record.
-fn election(
-    run: &RunOutcome,
-    wanted: &TopicPartition,
-    state: &PartitionView,
-    batch: &BatchId,
-    given: &Acknowledgement,
-) -> Option<Election> {
-    let happenings = &run.view.happenings;
-    let elections = happenings.iter().filter_map(|happening| match &happening.what {
-        What::Event(Event::LeaderElected { partition, leader: Some(leader), epoch, reason, .. })
-            if partition == wanted && *epoch > given.epoch =>
-        {
-            Some((happening.at, *leader, *epoch, *reason))
-        }
-        _ => None,
-    });
-    elections
-        .map(|(at, leader, epoch, reason)| {
-            let taken = happenings.iter().find_map(|happening| match &happening.what {
-                What::Event(Event::BecameLeader { partition, epoch: taken, start, .. })
-                    if partition == wanted && *taken == epoch && happening.node == Some(leader) =>
-                {
-                    Some((happening.at, *start))
-                }
-                _ => None,
-            });
-            let end = || log_at(state, leader, at).last().map_or(Offset::ZERO, |batch| batch.last.next());
-            let (effective, end) = taken.unwrap_or_else(|| (at, end()));
-            Election { at, effective, leader, epoch, reason, end }
-        })
-        .find(|election| !holds_at(state, election.leader, batch, election.effective))
+/// The election of the leader that an entry names.
+fn election(run: &RunOutcome, wanted: &TopicPartition, entry: &Entry) -> Option<Election> {
+    let Takeover { leader, epoch, end } = entry.takeover?;
+    let told = |is_it: &dyn Fn(&Event) -> bool| {
+        run.view
+            .happenings
+            .iter()
+            .find(|happening| matches!(&happening.what, What::Event(event) if is_it(event)))
+    };
+    let decided = told(
+        &|event| matches!(event, Event::LeaderElected { partition, epoch: its, .. } if partition == wanted && *its == epoch),
+    )?;
+    let began = told(
+        &|event| matches!(event, Event::BecameLeader { partition, epoch: its, .. } if partition == wanted && *its == epoch),
+    )?;
+    let What::Event(Event::LeaderElected { reason, .. }) = decided.what else { return None };
+    Some(Election { at: decided.at, effective: began.at, leader, epoch, reason, end })
+}
+
+/// What befell the process at which an entry began, or else the start of its fault.
+fn of_entry<'a>(run: &'a RunOutcome, entry: &Entry, blamed: &FaultRecord) -> Option<&'a Happening> {
+    let (node, at) = entry.origin?;
+    let since = blamed.began.unwrap_or(at);
+    let mut own =
+        run.view.happenings.iter().filter(|it| it.node == Some(node) && (since..=at).contains(&it.at));
+    let stop =
+        own.rfind(|it| matches!(it.what, What::Crashed | What::Stopped | What::PowerLost | What::Paused));
+    stop.or_else(|| start_of(run, blamed))
+}
+
+/// The happening with which a fault began.
+pub(super) fn start_of<'a>(run: &'a RunOutcome, fault: &FaultRecord) -> Option<&'a Happening> {
+    let label = fault.label();
+    run.view
+        .happenings
+        .iter()
+        .find(|it| matches!(&it.what, What::FaultBegan { fault, .. } if *fault == label))
 }
 
 /// What struck a broker after `since` and before `until`: what befell its process, or else a fault of the scenario
-/// that was on at that time, rather one that names the broker.
-fn fault(run: &RunOutcome, broker: NodeId, since: Instant, until: Option<Instant>) -> Option<&Happening> {
-    let before = |happening: &&Happening| until.is_none_or(|until| happening.at <= until);
+/// that was on at that time and names the broker. With `or_any` it need not name it.
+fn fault(
+    run: &RunOutcome,
+    broker: NodeId,
+    since: Instant,
+    until: Instant,
+    or_any: bool,
+) -> Option<&Happening> {
+    let before = |happening: &&Happening| happening.at <= until;
     let stopped =
         |what: &What| matches!(what, What::Crashed | What::Stopped | What::PowerLost | What::Paused);
     let runs = |what: &What| matches!(what, What::Started | What::Resumed);
@@ -324,7 +353,7 @@ fn fault(run: &RunOutcome, broker: NodeId, since: Instant, until: Option<Instant
         }
     }
     // The record has outlived all but the last before its loss.
-    let process = if until.is_some() { stops.last() } else { stops.first() }.copied();
+    let process = stops.last().copied();
     let name = format!("broker {broker}");
     let mut active: Vec<&Happening> = Vec::new();
     for happening in run.view.happenings.iter().filter(before) {
@@ -340,5 +369,5 @@ fn fault(run: &RunOutcome, broker: NodeId, since: Instant, until: Option<Instant
         What::FaultBegan { targets, .. } => targets.split([',', '|']).any(|target| target.trim() == name),
         _ => false,
     };
-    process.or_else(|| active.iter().rev().find(names).or(active.last()).copied())
+    process.or_else(|| active.iter().rev().find(names).or(active.last().filter(|_| or_any)).copied())
 }

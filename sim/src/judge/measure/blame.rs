@@ -15,6 +15,7 @@ use super::in_sync::{Step, Steps};
 use super::sends::Answers;
 use super::strikes::{barrier, ended, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
+use crate::ledger::Harm;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 
@@ -48,6 +49,16 @@ impl Suspicion {
             struck: if is_mild { struck } else { struck.after(UNDER_WAY) },
         })
     }
+}
+
+/// The label of the fault that made a partition unavailable, if it was so in the middle of an outage. The ledger does not see an
+/// outage in which the cluster still has its leader and replicas, as when a link is cut or a disk stalls.
+pub(super) fn in_the_ledger(run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
+    let middle = outage.start.after(outage.length() / 2);
+    let entry = run.ledger.of_log(partition).find(|entry| {
+        matches!(entry.harm, Harm::Unavailable { until, stops_clients: true } if entry.at <= middle && until.is_none_or(|until| middle <= until))
+    })?;
+    Some(run.faults.get(entry.fault?)?.label())
 }
 
 /// The fault behind an outage, in which these brokers left the ISR, and the faults of these labels were [`in_the_way`].

@@ -104,7 +104,7 @@ impl Doubts<'_> {
             }
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
-            (_, Quantity::Lost) => self.of_loss(ANY_NUMBER),
+            (_, Quantity::Lost | Quantity::LostBy(_)) => self.of_loss(ANY_NUMBER),
             (_, Quantity::LostWindow) => self.of_loss(WITHOUT_END),
             (_, Quantity::Violations(guarantee)) => Some(Doubt {
                 at_most: ANY_NUMBER,

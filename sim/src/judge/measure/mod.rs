@@ -186,6 +186,8 @@ pub struct Measured {
     pub left_in_outage: Vec<NodeId>,
     /// The labels of the faults of the network that no write got past in it.
     pub in_the_way_in_outage: Vec<String>,
+    /// The label of the fault that the ledger has for that outage.
+    fault_of_outage: Option<String>,
     /// The longest time before any fault in which a follower was too far behind for the ISR, and its partition.
     pub out_of_sync: Option<(TopicPartition, Span)>,
     /// When clients could not write, by client.
@@ -206,6 +208,8 @@ pub struct Measured {
     pub lost: Option<u64>,
     /// From the first to the last acknowledgement of a lost record; zero if none was lost.
     pub lost_window: Option<Duration>,
+    /// How many of the lost records each fault lost, by its name. Every fault that fired is there, unless `lost` is `None`.
+    pub lost_by_fault: BTreeMap<String, u64>,
 }
 
 impl Measured {
@@ -249,7 +253,8 @@ impl Measured {
         let is_longest = self.longest_outage().is_some_and(|(_, longest)| longest == outage);
         let (left, in_the_way): (&[_], &[_]) =
             if is_longest { (&self.left_in_outage, &self.in_the_way_in_outage) } else { (&[], &[]) };
-        blame::behind(&self.recoveries, outage, left, in_the_way).map(|fault| fault.label.as_str())
+        let known = self.fault_of_outage.as_deref().filter(|_| is_longest);
+        known.or_else(|| Some(&blame::behind(&self.recoveries, outage, left, in_the_way)?.label))
     }
 
     /// What followed one time that a fault fired; `None` if it did not.
@@ -316,6 +321,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         partitions,
         outage_setting: None,
         left_in_outage: Vec::new(),
+        fault_of_outage: None,
         in_the_way_in_outage: Vec::new(),
         out_of_sync: in_sync::longest_behind(
             &steps,
@@ -330,10 +336,17 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         groups: group::measure(plan, run, end),
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
+        lost_by_fault: losses.map(|losses| loss::by_fault(plan, run, losses)).unwrap_or_default(),
     };
     if let Some((partition, span)) = measured.longest_outage() {
         let steps = steps.get(partition).map_or(&[][..], Vec::as_slice);
-        (measured.outage_setting, measured.left_in_outage, measured.in_the_way_in_outage) = (
+        (
+            measured.fault_of_outage,
+            measured.outage_setting,
+            measured.left_in_outage,
+            measured.in_the_way_in_outage,
+        ) = (
+            blame::in_the_ledger(run, partition, span),
             outage_setting::of(plan, run, (partition, steps), span),
             blame::left_in(steps, span),
             blame::in_the_way(plan, run, (partition, steps), span),

@@ -1,16 +1,15 @@
-//! One test for each row of the table.
+//! The verdicts on runs made by hand.
 
-use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{ElectionReason, Event};
 use tribunal_engine::id::NodeId;
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
-use tribunal_engine::record::{BatchBuilder, Compression, RecordBatch};
-use tribunal_engine::time::{Instant, Timestamp};
+use tribunal_engine::time::Instant;
 
 use super::*;
 use crate::checker::sample::{Sample, plan};
 use crate::checker::{Pending, Recovery, Violation};
+use crate::evidence::damage::DamageKind;
 use crate::evidence::history::SendOutcome;
 use crate::evidence::view::What;
 
@@ -127,6 +126,7 @@ fn a_loss_under_acks_1_is_allowed_after_the_leader_lost_its_log() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::Leader, &[1, 2], &[1]);
     sample.power_cycle(1, 0);
+    sample.elects_last_known(1, 5);
     assert_eq!(setting(&verdict(&sample, Guarantee::NoAckedRecordLost)), "acks=1");
 }
 
@@ -141,7 +141,7 @@ fn a_loss_under_acks_1_is_broken_while_the_leader_stays_and_keeps_its_log() {
 fn a_loss_of_what_was_acknowledged_before_an_unclean_election_is_allowed() {
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
-    sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]);
+    sample.elects_uncleanly(3, 1);
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
     assert_eq!(setting(&verdict), "unclean.leader.election.enable=true");
 }
@@ -149,7 +149,7 @@ fn a_loss_of_what_was_acknowledged_before_an_unclean_election_is_allowed() {
 #[test]
 fn a_loss_of_what_was_acknowledged_after_an_unclean_election_is_broken() {
     let mut sample = Sample::new();
-    sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]);
+    sample.elects_uncleanly(3, 1);
     sample.elect(1, 2, &[1, 2]);
     sample.append(1, 0, 0, 2, true);
     sample.acknowledge(1, 0, 2, Acks::All, &[1, 2]);
@@ -175,6 +175,7 @@ fn a_loss_under_acks_all_is_allowed_if_every_copy_went_with_its_power() {
     for broker in 1..=3 {
         sample.power_cycle(broker, 0);
     }
+    sample.elects_last_known(1, 5);
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
     assert_eq!(setting(&verdict), "log.flush.interval.messages (default)");
 }
@@ -192,6 +193,7 @@ fn a_loss_with_the_power_names_flush_ms_only_if_brokers_look_at_it() {
         for broker in 1..=3 {
             sample.power_cycle(broker, 0);
         }
+        sample.elects_last_known(1, 5);
         verdict(&sample, Guarantee::NoAckedRecordLost)
     };
     assert_eq!(setting(&named(true, i64::MAX)), "flush.ms=500, log.flush.interval.messages (default)");
@@ -204,6 +206,7 @@ fn a_loss_under_acks_all_is_broken_if_fewer_copies_than_the_minimum_went_with_th
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     sample.power_cycle(1, 0);
+    sample.elects_last_known(1, 5);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
 
@@ -218,6 +221,10 @@ fn copies_that_went_one_after_the_other_and_were_made_anew_excuse_no_loss() {
                 sample.append(broker, 0, 0, 0, false);
             }
         }
+        if copied {
+            sample.truncate(1, 0);
+        }
+        sample.elects_last_known(1, 5);
         verdict(&sample, Guarantee::NoAckedRecordLost)
     };
     assert_eq!(lose(true), Verdict::Broken);
@@ -230,6 +237,7 @@ fn a_loss_with_the_power_of_the_last_replica_standing_is_broken() {
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     sample.elect(1, 1, &[1]);
     sample.power_cycle(1, 0);
+    sample.elects_last_known(1, 5);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
 
@@ -242,7 +250,7 @@ fn a_loss_by_the_last_known_leader_is_allowed_if_as_many_as_the_minimum_stopped_
             sample.process(*broker, What::Crashed);
         }
         sample.power_cycle(1, 0);
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        sample.elects_last_known(1, 1);
         verdict(&sample, Guarantee::NoAckedRecordLost)
     };
     assert_eq!(setting(&stop(&[2])), "log.flush.interval.messages (default)");
@@ -255,11 +263,13 @@ fn a_boot_that_died_before_it_had_the_replica_does_not_hide_the_power_loss_befor
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     sample.power_cycle(1, 0);
     sample.process(2, What::PowerLost);
+    sample.damage(2, &sample.segment(), DamageKind::Unflushed);
     sample.process(2, What::Started);
     sample.process(2, What::Crashed);
     sample.process(2, What::Started);
     let (partition, end) = (sample.partition.clone(), Offset(0));
     sample.event(2, Event::Recovered { partition, end });
+    sample.elects_last_known(1, 5);
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
     assert_eq!(setting(&verdict), "log.flush.interval.messages (default)");
 }
@@ -272,6 +282,7 @@ fn a_loss_of_what_every_replica_had_flushed_is_broken() {
     for broker in 1..=3 {
         sample.power_cycle(broker, 0);
     }
+    sample.elects_last_known(1, 5);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
 
@@ -280,7 +291,7 @@ fn unsynced_copies_that_went_with_the_power_do_not_hide_a_lost_disk() {
     let judged = |is_replaced: bool| {
         let mut sample = Sample::new();
         sample.plan.topics.iter_mut().for_each(|topic| topic.config.log.flush_messages = 1);
-        sample.view.partitions.values_mut().for_each(|state| state.min_insync_replicas = 1);
+        sample.needs_in_sync(1);
         acked_on(&mut sample, Acks::All, &[1], &[1, 2, 3]);
         [2, 3].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
         [2, 3].into_iter().for_each(|broker| sample.append(broker, 0, 0, 0, false));
@@ -288,6 +299,7 @@ fn unsynced_copies_that_went_with_the_power_do_not_hide_a_lost_disk() {
             sample.fault("action = \"replace-disk\", target = \"broker 1\"", &[1], None);
         }
         sample.power_cycle(1, 0);
+        sample.elects_last_known(1, 5);
         sample.judged(Guarantee::NoAckedRecordLost)
     };
     assert_eq!(judged(true), "min.insync.replicas=1");
@@ -297,10 +309,10 @@ fn unsynced_copies_that_went_with_the_power_do_not_hide_a_lost_disk() {
 #[test]
 fn a_loss_of_the_only_copy_that_min_insync_replicas_1_asked_for_names_that_setting() {
     let mut sample = Sample::new();
-    let partition = sample.partition.clone();
-    sample.view.partitions.get_mut(&partition).expect("there").min_insync_replicas = 1;
+    sample.needs_in_sync(1);
     acked_on(&mut sample, Acks::All, &[1], &[1]);
     sample.power_cycle(1, 0);
+    sample.elects_last_known(1, 5);
     assert_eq!(setting(&verdict(&sample, Guarantee::NoAckedRecordLost)), "min.insync.replicas=1");
 }
 
@@ -308,9 +320,11 @@ fn a_loss_of_the_only_copy_that_min_insync_replicas_1_asked_for_names_that_setti
 fn a_replica_that_is_added_protects_nothing_before_it_is_in_sync() {
     let judged = |isr: &[i32]| {
         let mut sample = Sample::new();
+        sample.fault("action = \"reassign\", partition = \"orders/0\", replicas = [1, 2, 3]", &[], None);
         sample.elect_because(ElectionReason::Created, 1, 0, &[1]);
         acked_on(&mut sample, Acks::All, isr, isr);
         sample.power_cycle(1, 0);
+        sample.elects_last_known(1, 5);
         sample.judged(Guarantee::NoAckedRecordLost)
     };
     assert_eq!(judged(&[1]), "replication.factor=1, log.flush.interval.messages (default)");
@@ -330,6 +344,7 @@ fn a_loss_after_lying_flushes_and_the_power_loss_of_every_replica_names_the_lie(
     for broker in 1..=3 {
         sample.power_cycle(broker, 0);
     }
+    sample.elects_last_known(1, 5);
     let verdict = verdict(&sample, Guarantee::NoAckedRecordLost);
     assert_eq!(setting(&verdict), "fsync-lies (faulty hardware)");
 }
@@ -343,7 +358,7 @@ fn a_loss_by_the_last_known_leader_whose_copy_rotted_names_the_rot() {
     sample.process(2, What::Crashed);
     let partition = sample.partition.clone();
     sample.event(1, Event::Recovered { partition, end: Offset(0) });
-    sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+    sample.elects_last_known(1, 1);
     assert_eq!(setting(&verdict(&sample, Guarantee::NoAckedRecordLost)), "disk-corrupt (rare hardware)");
 }
 
@@ -353,6 +368,7 @@ fn a_loss_with_one_copy_whose_flush_failed_is_broken() {
     disk_fault(&mut sample, "fsync-error", 7);
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     sample.power_cycle(1, 0);
+    sample.elects_last_known(1, 5);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
 
@@ -379,34 +395,19 @@ fn rot_excuses_replicas_that_differ_and_a_cluster_that_does_not_come_back() {
 }
 
 #[test]
-fn a_record_may_be_missing_where_the_offset_of_a_leaders_batch_has_rotted() {
-    let batch = |base: i64| {
-        let mut builder = BatchBuilder::new(Compression::None);
-        builder.push(Timestamp(0), None, Some("a".as_bytes()), &[]);
-        let batch = RecordBatch::parse(builder.build()).expect("a sound batch");
-        batch.with_position(Offset(base), LeaderEpoch(0))
-    };
-    // The broker wrote a batch at offset 1, and has it at `found` in the end.
-    let judged = |action: &str, broker: i32, found: i64, missing: i64| {
+fn a_record_may_be_missing_once_a_leader_has_served_corrupted_records() {
+    let judged = |broker: i32, file: &str| {
         let mut sample = Sample::new();
-        disk_fault(&mut sample, action, 1);
-        sample.elect(1, 0, &[1, 2]);
-        let partition = sample.partition.clone();
-        sample.replica_logs.insert((partition.clone(), NodeId(broker)), batch(found).to_bytes());
-        sample.event(broker, Event::Appended { partition, batch: batch(1).id(), as_leader: broker == 1 });
-        sample.acknowledge(1, missing, 0, Acks::All, &[1, 2]);
-        let producer = sample.producer(Acks::All);
-        sample.acked(producer, missing);
-        sample.log_is(&[]);
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.rots(broker, file);
         sample.judged(Guarantee::NoAckedRecordLost)
     };
-    assert_eq!(judged("disk-corrupt", 1, 0, 1), "disk-corrupt (rare hardware)");
-    assert_eq!(judged("disk-corrupt", 1, 3, 2), "disk-corrupt (rare hardware)");
-    assert_eq!(judged("disk-corrupt", 1, 3, 4), "Broken", "readers go on behind the wrong place");
-    assert_eq!(judged("disk-corrupt", 1, 0, 0), "Broken", "readers have passed the wrong place");
-    assert_eq!(judged("disk-corrupt", 1, 1, 1), "Broken", "the rot is elsewhere");
-    assert_eq!(judged("disk-corrupt", 2, 0, 1), "Broken", "that broker never led");
-    assert_eq!(judged("disk-full", 1, 0, 1), "Broken");
+    assert_eq!(judged(1, "orders-0/0.log"), "disk-corrupt (rare hardware)");
+    assert_eq!(judged(2, "orders-0/0.log"), "Broken", "that broker never led");
+    assert_eq!(judged(1, "orders-1/0.log"), "Broken", "it is another partition");
+    for file in ["0.index", "0.timeindex", "0.snapshot", "leader-epoch-checkpoint"] {
+        assert_eq!(judged(1, &format!("orders-0/{file}")), "Broken", "a broker must rebuild {file}");
+    }
 }
 
 #[test]
@@ -427,14 +428,13 @@ fn rot_excuses_a_record_that_is_read_where_no_leader_has_put_it() {
         sample.judged(guarantee)
     };
     let cases = [
-        (Guarantee::HighWatermarkNeverBack, (16385, 1), (7, 7)),
-        (Guarantee::NoSkippedRecords, (3, 1), (3, 3)),
-        (Guarantee::OffsetMeansOneRecord, (5, 1), (4, 1)),
+        (Guarantee::HighWatermarkNeverBack, (16385, 1)),
+        (Guarantee::NoSkippedRecords, (3, 1)),
+        (Guarantee::OffsetMeansOneRecord, (5, 1)),
     ];
-    for (guarantee, moved, other) in cases {
+    for (guarantee, moved) in cases {
         assert_eq!(judged("disk-corrupt", moved, guarantee), "disk-corrupt (rare hardware)", "{guarantee}");
         assert_eq!(judged("disk-full", moved, guarantee), "Broken", "{guarantee}: nothing rotted");
-        assert_eq!(judged("disk-corrupt", other, guarantee), "Broken", "{guarantee}: no bit explains it");
     }
 }
 
@@ -459,6 +459,7 @@ fn bytes_missing_after_a_plain_crash_excuse_nothing() {
     sample.process(1, What::Crashed);
     let partition = sample.partition.clone();
     sample.event(1, Event::Recovered { partition, end: Offset(0) });
+    sample.elects_last_known(1, 5);
     assert_eq!(verdict(&sample, Guarantee::NoAckedRecordLost), Verdict::Broken);
 }
 
@@ -577,7 +578,7 @@ fn an_unclean_election_takes_what_a_leader_knew_of_producers() {
     sample.plan = plan(&[IDEMPOTENT]);
     let producer = sample.producer(Acks::All);
     sample.acked(producer, 0);
-    sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]);
+    loses_uncleanly(&mut sample);
     sample.log_is(&[(0, 0, 0), (1, 0, 0)]);
     let verdict = verdict(&sample, Guarantee::NoDuplicates);
     assert_eq!(setting(&verdict), "unclean.leader.election.enable=true");
@@ -614,7 +615,7 @@ fn a_producer_that_stood_still_may_hear_late_of_an_offset_that_was_lost_and_used
     let mut sample = Sample::new();
     acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
     [1, 2].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
-    sample.elect(2, 1, &[2]);
+    sample.elects_last_known(2, 1);
     let sent = sample.tick();
     sample.append(2, 0, 0, 1, true);
     sample.acknowledge(2, 0, 1, Acks::All, &[1, 2]);
@@ -629,6 +630,8 @@ fn readers_disagree(script: impl FnOnce(&mut Sample)) -> Verdict {
     let mut sample = Sample::new();
     sample.elect(1, 0, &[1, 2]);
     sample.append(1, 0, 0, 0, true);
+    sample.append(2, 0, 0, 0, false);
+    sample.high_watermark(1, 1);
     script(&mut sample);
     sample.reader("audit", &[(0, 0, 0)]);
     sample.log_is(&[(0, 0, 1)]);
@@ -637,16 +640,16 @@ fn readers_disagree(script: impl FnOnce(&mut Sample)) -> Verdict {
 
 #[test]
 fn readers_may_disagree_after_an_unclean_election() {
-    let verdict = readers_disagree(|sample| sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]));
+    let verdict = readers_disagree(|sample| sample.elects_uncleanly(3, 1));
     assert_eq!(setting(&verdict), "unclean.leader.election.enable=true");
 }
 
 #[test]
 fn readers_may_disagree_about_what_went_with_the_power_of_too_many() {
     let verdict = readers_disagree(|sample| {
-        sample.append(2, 0, 0, 0, false);
         sample.power_cycle(1, 0);
         sample.power_cycle(2, 0);
+        sample.elects_last_known(1, 1);
     });
     assert_eq!(setting(&verdict), "log.flush.interval.messages (default)");
 }
@@ -667,7 +670,7 @@ fn skipped(script: impl FnOnce(&mut Sample)) -> Verdict {
 #[test]
 fn a_skipped_record_is_allowed_only_after_an_unclean_election() {
     assert_eq!(skipped(|sample| sample.elect(1, 0, &[1])), Verdict::Broken);
-    let unclean = skipped(|sample| sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]));
+    let unclean = skipped(loses_uncleanly);
     assert_eq!(setting(&unclean), "unclean.leader.election.enable=true");
 }
 
@@ -692,13 +695,16 @@ fn a_record_that_compaction_may_have_removed_was_not_skipped() {
 fn each_election_of_a_last_known_leader_counts_for_the_record_that_was_there_then() {
     let second_time = |other: What| {
         let mut sample = Sample::new();
+        sample.elect(1, 0, &[1, 2]);
         sample.append(1, 0, 0, 0, true);
         sample.power_cycle(1, 0);
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        sample.elects_last_known(1, 1);
         [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 1));
+        sample.in_sync(&[1, 2]);
+        sample.high_watermark(1, 1);
         sample.process(2, other);
         sample.power_cycle(1, 0);
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 2, &[1]);
+        sample.elects_last_known(1, 2);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
     assert_eq!(setting(&second_time(What::Crashed)), "log.flush.interval.messages (default)");
@@ -711,12 +717,13 @@ fn what_a_deposed_leader_wrote_later_is_not_what_the_last_known_leader_lost() {
         let mut sample = Sample::new();
         sample.elect(1, 1, &[1, 2]);
         [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 1, broker == 1));
+        sample.high_watermark(1, 1);
         sample.append(3, 0, 0, 0, true);
         for broker in crashed {
             sample.process(*broker, What::Crashed);
         }
         sample.power_cycle(1, 0);
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 2, &[1]);
+        sample.elects_last_known(1, 2);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
     assert_eq!(setting(&judged(&[2])), "log.flush.interval.messages (default)");
@@ -738,9 +745,17 @@ fn event_verdict(sample: &Sample, guarantee: Guarantee, at: bool, offset: i64) -
     judge(&sample.plan, &run, &finding)
 }
 
+/// Offsets 0 and 1 are committed, and an unclean election loses them.
+fn loses_uncleanly(sample: &mut Sample) {
+    sample.elect(1, 0, &[1, 2]);
+    [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 1, 0, broker == 1));
+    sample.high_watermark(1, 2);
+    sample.elects_uncleanly(3, 1);
+}
+
 fn after_unclean_election() -> Sample {
     let mut sample = Sample::new();
-    sample.elect_because(ElectionReason::Unclean, 3, 1, &[3]);
+    loses_uncleanly(&mut sample);
     sample
 }
 
@@ -749,8 +764,10 @@ fn after_power_of_both() -> Sample {
     sample.elect(1, 0, &[1, 2]);
     sample.append(1, 0, 0, 0, true);
     sample.append(2, 0, 0, 0, false);
+    sample.high_watermark(1, 1);
     sample.power_cycle(1, 0);
     sample.power_cycle(2, 0);
+    sample.elects_last_known(1, 1);
     sample
 }
 
@@ -790,7 +807,7 @@ fn the_high_watermark_may_go_back_only_if_committed_records_were_given_up() {
 fn an_unclean_election_excuses_what_it_took_though_another_follows() {
     let mut sample = after_unclean_election();
     while sample.tick() < Instant::from_nanos(41_000_000_000) {}
-    sample.elect_because(ElectionReason::Unclean, 2, 2, &[2]);
+    sample.elects_uncleanly(2, 2);
     let verdict = event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0);
     assert_eq!(setting(&verdict), "unclean.leader.election.enable=true");
 }
@@ -814,8 +831,9 @@ fn one_copy_that_was_not_flushed_is_the_reason_whatever_acks_says() {
         let mut sample = Sample::new();
         let partition = sample.partition.clone();
         let state = sample.view.partitions.get_mut(&partition).expect("there");
-        state.min_insync_replicas = 1;
         state.replicas.retain(|broker, _| *broker == NodeId(1));
+        sample.plan.topics[0].replication = 1;
+        sample.needs_in_sync(1);
         sample.elect(1, 0, &[1]);
         sample.append(1, 0, 0, 0, true);
         sample.high_watermark(1, 1);
@@ -823,6 +841,7 @@ fn one_copy_that_was_not_flushed_is_the_reason_whatever_acks_says() {
         let producer = sample.producer(acks);
         sample.acked(producer, 0);
         sample.power_cycle(1, 0);
+        sample.elects_last_known(1, 5);
         sample.log_is(&[]);
         assert_eq!(
             setting(&verdict(&sample, Guarantee::NoAckedRecordLost)),
@@ -869,7 +888,7 @@ fn what_a_last_known_leader_lacked_counts_at_its_election_whoever_loses_it_later
         if has_it_again {
             sample.append(1, 0, 0, 0, false);
         }
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        sample.elects_last_known(1, 1);
         sample.event(2, Event::Recovered { partition: sample.partition.clone(), end: Offset(1) });
         sample.elect(2, 2, &[2]);
         if !has_it_again {
@@ -885,23 +904,23 @@ fn what_a_last_known_leader_lacked_counts_at_its_election_whoever_loses_it_later
 
 #[test]
 fn a_replica_that_copied_a_compacted_log_counts_among_those_that_stopped_uncleanly() {
-    let judged = |compacted: i64, copied: bool, third: What| {
+    let judged = |copied: bool, third: What| {
         let mut sample = Sample::new();
         acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
         sample.append(1, 1, 1, 0, true);
-        sample.compacts(1, compacted);
+        sample.compacts(1, 2);
         if copied {
             sample.append(3, 1, 1, 0, false);
+            sample.in_sync(&[1, 3]);
         }
         sample.process(3, third);
         sample.power_cycle(1, 0);
-        sample.elect_because(ElectionReason::LastKnownLeader, 1, 1, &[1]);
+        sample.elects_last_known(1, 1);
         event_verdict(&sample, Guarantee::HighWatermarkNeverBack, true, 0)
     };
-    assert_eq!(setting(&judged(2, true, What::Crashed)), "log.flush.interval.messages (default)");
-    assert_eq!(judged(0, true, What::Crashed), Verdict::Broken, "nothing explains the gap");
-    assert_eq!(judged(2, false, What::Crashed), Verdict::Broken, "it had not come so far");
-    assert_eq!(judged(2, true, What::Paused), Verdict::Broken, "it was eligible");
+    assert_eq!(setting(&judged(true, What::Crashed)), "log.flush.interval.messages (default)");
+    assert_eq!(judged(false, What::Crashed), Verdict::Broken, "it had not come so far");
+    assert_eq!(judged(true, What::Paused), Verdict::Broken, "it was eligible");
 }
 
 #[test]
@@ -939,4 +958,47 @@ fn a_broker_that_lost_files_after_a_clean_stop_is_trusted() {
     assert_eq!(judged("cut-file", What::Crashed, false), "Broken", "it was not eligible");
     assert_eq!(judged("replace-disk", What::Stopped, false), "Broken", "the mark went with the disk");
     assert_eq!(judged("cut-file", What::Stopped, true), "Broken", "this protocol checks the logs");
+}
+
+#[test]
+fn an_unclean_election_that_the_scenario_does_not_allow_is_broken() {
+    let judged = |alter: fn(&mut Sample)| {
+        let mut sample = Sample::new();
+        acked_on(&mut sample, Acks::All, &[1, 2], &[1, 2]);
+        sample.elects_uncleanly(3, 1);
+        alter(&mut sample);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged(|_| {}), "unclean.leader.election.enable=true");
+    assert_eq!(
+        judged(|sample| sample.plan.topics[0].config.unclean_leader_election_enable = false),
+        "Broken"
+    );
+    assert_eq!(judged(|sample| sample.faults.clear()), "Broken", "only the engine took the leader away");
+}
+
+#[test]
+fn a_failed_fsync_that_the_broker_ignored_is_broken() {
+    let judged = |halts: bool| {
+        let mut sample = Sample::new();
+        sample.plan.topics[0].config.log.flush_messages = 1;
+        let failed = sample.tick();
+        for broker in (1..=3).filter(|_| halts) {
+            [What::DiskFailed, What::Crashed, What::Started]
+                .into_iter()
+                .for_each(|what| sample.process(broker, what));
+            sample.event(broker, Event::Recovered { partition: sample.partition.clone(), end: Offset::ZERO });
+        }
+        acked_on(&mut sample, Acks::All, &[1, 2, 3], &[1, 2, 3]);
+        sample.time_is(2_000);
+        for broker in 1..=3 {
+            sample.process(broker, What::PowerLost);
+            sample.damage(broker, &sample.segment(), DamageKind::FlushFailed(failed));
+            sample.event(broker, Event::Recovered { partition: sample.partition.clone(), end: Offset::ZERO });
+        }
+        sample.elects_last_known(1, 1);
+        sample.judged(Guarantee::NoAckedRecordLost)
+    };
+    assert_eq!(judged(false), "Broken");
+    assert_eq!(judged(true), "fsync-error (rare hardware)", "the next process could not know");
 }

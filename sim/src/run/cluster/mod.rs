@@ -4,6 +4,7 @@
 //! act on it through [`World`]; workloads run on its client hosts. It knows neither scenario phases nor checkers'
 //! verdicts.
 
+mod damage;
 mod halts;
 mod logs;
 mod models;
@@ -108,6 +109,7 @@ impl Cluster {
             hosts.insert(name.to_owned(), simulation.add_host(name, models::client_host()));
         }
         let rng = Rng::from_seed(seed);
+        recorder.listen(plan);
         Cluster {
             simulation,
             recorder,

@@ -1,4 +1,4 @@
-//! Takes every happening, hands it to the view and the checkers, and keeps both.
+//! Takes every happening, hands it to the view, the ledger and the checkers, and keeps them.
 
 use std::cell::{Cell, Ref, RefCell};
 
@@ -8,13 +8,18 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 use crate::checker::Checker;
+use crate::evidence::damage::Damage;
 use crate::evidence::fault::Hits;
 use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
+use crate::ledger::Listener;
+use crate::scenario::Plan;
 
 /// The record of a run. Shared by everybody who has something to say.
 pub struct Recorder {
     view: RefCell<ClusterView>,
     checkers: RefCell<Vec<Box<dyn Checker>>>,
+    /// There from when the cluster is made.
+    listener: RefCell<Option<Listener>>,
     watched: Cell<bool>,
 }
 
@@ -22,7 +27,31 @@ impl Recorder {
     /// An empty record; `checkers` see everything from now on.
     #[must_use]
     pub fn new(view: ClusterView, checkers: Vec<Box<dyn Checker>>) -> Recorder {
-        Recorder { view: RefCell::new(view), checkers: RefCell::new(checkers), watched: Cell::new(false) }
+        Recorder {
+            view: RefCell::new(view),
+            checkers: RefCell::new(checkers),
+            listener: RefCell::new(None),
+            watched: Cell::new(false),
+        }
+    }
+
+    /// Begins the ledger of a run of this plan.
+    pub(super) fn listen(&self, plan: &Plan) {
+        self.listener.replace(Some(Listener::new(plan)));
+    }
+
+    fn tell(&self, tell: impl FnOnce(&mut Listener)) {
+        self.listener.borrow_mut().as_mut().map(tell);
+    }
+
+    /// Notes what a fault did to the files of a disk.
+    pub(super) fn take_damage(&self, all: &[Damage]) {
+        self.tell(|listener| listener.take_damage(all));
+    }
+
+    /// Takes out what has written the ledger so far.
+    pub(in crate::run) fn take_listener(&self) -> Option<Listener> {
+        self.listener.take()
     }
 
     /// Somebody waits for a state: [`Recorder::take`] says when one may have been reached.
@@ -35,6 +64,7 @@ impl Recorder {
         let decisive = self.watched.get() && changes_state(&happening.what);
         let mut view = self.view.borrow_mut();
         view.take(happening);
+        self.tell(|listener| listener.hear(happening));
         if matches!(&happening.what, What::Event(event) if is_internal(event)) {
             // Checkers judge the topics of the scenario.
             return decisive;
@@ -53,6 +83,7 @@ impl Recorder {
     /// Notes where a log begins that was just read back.
     pub(super) fn take_start(&self, at: Instant, log: &TopicPartition, broker: NodeId, start: Offset) {
         self.view.borrow_mut().take_start(at, log, broker, start);
+        self.tell(|listener| listener.take_start(at, log, broker, start));
     }
 
     /// Notes whom a fault hit.

@@ -7,6 +7,7 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{Cluster, host_name, models};
+use crate::evidence::damage::DamageKind;
 use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
 use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
@@ -245,6 +246,7 @@ impl World for Cluster {
         let model = models::power_loss(self.plan.cluster.on_power_loss);
         self.simulation.power_loss(self.host_id(host), model);
         self.note_host(host, What::PowerLost);
+        self.report_losses(host, self.host_id(host), None);
     }
 
     fn start(&mut self, host: &Host) {
@@ -308,6 +310,7 @@ impl World for Cluster {
             if let DiskFaultKind::Corrupt { bits } = fault.kind {
                 for (file, _) in self.simulation.corrupt_disk(host, &scope, bits) {
                     broken.struck += 1;
+                    self.report_files(machine, [file.clone()], DamageKind::Corrupted);
                     if let Host::Node(node) = machine {
                         self.recorder.take_rot(Rot { at: self.now(), node: *node, file });
                     }
@@ -330,9 +333,12 @@ impl World for Cluster {
         self.forget_return(host);
         let id = self.host_id(host);
         let directory = loss.partition.as_ref().map(Cluster::log_directory);
+        let (files, kind) =
+            (self.simulation.files(id).into_iter().map(|status| status.file), DamageKind::Removed(loss.kind));
         match loss.kind {
             FileLossKind::Disk => {
                 self.simulation.replace_disk(id);
+                self.report_files(host, files, kind);
                 if let Host::Node(node) = host {
                     *self.disks_replaced.entry(*node).or_default() += 1;
                     self.halts.disk_replaced(*node);
@@ -340,9 +346,11 @@ impl World for Cluster {
             }
             FileLossKind::Partitions => {
                 self.simulation.delete_directories(id, |name| is_log(name, &directory));
+                self.report_files(host, files.filter(|file| is_log(&file.directory, &directory)), kind);
             }
             FileLossKind::HalfOfSegment => {
                 self.simulation.cut_last_files(id, |name| is_log(name, &directory));
+                self.report_losses(host, id, Some(kind));
             }
         }
     }

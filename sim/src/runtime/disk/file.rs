@@ -35,6 +35,10 @@ pub(super) struct File {
     written: Vec<(u64, u64)>,
     /// Since when `cut` has bytes.
     cut_at: u64,
+    /// When the sync failed that left the first of `gone` behind.
+    failed_at: u64,
+    /// Up to where a sync that lied has called the file durable.
+    pub(super) lied: Option<u64>,
 }
 
 /// How long one entry of [`File::written`] lasts.
@@ -54,6 +58,16 @@ impl File {
 
     pub(super) fn synced(&self) -> u64 {
         self.synced
+    }
+
+    /// Where the bytes begin that a failed sync left behind, and when it failed.
+    pub(super) fn failed(&self) -> Option<(u64, u64)> {
+        Some((self.gone.first()?.start, self.failed_at))
+    }
+
+    /// No power loss changes the bytes before this position.
+    pub(super) fn safe(&self) -> u64 {
+        self.failed().map_or(self.synced, |(start, _)| start.min(self.synced)) * u64::from(self.named)
     }
 
     /// Bytes a sync would have to write.
@@ -101,6 +115,7 @@ impl File {
 
     pub(super) fn truncate(&mut self, length: u64) {
         self.written.retain(|(_, before)| *before < length);
+        self.lied = self.lied.map(|end| end.min(length));
         if length < self.synced {
             let mut cut = self.seen.split_off(length);
             let older = std::mem::take(&mut self.cut);
@@ -129,6 +144,7 @@ impl File {
             self.synced = end;
         }
         let synced = self.synced;
+        self.lied = self.lied.filter(|end| synced < *end);
         // The last entry that began before is about the bytes after it, too.
         let known = self.written.partition_point(|(_, before)| *before <= synced).saturating_sub(1);
         self.written.drain(..if synced == self.seen.length() { self.written.len() } else { known });
@@ -138,9 +154,12 @@ impl File {
 
     /// A sync of the first `end` bytes failed: they count as clean from now on and are not on the platter. What
     /// waits behind a truncation that is not durable either goes on waiting with it.
-    pub(super) fn sync_failed(&mut self, end: u64) {
+    pub(super) fn sync_failed(&mut self, end: u64, now: u64) {
         let end = end.min(self.length());
         if end > self.synced && self.cut.length() == 0 {
+            if self.gone.is_empty() {
+                self.failed_at = now;
+            }
             self.gone.push(self.synced..end);
             self.synced = end;
         }
@@ -152,6 +171,7 @@ impl File {
         old.truncate_at(0, now);
         old.is_written(now);
         old.append(content);
+        old.lied = Some(old.length());
         old
     }
 
@@ -227,7 +247,7 @@ mod tests {
     fn a_failed_sync_makes_pages_clean_that_the_platter_never_gets() {
         let mut file = File::durable(Bytes::from_static(b"durable"));
         file.append(Bytes::from_static(b"lost"));
-        file.sync_failed(11);
+        file.sync_failed(11, 0);
         assert_eq!((file.unsynced(), file.read(0, 100)), (0, Bytes::from_static(b"durablelost")));
         file.sync(11);
         file.lose_gone();
@@ -239,7 +259,7 @@ mod tests {
         let mut file = File::default();
         let page = usize::try_from(PAGE).expect("a small number");
         file.append(Bytes::from(vec![1; page]));
-        file.sync_failed(PAGE);
+        file.sync_failed(PAGE, 0);
         file.append(Bytes::from_static(b"later"));
         file.sync(PAGE + 5);
         file.lose_gone();
@@ -251,7 +271,7 @@ mod tests {
     fn a_page_that_is_written_again_is_written_whole() {
         let mut file = File::default();
         file.append(Bytes::from_static(b"first"));
-        file.sync_failed(5);
+        file.sync_failed(5, 0);
         file.append(Bytes::from_static(b"second"));
         file.sync(11);
         file.lose_gone();
@@ -262,7 +282,7 @@ mod tests {
     fn a_truncation_into_lost_pages_leaves_nothing_of_them_to_come_back() {
         let mut file = File::durable(Bytes::from_static(b"0123456789"));
         file.append(Bytes::from_static(b"lost"));
-        file.sync_failed(14);
+        file.sync_failed(14, 0);
         file.truncate(4);
         assert_eq!(file.cut.read(0, 100), Bytes::from_static(b"456789"));
         file.sync(4);

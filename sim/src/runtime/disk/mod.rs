@@ -31,6 +31,7 @@ mod content;
 mod fault;
 mod file;
 mod power_loss;
+mod report;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -48,6 +49,7 @@ use tribunal_engine::time::Duration;
 pub(super) use content::RecentBlocks;
 pub use fault::{DiskFault, DiskFaultId, DiskScope};
 pub use power_loss::PowerLoss;
+pub(crate) use report::{Loss, Promise};
 
 use super::core::Runtime;
 use super::host::HostId;
@@ -100,6 +102,8 @@ pub(super) struct DiskState {
     busy_until: u64,
     faults: Faults,
     rng: Rng,
+    /// What the last power loss or cut of files took.
+    pub(super) report: Vec<Loss>,
 }
 
 impl DiskState {
@@ -114,6 +118,7 @@ impl DiskState {
             busy_until: 0,
             faults,
             rng,
+            report: Vec::new(),
         }
     }
 
@@ -263,9 +268,9 @@ impl DiskState {
                 let content = self.files.get_mut(&file).ok_or(DiskError::NotFound)?;
                 match fate {
                     Fate::Normal | Fate::Full(_) => content.sync(sync_end),
-                    Fate::Lie => {}
+                    Fate::Lie => content.lied = Some(sync_end.min(content.length())),
                     Fate::Error => {
-                        content.sync_failed(sync_end);
+                        content.sync_failed(sync_end, self.now);
                         return Err(DiskError::Io);
                     }
                 }
@@ -319,11 +324,16 @@ impl DiskState {
         let last: BTreeMap<Arc<str>, FileName> =
             segments.map(|name| (name.directory.clone(), name.clone())).collect();
         let mut cut = Vec::new();
+        self.report.clear();
         for name in last.into_values() {
             let Some(file) = self.files.get_mut(&name) else { continue };
             let half = file.length() / 2;
-            file.truncate(half);
-            file.sync(half);
+            let (_, loss) = report::observe((&name, file), 0, |file| {
+                file.truncate(half);
+                file.sync(half);
+                true
+            });
+            self.report.extend(loss);
             cut.push((name, half));
         }
         cut
@@ -348,8 +358,14 @@ impl DiskState {
     pub(super) fn power_loss(&mut self, model: PowerLoss) {
         self.busy_until = 0;
         self.write_back();
-        let rng = &mut self.rng;
-        self.files.retain(|_, file| power_loss::strike(file, model, rng));
+        self.report.clear();
+        self.files.retain(|name, file| {
+            let safe = file.safe();
+            let (exists, loss) =
+                report::observe((name, file), safe, |file| power_loss::strike(file, model, &mut self.rng));
+            self.report.extend(loss);
+            exists
+        });
     }
 
     /// Names and lengths of the files of `directory`, sorted.

@@ -266,3 +266,35 @@ fn rot_turns_single_bits_over_and_says_where() {
     assert_eq!(places, [(file(), differing[0])]);
     assert_eq!(differing.len(), 1);
 }
+
+#[test]
+fn a_power_loss_reports_what_was_not_durable_and_what_had_been_said_of_it() {
+    let report = |fault: Option<DiskFault>, model: PowerLoss| {
+        let mut disk = disk(DiskSettings::default());
+        disk.time_is(7);
+        disk.finish(append(b"durable"), 0).expect("an append succeeds");
+        assert_eq!(sync(&mut disk), Ok(DiskDone::Done));
+        disk.finish(append(b"tail"), 0).expect("an append succeeds");
+        if let Some(fault) = fault {
+            whole(fault, &mut disk);
+            _ = sync(&mut disk);
+        }
+        disk.power_loss(model);
+        let [loss] = &disk.report[..] else { panic!("one file: {:?}", disk.report) };
+        assert_eq!((loss.position, &loss.tail[..]), (7, &b"tail"[..]));
+        let found = (loss.promise, loss.kept);
+        disk.power_loss(model);
+        assert!(disk.report.is_empty(), "everything is durable now");
+        found
+    };
+    assert_eq!(report(None, PowerLoss::LoseUnsynced), (Promise::None, Some(0)));
+    assert_eq!(report(None, PowerLoss::KeepAll), (Promise::None, None));
+    assert_eq!(
+        report(Some(DiskFault::SyncLie { share: 1.0 }), PowerLoss::LoseUnsynced),
+        (Promise::Lied, Some(0))
+    );
+    assert_eq!(
+        report(Some(DiskFault::SyncError { share: 1.0 }), PowerLoss::KeepAll),
+        (Promise::Failed(7), Some(0))
+    );
+}

@@ -59,6 +59,8 @@ pub enum Quantity {
     Violations(Guarantee),
     /// Sends that failed, or whose end nobody knows.
     Failed,
+    /// Acknowledged records that this fault lost.
+    LostBy(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -228,6 +230,14 @@ pub(super) const TABLE: &[Row] = &[
         Count,
         false,
         "number of acknowledged records that cannot be read at the end"
+    ),
+    row!(
+        "lost",
+        LostBy,
+        Fault,
+        Count,
+        false,
+        "number of those records that this fault lost, over all its repetitions. See Lost records in docs/measures.md"
     ),
     row!(
         "lost-window",

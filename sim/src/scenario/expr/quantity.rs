@@ -15,7 +15,7 @@ const OTHERS: &[&str] = &["p50", "p90", "p95", "p99", "p99.9", "max"];
 
 /// Names of quantities, as they are suggested.
 fn names() -> impl Iterator<Item = &'static str> + Clone {
-    TABLE.iter().map(|row| row.name).chain(OTHERS.iter().copied())
+    TABLE.chunk_by(|row, next| row.name == next.name).map(|rows| rows[0].name).chain(OTHERS.iter().copied())
 }
 
 const METRICS_NOT_BUILT: &[&str] = &["consume"];
@@ -69,7 +69,10 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
 
 fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
     let (word, at) = tokens.word(codes::BAD_EXPRESSION, "a value")?;
-    if let Some(row) = TABLE.iter().find(|row| row.name == word) {
+    // `lost` has one row without parentheses, and one with them.
+    let mut rows = TABLE.iter().filter(|row| row.name == word);
+    if let Some(row) = if tokens.peek() == Some(Token::Symbol("(")) { rows.next_back() } else { rows.next() }
+    {
         return match row.make {
             Make::Nothing(make) => Ok(make()),
             Make::Partition(make) => of_partition(tokens).map(make),

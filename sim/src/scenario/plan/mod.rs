@@ -18,7 +18,6 @@ use tribunal_engine::config::{BrokerConfig, Properties, TopicConfig};
 use tribunal_engine::id::{NodeId, TopicName};
 use tribunal_engine::variant::ProtocolVariant;
 
-use super::disk_fault::DiskFaultKind;
 use super::expect::Expectation;
 use super::profile::{CpuModel, DiskModel, NetworkModel, Profile};
 use super::seeds::SeedSet;
@@ -146,19 +145,21 @@ impl Plan {
         config_of_writer(writer.config, 0, shares_id).transactional_id
     }
 
+    /// The `transactional.id` of each client of a table, also of members that a fault adds.
+    pub(crate) fn transactional_ids(&self, table: &str) -> impl Iterator<Item = String> {
+        let producer = self.producers.iter().find(|one| one.name == table);
+        let shares_id = producer.and_then(|one| one.transaction).is_some_and(|one| one.shares_id);
+        let members = self.consumers.iter().find(|one| one.name == table).map(|one| one.hosts().len());
+        let count =
+            producer.map(|one| one.count).or(members.and_then(|count| count.try_into().ok())).unwrap_or(0);
+        let config = self.writers().find(|writer| writer.name == table).map(|writer| writer.config);
+        (0..count).filter_map(move |number| config_of_writer(config?, number, shares_id).transactional_id)
+    }
+
     /// Whether somebody writes in transactions.
     #[must_use]
     pub fn has_transactions(&self) -> bool {
         self.writers().any(|writer| writer.config.transactional_id.is_some())
-    }
-
-    /// Whether a fault may turn bits over on a disk.
-    pub(crate) fn has_rot(&self) -> bool {
-        let mut strikes = self.faults.iter().flat_map(|fault| &fault.strikes);
-        strikes.any(|strike| match &strike.action {
-            Action::Disk(disk) => matches!(disk.kind, DiskFaultKind::Corrupt { .. }),
-            _ => false,
-        })
     }
 }
 

@@ -299,6 +299,9 @@ pub(super) fn expectations(
                     check(sink, FAULTS, fault);
                     rto_of_readers(sink, node, plan, fault);
                 }
+                if let Quantity::LostBy(fault) = inner {
+                    check(sink, FAULTS, fault);
+                }
                 match window {
                     Some(Window::During(fault)) => check(sink, FAULTS, fault),
                     Some(Window::Of(consumer)) if quantity.metric() == Some(Metric::EndToEnd) => {

@@ -1,6 +1,6 @@
 //! A fault allows only what it can have caused: it came in time, and it reached the place.
 
-use tribunal_reports::artifact::Outcome;
+use tribunal_reports::artifact::{ExpectationStatus, Outcome, StepKind};
 
 use super::{allowed_by, judged, verdict};
 
@@ -120,5 +120,70 @@ fn a_missing_start_is_told_and_is_no_damaged_tail() {
         (told("is missing the start of its log of orders/0"), told("corrupt tail")),
         (2, 1),
         "{story:?}"
+    );
+}
+
+#[test]
+fn what_an_injected_bug_truncates_is_not_put_down_to_the_power_loss_of_other_brokers() {
+    let run = judged("causes/bug-taken-for-a-power-loss.toml", &[], &[1]);
+    let variant = &run.variants[0];
+    let of_clients = run.guarantees.iter().map(|guarantee| guarantee.id.as_str()).filter(|id| {
+        [
+            "commit",
+            "owner",
+            "processing",
+            "group",
+            "rebalance",
+            "assignment",
+            "transaction",
+            "aborted",
+            "zombie",
+        ]
+        .iter()
+        .any(|word| id.contains(word))
+    });
+    let allowed: Vec<_> =
+        of_clients.filter_map(|id| Some((id, verdict(variant, id).allowed_by.as_ref()?))).collect();
+    assert!(allowed.iter().all(|(_, setting)| !setting.contains("flush")), "{allowed:?}");
+    assert_eq!(verdict(variant, "acknowledged-commit-survives").outcome, Outcome::Broken);
+    let loss = verdict(variant, "high-watermark-never-back");
+    assert!(loss.examples.iter().any(|text| text.contains("of __consumer_offsets/")), "{loss:?}");
+}
+
+#[test]
+fn a_lost_record_is_put_down_to_the_power_loss_that_lost_it() {
+    let expect = r#"expect = [{ that = "lost(zone-down) == 0" }, { that = "lost(region-down) == lost" }]
+[run]"#;
+    let one = [
+        ("[run]", expect),
+        (r#"acks = ["1", "all"]"#, r#"acks = ["all"]"#),
+        ("skip = [{ acks = \"1\", minisr = 1 }]", ""),
+    ];
+    let run = judged("causes/two-power-losses.toml", &one, &[1]);
+    assert!(
+        run.expectations.iter().all(|one| one.status == ExpectationStatus::Met),
+        "{:?}",
+        run.expectations
+    );
+    let variant =
+        run.variants.iter().find(|one| one.label.contains("minisr=2, flush=os")).expect("a variant");
+    assert!(variant.figures.lost > 0);
+    assert_eq!((variant.lost_by("zone-down"), variant.lost_by("region-down")), (0, variant.figures.lost));
+    let steps = &variant.exhibit.as_ref().expect("a run is shown").losses.chains[0].steps;
+    let faults: Vec<_> =
+        steps.iter().filter(|step| step.kind == StepKind::Fault).map(|step| step.text.as_str()).collect();
+    assert_eq!(faults, ["Fault region-down (power-loss) hits broker 1, broker 2, broker 3."]);
+}
+
+#[test]
+fn a_consequence_says_which_loss_it_follows_from() {
+    let run = judged("causes/offsets-lost.toml", &[], &[1]);
+    let harm =
+        verdict(&run.variants[0], "acknowledged-commit-survives").follows_from.as_deref().unwrap_or_default();
+    assert!(
+        harm.starts_with("the loss of committed offsets")
+            && harm.contains("of __consumer_offsets/")
+            && harm.contains("(fault "),
+        "{harm}"
     );
 }

@@ -1,0 +1,124 @@
+//! A cooperative rebalance whose second round never comes (KIP-429 with KIP-345).
+//!
+//! Only the member that has given a partition up asks for that round. A static member that comes back under a new id has
+//! nothing to give up, and Kafka hands it the stored assignment without a rebalance.
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
+
+use crate::checker::Excuse;
+use crate::checker::FinishedRun;
+use crate::checker::group::lag::Lag;
+use crate::checker::group::{Group, Stored};
+use crate::evidence::view::Assigned;
+use crate::scenario::plan::ConsumerPlan;
+
+impl FinishedRun<'_> {
+    /// Excuses that an assignment stands which gives a partition to nobody.
+    pub(in crate::checker) fn left_to_nobody(
+        &self,
+        stored: &Stored,
+        partition: &TopicPartition,
+    ) -> Option<Excuse> {
+        let group = self.group(&stored.group)?;
+        never_asked_for(group, partition, stored.since)
+    }
+
+    /// Excuses that a group stands still until then: records wait only in such partitions.
+    pub(in crate::checker) fn waits_for_a_second_round(
+        &self,
+        table: &ConsumerPlan,
+        until: Instant,
+    ) -> Option<Excuse> {
+        let group = self.group_of(table)?;
+        // The step that ends a standstill is no part of it.
+        let at = Instant::from_nanos(until.as_nanos().saturating_sub(1));
+        let waiting = group.partitions.iter().filter(|name| Lag::in_partition(group, name).at(at) > 0);
+        let excuses: Option<Vec<Excuse>> = waiting.map(|name| never_asked_for(group, name, at)).collect();
+        excuses?.pop()
+    }
+}
+
+/// Whether the last assignment by then holds the partition back for an owner that was replaced in that generation.
+fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Excuse> {
+    let instance = group.table.config.membership.as_ref()?.group_instance_id.as_ref()?;
+
+    let by_then =
+        || group.view.into_iter().flat_map(|view| &view.assignments).filter(move |one| one.at <= at);
+    let last = by_then().next_back()?;
+    let holds_back = |one: &&Assigned| {
+        one.epoch == last.epoch && one.assignments.iter().all(|(_, share)| !share.contains(partition))
+    };
+    let first = by_then().rev().take_while(holds_back).last()?;
+
+    let names = |one: &Assigned, id: &str| one.assignments.iter().any(|(named, _)| named == id);
+    let was_replaced = group.ownerships_of(partition).any(|(_, owner)| {
+        owner.until.is_none_or(|until| first.at <= until)
+            && names(first, &owner.member)
+            && !names(last, &owner.member)
+    });
+    (group.is_cooperative() && was_replaced).then(|| {
+        Excuse::new(
+            format!("group.instance.id={instance}, partition.assignment.strategy=CooperativeStickyAssignor"),
+            "A static member rejoined with a new member id between the two rounds of a cooperative rebalance. Kafka returns the stored assignment without a rebalance, so the partitions it had to revoke stay unassigned until the group changes again.",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+
+    use crate::checker::group::sample::GroupSample;
+    use crate::scenario::Guarantee;
+
+    const ALLOWED: &str = "group.instance.id=till, partition.assignment.strategy=CooperativeStickyAssignor";
+    const COOPERATIVE: &str = "CooperativeStickyAssignor";
+
+    /// `a` has owned `orders/0` until then. An assignment of epoch 2 keeps one partition from everybody at 10 ms. At 20 ms `c`
+    /// takes the place of `gone`, and the same is assigned in `epoch`.
+    fn restart(assignor: &str, until: Option<u64>, kept: i32, gone: &str, epoch: i32) -> GroupSample {
+        let config = format!(
+            "\"group.instance.id\" = \"till\", \"partition.assignment.strategy\" = \
+             \"org.apache.kafka.clients.consumer.{assignor}\", \"session.timeout.ms\""
+        );
+        let mut sample = GroupSample::with(&[("\"session.timeout.ms\"", config.as_str())]);
+        let life = sample.life("billing-0", "a");
+        sample.joined(1, "a", None);
+        sample.joined(2, "b", None);
+        sample.owns(life, 0, 1, (5, until));
+        sample.assigned(10, 2, &[("a", &[1 - kept]), ("b", &[])]);
+        sample.expelled(20, gone);
+        sample.joined(20, "c", None);
+        let [one, other] = ["a", "b"].map(|id| if id == gone { "c" } else { id });
+        sample.assigned(20, epoch, &[(one, &[1 - kept]), (other, &[])]);
+        sample
+    }
+
+    #[test]
+    fn a_static_member_that_restarts_does_not_ask_for_the_second_round() {
+        let verdict = |sample: GroupSample| sample.sample.judged(Guarantee::AssignmentComplete);
+        assert_eq!(verdict(restart(COOPERATIVE, None, 0, "a", 2)), ALLOWED);
+        assert_eq!(verdict(restart(COOPERATIVE, Some(11), 0, "a", 2)), ALLOWED, "its join was forgotten");
+        assert_eq!(verdict(restart(COOPERATIVE, Some(9), 0, "a", 2)), "Broken", "it had been given up");
+        assert_eq!(verdict(restart(COOPERATIVE, None, 1, "a", 2)), "Broken", "it owned another one");
+        assert_eq!(verdict(restart(COOPERATIVE, None, 0, "b", 2)), "Broken", "the owner is still there");
+        assert_eq!(verdict(restart(COOPERATIVE, None, 0, "a", 3)), "Broken", "there was a second round");
+        assert_eq!(verdict(restart("RangeAssignor", None, 0, "a", 2)), "Broken", "it needs one round");
+    }
+
+    #[test]
+    fn a_group_may_stand_still_only_where_nobody_got_the_partition() {
+        let verdict = |kept: i32| {
+            let mut sample = restart(COOPERATIVE, None, kept, "a", 2);
+            sample.drop_timeouts();
+            let run = &mut sample.sample;
+            run.elect(1, 0, &[1, 2]);
+            run.append(1, 0, 9, 0, true);
+            run.high_watermark(1, 10);
+            sample.committed(20, 0, 5, ("a", 1, 1));
+            sample.sample.judged(Guarantee::GroupsProgress)
+        };
+        assert_eq!(verdict(0), ALLOWED);
+        assert_eq!(verdict(1), "Broken", "the records wait in a partition that has an owner");
+    }
+}

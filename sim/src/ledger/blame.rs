@@ -1,0 +1,88 @@
+//! Which fault did some harm: the one that hit the node where it began.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::time::{Duration, Instant};
+
+use super::{Evidence, Ledger};
+use crate::scenario::plan::Action;
+
+/// How long a record may be on its way to a broker.
+pub(crate) const IN_TRANSIT: Duration = Duration::from_secs(1);
+
+/// A fault hit a host.
+#[derive(Clone, Copy, Debug)]
+struct Hit {
+    fault: usize,
+    from: Instant,
+    until: Instant,
+    /// 2 if it ends processes, 0 if it only slows something.
+    force: u8,
+}
+
+/// Finds faults by whom they hit. There may be an entry for each partition and each restart, so nothing is looked up twice.
+#[derive(Debug)]
+pub(crate) struct Blame<'a> {
+    evidence: Evidence<'a>,
+    hits: BTreeMap<String, Vec<Hit>>,
+    known: BTreeMap<(NodeId, Instant), Option<usize>>,
+}
+
+impl<'a> Blame<'a> {
+    pub(crate) fn new(evidence: Evidence<'a>) -> Blame<'a> {
+        Blame { evidence, hits: BTreeMap::new(), known: BTreeMap::new() }
+    }
+
+    fn hits(&mut self, host: String) -> &[Hit] {
+        let Evidence { plan, view, faults, end, .. } = self.evidence;
+        self.hits.entry(host).or_insert_with_key(|host| {
+            let hits = faults.iter().enumerate().filter_map(|(index, fault)| {
+                let (from, until) = view.hits.time_of(fault, host)?;
+                let force = match &fault.planned(plan)?.1.action {
+                    Action::Crash | Action::PowerLoss | Action::LoseFiles(_) | Action::Restart => 2,
+                    action => u8::from(!action.only_slows()),
+                };
+                Some(Hit { fault: index, from, until: until.unwrap_or(end), force })
+            });
+            hits.collect()
+        })
+    }
+
+    /// The fault that was at work on a node at a time. The cluster may react to one up to a session timeout after its end.
+    pub(super) fn fault_on(&mut self, node: NodeId, at: Instant) -> Option<usize> {
+        if let Some(known) = self.known.get(&(node, at)) {
+            return *known;
+        }
+        let cluster = &self.evidence.plan.cluster;
+        let session = cluster.config.broker_session_timeout;
+        let role = if cluster.broker_ids().any(|id| id == node) { "broker" } else { "controller" };
+        let hits = self
+            .hits(format!("{role} {node}"))
+            .iter()
+            .filter(|hit| hit.from <= at && at <= hit.until.after(session));
+        let fault = hits
+            .max_by_key(|hit| (hit.from == at, at <= hit.until, hit.force, hit.from))
+            .map(|hit| hit.fault);
+        *self.known.entry((node, at)).or_insert(fault)
+    }
+
+    /// The fault that kept a record from the leader of a log, if a client sent it at a time and no broker is known to have had it. The
+    /// client may still have sent it to the leader before.
+    pub(crate) fn fault_in_the_way(
+        &mut self,
+        ledger: &Ledger,
+        log: &TopicPartition,
+        client: &str,
+        sent: Instant,
+    ) -> Option<usize> {
+        let leaders = ledger.log(log)?.leaders_by(sent).take(2).map(|leader| format!("broker {leader}"));
+        leaders.chain([format!("client {client}")]).find_map(|host| {
+            let hits = self
+                .hits(host)
+                .iter()
+                .filter(|hit| hit.from <= sent.after(IN_TRANSIT) && sent <= hit.until.after(IN_TRANSIT));
+            hits.max_by_key(|hit| (hit.force, hit.from)).map(|hit| hit.fault)
+        })
+    }
+}
