@@ -400,9 +400,9 @@ mod tests {
             let read =
                 Violation { at, partition, offset: Some(Offset(2)), ..Violation::saying(String::new()) };
             if next == Unclean {
-                sample.elects_uncleanly(2, 1)
+                sample.elects_uncleanly(2, 1);
             } else {
-                sample.elect(2, 1, &[2])
+                sample.elect(2, 1, &[2]);
             }
             sample.power_cycle(1, 0);
             sample.elects_uncleanly(1, 2);

@@ -407,7 +407,7 @@ impl Sample {
         self.time_is(when - 1);
         let at = Instant::from_nanos(self.now);
         let mut tell = |broker: i32, event: Event| {
-            self.take(Happening { at, node: Some(NodeId(broker)), what: What::Event(event) })
+            self.take(Happening { at, node: Some(NodeId(broker)), what: What::Event(event) });
         };
         let (all, log, epoch) = ([1, 2, 3].map(NodeId).to_vec(), || partition.clone(), LeaderEpoch(70));
         let (leader, batch) = (Some(NodeId(1)), BatchId { base: Offset(0), last: Offset(0), epoch, crc: 0 });
@@ -423,7 +423,7 @@ impl Sample {
         );
         tell(1, Event::BecameLeader { partition: log(), epoch, start: Offset(0), isr: all });
         (1..=3).for_each(|broker| {
-            tell(broker, Event::Appended { partition: log(), batch, as_leader: broker == 1 })
+            tell(broker, Event::Appended { partition: log(), batch, as_leader: broker == 1 });
         });
         tell(1, Event::HighWatermark { partition: log(), high_watermark: Offset(1) });
         for broker in (1..=3).filter(|_| by_power) {

@@ -1,7 +1,9 @@
 //! Harm to what the cluster knows of clients. It shows in what they did and were told, so it is written when the run is over.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::event::Event;
+use tribunal_engine::id::ProducerId;
 use tribunal_engine::time::Instant;
 
 use super::Evidence;
@@ -9,6 +11,7 @@ use super::entry::{Book, Harm, Scope};
 use super::facts::Facts;
 use super::permit::admits_late_requests;
 use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
+use crate::evidence::view::What;
 use crate::scenario::plan::Writer;
 
 pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
@@ -23,16 +26,30 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
             all.push((expired.at, group.table.as_str(), Harm::Expired, facts));
         }
     }
-    // Whether a late request arrived is not known, so these entries exist only where the settings give it an effect.
+    // A late request has an effect only under these settings. Under others, what looks like one is a bug.
     let (ends, writes) = admits_late_requests(evidence.plan);
-    let mut seen = BTreeSet::new();
+    let mut by_owner: BTreeMap<(ProducerId, i16), Vec<(&Transaction, Writer<'_>)>> = BTreeMap::new();
+    let mut has_abandoned = BTreeSet::new();
     for one in evidence.history.transactions.iter().filter(|_| ends) {
         let Some(writer) = evidence.history.writer(evidence.plan, one.producer) else { continue };
-        if let Some(at) = repeated_end(one, writer).filter(|_| seen.insert((writer.name, true))) {
-            all.push((at, writer.name, Harm::Misdecided, Facts::RepeatedEnd));
+        by_owner.entry(one.owner).or_default().push((one, writer));
+        // No event says that a write came late, so the first that can have is enough.
+        if writes
+            && (has_repeated_end(one, writer) || has_abandoned_write(evidence, one, writer))
+            && has_abandoned.insert(writer.name)
+        {
+            all.push((one.began, writer.name, Harm::Misdecided { may_hang: true }, Facts::AbandonedWrite));
         }
-        if writes && has_abandoned_write(evidence, one, writer) && seen.insert((writer.name, false)) {
-            all.push((one.began, writer.name, Harm::Misdecided, Facts::AbandonedWrite));
+    }
+    for happening in evidence.view.happenings.iter().filter(|_| ends) {
+        if let What::Event(Event::TransactionDecided { producer, epoch, committed, .. }) = happening.what
+            && let Some(own) = by_owner.get(&(producer, epoch))
+            && let Some(((current, writer), earlier)) =
+                own[..own.partition_point(|(one, _)| one.began <= happening.at)].split_last()
+            && !has_asked(current, committed, happening.at)
+            && earlier.iter().any(|(one, writer)| has_repeated_end(one, *writer))
+        {
+            all.push((happening.at, writer.name, Harm::Misdecided { may_hang: false }, Facts::RepeatedEnd));
         }
     }
     all.sort_by_key(|(at, ..)| *at);
@@ -41,10 +58,17 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
     }
 }
 
-/// When the producer gave up waiting for the answer to its request to end a transaction.
-fn repeated_end(one: &Transaction, writer: Writer<'_>) -> Option<Instant> {
-    let timed_out = one.asked.unwrap_or(one.began).after(writer.config.request_timeout);
-    one.ended.filter(|ended| timed_out <= *ended).map(|_| timed_out)
+/// Whether the producer can have asked for this outcome by a time. It does not note when it asks for an abort.
+fn has_asked(one: &Transaction, is_commit: bool, by: Instant) -> bool {
+    match one.asked {
+        Some(asked) => is_commit && asked <= by,
+        None => !is_commit && matches!(one.end, TransactionEnd::Aborted(_)),
+    }
+}
+
+/// Whether the producer gave up waiting for the answer to its request to end a transaction, and sent it again.
+fn has_repeated_end(one: &Transaction, writer: Writer<'_>) -> bool {
+    one.ended.is_none_or(|ended| ended.since(one.asked.unwrap_or(one.began)) >= writer.config.request_timeout)
 }
 
 fn has_abandoned_write(evidence: Evidence<'_>, one: &Transaction, writer: Writer<'_>) -> bool {

@@ -44,13 +44,27 @@ pub enum Harm {
     Unavailable {
         /// When that ended; `None` if it did not.
         until: Option<Instant>,
-        /// Clients cannot commit records; otherwise only a replica is missing.
-        stops_clients: bool,
+        /// What the log lacks.
+        lacks: Lack,
     },
     /// A group's committed offsets expired.
     Expired,
-    /// A transaction may have been opened or ended by something other than its producer's current request.
-    Misdecided,
+    /// Something other than its producer's current request has ended a transaction, or may have opened one.
+    Misdecided {
+        /// Nobody may ever end that transaction.
+        may_hang: bool,
+    },
+}
+
+/// What an unavailable log lacks, the least first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Lack {
+    /// A replica. Clients do not notice that.
+    Replica,
+    /// The minimum of in-sync replicas: nothing is committed.
+    Minimum,
+    /// A running leader.
+    Leader,
 }
 
 impl Harm {

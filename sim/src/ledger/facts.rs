@@ -24,7 +24,7 @@ pub(super) enum Facts {
         members: usize,
         empty_for: Option<Duration>,
     },
-    /// A producer sent its request to end a transaction more than once.
+    /// The coordinator ended a transaction as its producer had not asked, and that producer had repeated an earlier such request.
     RepeatedEnd,
     /// A producer went on while one of its transactional writes may still have been on its way.
     AbandonedWrite,

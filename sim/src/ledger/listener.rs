@@ -126,9 +126,9 @@ impl Listener {
                 log.take_damage(&mut self.book, damage, kind, role);
             }
         }
-        // A broker that misses files may not claim a clean shutdown.
-        if let Some(damage) = all.iter().find(|damage| matches!(damage.kind, DamageKind::Removed(_))) {
-            self.stop(damage.at, damage.node, true, true);
+        // A broker that finds damage in any log when it starts does not claim a clean shutdown.
+        if let Some(damage) = all.iter().find(|damage| damage.kind != DamageKind::Unflushed) {
+            self.logs.values_mut().for_each(|log| log.distrust(damage.node));
         }
     }
 

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use tribunal_engine::id::TopicPartition;
 
 pub(crate) use blame::{Blame, IN_TRANSIT};
-pub use entry::{Entry, EntryId, Harm, Scope, Takeover};
+pub use entry::{Entry, EntryId, Harm, Lack, Scope, Takeover};
 pub use listener::{Evidence, Listener};
 pub use permit::{Permit, Setting, Why};
 pub use places::{Place, Places};

@@ -29,7 +29,7 @@ use tribunal_engine::variant::{EligibleLeaders, LastResort, TransactionProtocol}
 
 use super::entry::{Entry, Harm, Scope};
 use super::facts::{Absence, Copy, Facts, Obstacle, Taking};
-use super::settings::LogSettings;
+use super::settings::{LogSettings, is_reassigned};
 use super::{Evidence, Ledger};
 use crate::evidence::damage::DamageKind;
 use crate::scenario::Plan;
@@ -341,6 +341,7 @@ fn lasting(
     let compares_logs = plan.protocol.last_resort == LastResort::LongestLog;
     match obstacle {
         Obstacle::TooFewReplicas => None,
+        Obstacle::NoLeader(_) if !is_reassigned(plan, log) => None,
         Obstacle::NoLeader(eligible) => {
             let moves = evidence.faults.iter().filter_map(|fault| match &fault.planned(plan)?.1.action {
                 Action::Reassign { partition, replicas } if partition == log => {

@@ -9,7 +9,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::quorum::QUORUM_STATE;
 use tribunal_engine::time::Instant;
 
-use super::entry::{Book, Entry, EntryId, Harm, Scope};
+use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope};
 use super::facts::{Facts, Obstacle};
 use super::log::Halted;
 use super::places::Places;
@@ -77,7 +77,7 @@ fn write(book: &mut Book, at: Instant, harm: Harm, facts: Facts) -> &mut Entry {
 
 /// Notes an obstacle of a moment, from which the cluster has to recover.
 fn write_moment(book: &mut Book, at: Instant, obstacle: Obstacle) {
-    write(book, at, Harm::Unavailable { until: Some(at), stops_clients: true }, Facts::Obstacle(obstacle));
+    write(book, at, Harm::Unavailable { until: Some(at), lacks: Lack::Leader }, Facts::Obstacle(obstacle));
 }
 
 impl Quorum {
@@ -120,10 +120,10 @@ impl Quorum {
                 }
             }
             Event::QuorumVoters { votes: true, .. } => {
-                drop(self.voters.entry(node).and_modify(|voter| voter.replaced = None))
+                self.voters.entry(node).and_modify(|voter| voter.replaced = None);
             }
             Event::MetadataLost { .. } => {
-                drop(self.voters.entry(node).and_modify(|voter| voter.has_noticed = true))
+                self.voters.entry(node).and_modify(|voter| voter.has_noticed = true);
             }
             Event::BatchDamaged { .. } => drop(self.waiting.insert(node)),
             _ => return,
@@ -242,7 +242,7 @@ impl Quorum {
         let entry = write(
             book,
             at,
-            Harm::Unavailable { until: None, stops_clients: true },
+            Harm::Unavailable { until: None, lacks: Lack::Leader },
             Facts::Obstacle(obstacle.clone()),
         );
         let hits = self

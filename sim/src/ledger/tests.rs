@@ -35,7 +35,8 @@ fn entries(sample: &Sample) -> Vec<String> {
             Harm::Forked(places) => format!("forked{}", offsets(places)),
             Harm::Corrupted { is_served, .. } => if *is_served { "served" } else { "corrupted" }.to_owned(),
             Harm::Unavailable { .. } => "unavailable".to_owned(),
-            Harm::Expired | Harm::Misdecided => format!("{:?}", entry.harm).to_lowercase(),
+            Harm::Expired => "expired".to_owned(),
+            Harm::Misdecided { .. } => "misdecided".to_owned(),
         };
         format!("{harm}: {}", entry.permit.as_ref().map_or_else(|| "BROKEN".to_owned(), Permit::setting))
     });
@@ -484,7 +485,7 @@ fn a_node_that_cannot_read_its_metadata_files_misses_in_the_logs_that_it_has() {
         own.find(|entry| entry.permit.as_ref().is_some_and(|permit| permit.why == Why::CannotStart))
             .map(|entry| entry.harm.clone())
     };
-    assert_eq!(after(2, true), Some(Harm::Unavailable { until: None, stops_clients: false }));
+    assert_eq!(after(2, true), Some(Harm::Unavailable { until: None, lacks: Lack::Replica }));
     assert_eq!(after(1, true), None);
     assert_eq!(after(2, false), None);
 }

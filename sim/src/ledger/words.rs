@@ -5,7 +5,7 @@ use std::fmt;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
-use super::entry::{Entry, Harm, Scope};
+use super::entry::{Entry, Harm, Lack, Scope};
 use super::permit::{Permit, Setting, Why};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::fault::FaultRecord;
@@ -174,13 +174,16 @@ impl Entry {
                 format!("a damaged transaction index of {whose} on broker {node}")
             }
             Harm::Corrupted { node, .. } => format!("corrupted records of {whose} on broker {node}"),
-            Harm::Unavailable { stops_clients: true, .. } => format!("an outage of {whose}"),
-            Harm::Unavailable { .. } => format!("a missing replica of {whose}"),
+            Harm::Unavailable { lacks: Lack::Replica, .. } => format!("a missing replica of {whose}"),
+            Harm::Unavailable { .. } => format!("an outage of {whose}"),
             Harm::Expired => format!("the expiry of the committed offsets of {whose}"),
-            Harm::Misdecided if matches!(self.scope, Scope::Log(_)) => {
+            Harm::Misdecided { .. } if matches!(self.scope, Scope::Log(_)) => {
                 format!("the truncation of uncommitted records of {whose}")
             }
-            Harm::Misdecided => format!("a request of {whose} that may have arrived late"),
+            Harm::Misdecided { may_hang: true } => {
+                format!("a write of {whose} that may have arrived after its transaction")
+            }
+            Harm::Misdecided { .. } => format!("a late request that ended a transaction of {whose}"),
         };
         let fault = self
             .fault

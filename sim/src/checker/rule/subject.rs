@@ -10,7 +10,7 @@ use tribunal_engine::time::Instant;
 use super::needs::Needs;
 use super::{Allowance, Excuse};
 use crate::checker::FinishedRun;
-use crate::ledger::{Entry, Harm, Scope, Why};
+use crate::ledger::{Entry, Harm, Lack, Scope, Why};
 
 /// What a violation compares, and so which harm can explain it. Lost metadata can explain any.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -129,11 +129,13 @@ impl<'s> Subject<'s> {
                 Harm::Corrupted { is_index, .. } if self.reach == Reach::Replicas => !is_index,
                 Harm::Corrupted { is_served, .. } => is_served,
                 Harm::Expired => is_end_to_end,
-                Harm::Misdecided => is_end_to_end || self.reach == Reach::Records,
-                Harm::Unavailable { until, stops_clients } => {
+                Harm::Misdecided { may_hang } => {
+                    (is_end_to_end || self.reach == Reach::Records) && (may_hang || !self.waits)
+                }
+                Harm::Unavailable { until, lacks } => {
                     let is_felt =
                         until.is_none_or(|until| self.certain_by <= until.after(run.recovery_time()));
-                    self.waits && is_felt && (stops_clients || self.reach == Reach::Replicas)
+                    self.waits && is_felt && (lacks != Lack::Replica || self.reach == Reach::Replicas)
                 }
             }
     }

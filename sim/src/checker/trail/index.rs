@@ -26,11 +26,11 @@ impl<'a> ByPartition<'a> {
         for happening in happenings {
             match &happening.what {
                 What::Event(Event::TransactionEnded { partition, .. }) => {
-                    all.markers.entry(partition).or_default().push(happening)
+                    all.markers.entry(partition).or_default().push(happening);
                 }
                 What::Event(Event::Deduplicated { .. }) => {}
                 What::Event(event) if let Some(partition) = partition_of(event) => {
-                    all.own.entry(partition).or_default().push(happening)
+                    all.own.entry(partition).or_default().push(happening);
                 }
                 _ => {}
             }

@@ -307,6 +307,19 @@ mod tests {
                 end: TransactionEnd::Committed,
             });
         }
+        // The second transaction is aborted, although its producer asked for a commit.
+        run.time_is(1_001);
+        let (id, producer) = ("audit".to_owned(), ProducerId(7));
+        run.event(
+            1,
+            tribunal_engine::event::Event::TransactionDecided {
+                id,
+                producer,
+                epoch: 0,
+                committed: false,
+                partitions: Vec::new(),
+            },
+        );
         let finding = sample.finish(ExactlyOnceProcessing);
         let excuse = sample.sample.allows(&ExactlyOnceProcessing, finding.violations.first()?);
         excuse.map(|excuse| excuse.setting)

@@ -191,6 +191,7 @@ mod tests {
                       alter: fn(&mut TransactionSample)| {
             let mut run = TransactionSample::new();
             run.transaction(3, end);
+            run.sample.log_is(&[(0, 0, 0), (1, 0, 1), (2, 0, 2)]);
             run.committed_are(seen);
             run.sample.history.sends[0][2].outcome = outcome;
             alter(&mut run);

@@ -15,7 +15,7 @@ use super::in_sync::{Step, Steps};
 use super::sends::Answers;
 use super::strikes::{barrier, ended, writers};
 use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
-use crate::ledger::Harm;
+use crate::ledger::{Harm, Lack};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 
@@ -51,14 +51,23 @@ impl Suspicion {
     }
 }
 
-/// The label of the fault that made a partition unavailable, if it was so in the middle of an outage. The ledger does not see an
-/// outage in which the cluster still has its leader and replicas, as when a link is cut or a disk stalls.
-pub(super) fn in_the_ledger(run: &RunOutcome, partition: &TopicPartition, outage: Span) -> Option<String> {
+/// The label of the fault that had made a partition unavailable when an outage began, if it still was in the middle of the outage. The
+/// ledger does not see an outage in which the cluster still has its leader and replicas, as when a link is cut or a disk stalls.
+pub(super) fn in_the_ledger(
+    plan: &Plan,
+    run: &RunOutcome,
+    partition: &TopicPartition,
+    outage: Span,
+) -> Option<String> {
     let middle = outage.start.after(outage.length() / 2);
+    let all_wait =
+        plan.writers().filter(|it| *it.topic == partition.topic).all(|it| it.config.acks == Acks::All);
+    let least = if all_wait { Lack::Minimum } else { Lack::Leader };
     let entry = run.ledger.of_log(partition).find(|entry| {
-        matches!(entry.harm, Harm::Unavailable { until, stops_clients: true } if entry.at <= middle && until.is_none_or(|until| middle <= until))
+        matches!(entry.harm, Harm::Unavailable { until, lacks } if least <= lacks && entry.at <= middle && until.is_none_or(|until| middle <= until))
     })?;
-    Some(run.faults.get(entry.fault?)?.label())
+    let fault = run.faults.get(entry.fault?)?;
+    (fault.began? <= outage.start.after(UNDER_WAY)).then(|| fault.label())
 }
 
 /// The fault behind an outage, in which these brokers left the ISR, and the faults of these labels were [`in_the_way`].

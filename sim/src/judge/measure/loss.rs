@@ -29,7 +29,7 @@ pub(super) fn by_fault(plan: &Plan, run: &RunOutcome, finding: &Finding) -> BTre
     });
     let mut counts = vec![0; run.faults.len()];
     let all = finding.violations.iter().filter_map(|violation| Lost::of(&run.history, violation));
-    for lost in all.filter(|lost| !lost.is_deleted(&finished)) {
+    for lost in all {
         let entry = finished.takers(lost.partition, lost.offset, lost.send).first().copied();
         let fault = match entry.or_else(|| of_the_next_batch(&finished, &lost)) {
             Some(entry) => entry.fault,
@@ -38,7 +38,9 @@ pub(super) fn by_fault(plan: &Plan, run: &RunOutcome, finding: &Finding) -> BTre
             }
             None => None,
         };
-        fault.into_iter().for_each(|fault| counts[fault] += 1);
+        if let Some(fault) = fault.filter(|_| !lost.is_deleted(&finished)) {
+            counts[fault] += 1;
+        }
     }
     let mut by_name = BTreeMap::new();
     for (fault, count) in run.faults.iter().zip(counts).filter(|(fault, _)| fault.began.is_some()) {

@@ -346,7 +346,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
             measured.left_in_outage,
             measured.in_the_way_in_outage,
         ) = (
-            blame::in_the_ledger(run, partition, span),
+            blame::in_the_ledger(plan, run, partition, span),
             outage_setting::of(plan, run, (partition, steps), span),
             blame::left_in(steps, span),
             blame::in_the_way(plan, run, (partition, steps), span),

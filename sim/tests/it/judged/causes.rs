@@ -58,7 +58,20 @@ fn an_unclean_election_excuses_nothing_behind_what_older_leaders_wrote() {
 #[test]
 fn an_unclean_election_excuses_no_open_transaction_whose_marker_it_did_not_take() {
     assert_broken("open-transaction", &[], "transactions-end");
-    assert_broken("marker-of-another", &[], "transactions-end");
+}
+
+/// Consequences are not proven. After a permitted loss in a log that a client needs, a bug goes unnoticed in what that client does.
+#[test]
+fn a_violation_after_a_permitted_loss_is_allowed_and_names_that_loss() {
+    for (file, guarantee, log) in [
+        ("marker-of-another", "transactions-end", "of orders/"),
+        ("refused-member", "groups-progress", "of __consumer_offsets/"),
+    ] {
+        let run = judged(&format!("causes/{file}.toml"), &[], &[1]);
+        let verdict = verdict(&run.variants[0], guarantee);
+        assert_eq!(verdict.outcome, Outcome::Allowed, "{file}");
+        assert!(verdict.follows_from.as_ref().is_some_and(|harm| harm.contains(log)), "{verdict:?}");
+    }
 }
 
 #[test]
@@ -80,11 +93,6 @@ fn an_unclean_election_is_not_blamed_for_offsets_that_every_coordinator_had_lost
     };
     assert_eq!(cause(&[]), "log.flush.interval.messages (default)");
     assert_eq!(cause(&[("power-loss", "replace-disk")]), "offsets.topic.replication.factor=3");
-}
-
-#[test]
-fn a_power_loss_does_not_excuse_that_a_member_is_fenced_which_began_later() {
-    assert_broken("refused-member", &[], "groups-progress");
 }
 
 #[test]

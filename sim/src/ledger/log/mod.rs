@@ -1,21 +1,24 @@
-//! Follows one partition, of any topic: compares each new leader with the true log, and writes down what it lacks.
+//! Follows one partition, of any topic: its replicas, what its leaders commit, and the damage to its files.
+
+mod obstacle;
+mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::event::{BatchId, ElectionReason, Event};
-use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
+use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
-use super::entry::{Book, Entry, EntryId, Harm, Scope, Takeover};
+use super::entry::{Book, Entry, EntryId, Harm, Lack, Scope, Takeover};
 use super::facts::{Absence, Facts, Obstacle};
-use super::places::{Place, Places};
+use super::places::Places;
 use super::replica::Replica;
 use super::settings::{LogSettings, is_reassigned};
-use super::true_log::{Branch, TrueLog};
+use super::true_log::TrueLog;
 use crate::evidence::damage::{Damage, DamageKind, FileRole};
 use crate::scenario::Plan;
 
@@ -67,7 +70,7 @@ pub(super) struct Log {
     deposed: BTreeMap<LeaderEpoch, Deposition>,
     /// The epoch of the last record of the log that a broker is reading back.
     last_epoch: Option<(NodeId, LeaderEpoch)>,
-    obstacle: Option<(EntryId, (Obstacle, bool))>,
+    obstacle: Option<(EntryId, (Obstacle, Lack))>,
 }
 
 impl Log {
@@ -124,7 +127,7 @@ impl Log {
             Event::BecameFollower { .. } | Event::StorageFailed { .. } => self.replica(node).leads = None,
             Event::RecoveredEpoch { epoch, .. } => self.last_epoch = Some((node, *epoch)),
             Event::RecoveryCut { at: start, reason: Event::MISSING_START, .. } => {
-                self.lose_start(book, at, node, *start, false)
+                self.lose_start(book, at, node, *start, false);
             }
             _ => return self.hear_of_roles(book, at, node, event),
         }
@@ -145,7 +148,7 @@ impl Log {
             Event::EligibleLeadersChanged { elr, .. } => self.decided.eligible.clone_from(elr),
             Event::LeaderAwaited { of, .. } => self.decided.awaits_operator = of.is_empty(),
             Event::BecameLeader { epoch, start, .. } => {
-                self.take_over(book, at, Takeover { leader: node, epoch: *epoch, end: *start })
+                self.take_over(book, at, Takeover { leader: node, epoch: *epoch, end: *start });
             }
             Event::Recovered { end, .. } => {
                 // A power loss may undo a truncation. The epoch of the last record tells which log is back.
@@ -318,139 +321,6 @@ impl Log {
         }
     }
 
-    /// The facts about the record at an offset of the true log, which this leader lacks.
-    fn absence(&self, takeover: Takeover, offset: Offset) -> Absence {
-        let place = Place { epoch: self.truth.records.epoch_at(offset).unwrap_or(self.truth.leads), offset };
-        let elections = self
-            .decided
-            .elections
-            .range(..=takeover.epoch)
-            .rev()
-            // A leader tells of its epoch again if a truncation was still under way.
-            .take_while(|(epoch, _)| self.truth.leads < **epoch || **epoch == takeover.epoch);
-        let had = |wanted| elections.clone().any(|(_, (_, reason))| *reason == wanted);
-        let start = offset.max(self.truth.deleted);
-        let copies =
-            self.replicas.iter().map(|(node, it)| it.copy(*node, place, start, self.in_sync.contains(node)));
-        Absence {
-            leader: takeover.leader,
-            is_unclean: had(ElectionReason::Unclean),
-            was_unclean: self.was_unclean,
-            is_last_known: had(ElectionReason::LastKnownLeader),
-            term_began: self
-                .truth
-                .branches
-                .get(&self.truth.leads)
-                .map_or(Instant::START, |branch| branch.began),
-            replicas: self.replica_count(),
-            copies: copies.collect(),
-        }
-    }
-
-    /// The leader whose term ends, and when it stopped or was replaced.
-    fn origin(&self, at: Instant) -> Option<(NodeId, Instant)> {
-        let leader = self.truth.branches.get(&self.truth.leads)?.leader;
-        let later = self.decided.elections.iter().rev().take_while(|(epoch, _)| self.truth.leads < **epoch);
-        let replaced = later.last().map_or(at, |(_, (at, _))| *at);
-        Some((leader, self.leader_stopped.map_or(replaced, |stopped| stopped.min(replaced))))
-    }
-
-    /// Writes an entry that takes these offsets out of the true log.
-    fn take(
-        &mut self,
-        book: &mut Book,
-        at: Instant,
-        takeover: Takeover,
-        offsets: Range<Offset>,
-        were_committed: bool,
-    ) {
-        let places = self.truth.records.within(offsets.clone());
-        if places.is_empty() {
-            return;
-        }
-        // The first lost record decides, but no replica has to keep one that is deleted.
-        let first = offsets.start.max(self.truth.deleted.min(offsets.end.plus(-1)));
-        let harm = if were_committed { Harm::Lost(places.clone()) } else { Harm::Dropped(places.clone()) };
-        let entry = self.write(book, at, harm, Facts::Absent(self.absence(takeover, first)));
-        (entry.takeover, entry.origin) = (Some(takeover), self.origin(at));
-        self.truth.note_taken(&places, entry.id, were_committed);
-    }
-
-    /// Notes the records before the start of a leader's log that nobody has deleted.
-    fn compare_start(&mut self, book: &mut Book, at: Instant, takeover: Takeover, parts: Offset) {
-        let (from, committed) = (self.truth.deleted, self.truth.committed);
-        let start = self.replica(takeover.leader).start.min(parts);
-        if from < start {
-            self.take(book, at, takeover, from..start.min(committed), true);
-            self.take(book, at, takeover, from.max(committed)..start, false);
-            let rest = self.truth.records.within(start..self.truth.end);
-            self.truth.records.cut(from);
-            self.truth.records.extend(rest);
-        }
-    }
-
-    /// Where a leader's log parts from the true log, and from where on its records count.
-    fn parting(&mut self, book: &mut Book, at: Instant, takeover: Takeover) -> (Offset, Offset) {
-        let (replica, truth) = (&self.replicas[&takeover.leader], &self.truth);
-        let parts = |from: Offset| {
-            replica.records.first_difference(&truth.records, from).unwrap_or(takeover.end.min(truth.end))
-        };
-        let (first, undeleted) = (parts(replica.start), parts(replica.start.max(truth.deleted)));
-        if first == undeleted || undeleted <= truth.deleted && undeleted < truth.committed {
-            return (first, replica.start);
-        }
-        // A leader forgets its epochs with its records, so a follower that comes later keeps what it has below the log start offset.
-        let own = replica.records.within(first..truth.deleted);
-        self.write(book, at, Harm::Forked(own), Facts::BelowLogStart).takeover = Some(takeover);
-        (undeleted, truth.deleted)
-    }
-
-    fn take_over(&mut self, book: &mut Book, at: Instant, takeover: Takeover) {
-        let Takeover { leader, epoch, end } = takeover;
-        let replica = self.replica(leader);
-        replica.cut(end);
-        replica.leads = Some(epoch);
-        let branch = Branch { leader, began: at, start: end, parent: replica.records.epoch_at(end.plus(-1)) };
-        if epoch < self.truth.leads {
-            // It hears of its election when it is deposed already.
-            let deposition = self.deposition(at, takeover, end);
-            self.deposed.entry(epoch).or_insert(deposition);
-            self.truth.branches.entry(epoch).or_insert(branch);
-            return;
-        }
-        let (parts, counts_from) = self.parting(book, at, takeover);
-        let (committed, deposition) = (self.truth.committed, self.deposition(at, takeover, parts));
-        self.compare_start(book, at, takeover, parts);
-        self.take(book, at, takeover, parts..committed, true);
-        let dropped = parts.max(committed)..self.truth.end;
-        let inherited = self.truth.branches.get(&self.truth.leads).map_or(Offset::ZERO, |last| last.start);
-        if self.name.topic.as_str() == TopicName::TRANSACTION_STATE && dropped.start < inherited {
-            self.write(book, at, Harm::Misdecided, Facts::Inherited).origin = deposition.origin;
-        }
-        self.take(book, at, takeover, dropped, false);
-
-        // The true log goes on from this leader's, so one loss never permits the next.
-        let own = self.replicas[&leader].records.within(counts_from..end);
-        self.was_unclean |= deposition.absence.is_unclean;
-        let truth = &mut self.truth;
-        truth.records.cut(parts);
-        truth.records.extend(own);
-        (truth.end, truth.committed, truth.deleted) = (end, committed.min(parts), truth.deleted.min(parts));
-        if truth.leads < epoch {
-            self.deposed.insert(std::mem::replace(&mut truth.leads, epoch), deposition);
-        }
-        truth.branches.entry(epoch).and_modify(|known| known.start = known.start.min(end)).or_insert(branch);
-        self.leader_stopped = None;
-        self.note_in_sync();
-        self.serve(book, at, leader);
-    }
-
-    fn deposition(&self, at: Instant, takeover: Takeover, parts: Offset) -> Deposition {
-        let absence = self.absence(takeover, parts.max(self.truth.committed));
-        let (origin, committed) = (self.origin(at), self.truth.committed);
-        Deposition { absence, takeover, origin, committed, dropped: None, forked: None }
-    }
-
     /// Notes the damage that readers and followers get from a leader from now on.
     fn serve(&mut self, book: &mut Book, at: Instant, node: NodeId) {
         for (kind, role, since) in self.replica(node).serve() {
@@ -481,53 +351,12 @@ impl Log {
         true
     }
 
-    /// What keeps the log from working, and whether that stops clients.
-    fn obstacle(&self, halted: &Halted) -> Option<(Obstacle, bool)> {
-        let leader = self.decided.leader.map(|leader| self.replicas.get(&leader));
-        let stops_clients =
-            !self.has_minimum() || leader.is_none_or(|it| it.is_some_and(|it| it.stopped.is_some()));
-        if let Some((_, kind)) = halted.iter().find(|(node, _)| self.replicas.contains_key(node)) {
-            return Some((Obstacle::CannotStart(*kind), stops_clients));
+    /// The disk of a node is damaged. If its broker is down, its shutdown no longer counts as clean.
+    pub(super) fn distrust(&mut self, node: NodeId) {
+        if let Some(replica) = self.replicas.get_mut(&node)
+            && let Some((at, is_clean)) = replica.stopped
+        {
+            replica.stop(at, is_clean, true);
         }
-        let none_can_lead = || {
-            let mut in_sync = self.in_sync.iter().filter_map(|node| self.replicas.get(node));
-            // If nothing is committed, the controller cannot tell a log that is empty by right from one that was lost.
-            self.truth.committed == Offset::ZERO
-                || in_sync.all(Replica::is_damaged)
-                || self.replicas.values().any(Replica::lacks_start)
-        };
-        let obstacle = match leader {
-            _ if !stops_clients || self.decided.elections.is_empty() => return None,
-            None if self.decided.awaits_operator && none_can_lead() => Obstacle::AwaitsOperator,
-            None => Obstacle::NoLeader(self.decided.eligible.clone()),
-            Some(_) => Obstacle::TooFewReplicas,
-        };
-        Some((obstacle, true))
-    }
-
-    /// Begins or ends an entry if the obstacle has changed.
-    pub(super) fn note_obstacle(&mut self, book: &mut Book, at: Instant, halted: &Halted) {
-        let now = self.obstacle(halted);
-        if self.obstacle.as_ref().map(|(_, before)| before) == now.as_ref() {
-            return;
-        }
-        let before = self.obstacle.take().map(|(id, _)| id);
-        before.into_iter().for_each(|id| book.end(id, at));
-        let Some((obstacle, stops_clients)) = now else { return };
-        // An outage belongs to the fault that began it, however its obstacle changes.
-        let stop_of = |node: NodeId| Some((node, self.replicas.get(&node)?.stopped?.0));
-        let left = self.decided.left.map(|left| stop_of(left.0).unwrap_or(left));
-        let origin = before
-            .and_then(|id| book.get(id).origin)
-            .or_else(|| self.decided.leader.and_then(stop_of))
-            .or(left);
-        let entry = self.write(
-            book,
-            at,
-            Harm::Unavailable { until: None, stops_clients },
-            Facts::Obstacle(obstacle.clone()),
-        );
-        entry.origin = origin;
-        self.obstacle = Some((entry.id, (obstacle, stops_clients)));
     }
 }
