@@ -36,9 +36,14 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
         // No event says that a write came late, so the first that can have is enough.
         if writes
             && (has_repeated_end(one, writer) || has_abandoned_write(evidence, one, writer))
-            && has_abandoned.insert(writer.name)
+            && has_abandoned.insert(one.producer)
         {
-            all.push((one.began, writer.name, Harm::Misdecided { may_hang: true }, Facts::AbandonedWrite));
+            all.push((
+                one.began,
+                writer.name,
+                Harm::Misdecided { may_hang: true, producer: Some(one.producer) },
+                Facts::AbandonedWrite,
+            ));
         }
     }
     for happening in evidence.view.happenings.iter().filter(|_| ends) {
@@ -49,7 +54,12 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
             && !has_asked(current, committed, happening.at)
             && earlier.iter().any(|(one, writer)| has_repeated_end(one, *writer))
         {
-            all.push((happening.at, writer.name, Harm::Misdecided { may_hang: false }, Facts::RepeatedEnd));
+            all.push((
+                happening.at,
+                writer.name,
+                Harm::Misdecided { may_hang: false, producer: Some(current.producer) },
+                Facts::RepeatedEnd,
+            ));
         }
     }
     all.sort_by_key(|(at, ..)| *at);

@@ -53,6 +53,8 @@ pub enum Harm {
     Misdecided {
         /// Nobody may ever end that transaction.
         may_hang: bool,
+        /// Whose it is, as an index into the history's producers; `None` if it may be anybody's.
+        producer: Option<u32>,
     },
 }
 

@@ -180,7 +180,7 @@ impl Entry {
             Harm::Misdecided { .. } if matches!(self.scope, Scope::Log(_)) => {
                 format!("the truncation of uncommitted records of {whose}")
             }
-            Harm::Misdecided { may_hang: true } => {
+            Harm::Misdecided { may_hang: true, .. } => {
                 format!("a write of {whose} that may have arrived after its transaction")
             }
             Harm::Misdecided { .. } => format!("a late request that ended a transaction of {whose}"),

@@ -40,6 +40,8 @@ pub(in crate::checker) struct Subject<'s> {
     /// Its clients, by their tables.
     writers: Vec<&'s str>,
     readers: Vec<&'s str>,
+    /// The only producing client that it is about.
+    producer: Option<u32>,
     /// It needs every log.
     needs_all: bool,
     /// Something took too long: a log that is unavailable counts, too.
@@ -49,7 +51,17 @@ pub(in crate::checker) struct Subject<'s> {
 impl<'s> Subject<'s> {
     pub(in crate::checker) fn new(reach: Reach, certain_by: Instant) -> Subject<'s> {
         let (partitions, places, writers, readers) = Default::default();
-        Subject { reach, certain_by, partitions, places, writers, readers, needs_all: false, waits: false }
+        Subject {
+            reach,
+            certain_by,
+            partitions,
+            places,
+            writers,
+            readers,
+            producer: None,
+            needs_all: false,
+            waits: false,
+        }
     }
 
     /// One that needs nothing but the metadata.
@@ -79,6 +91,10 @@ impl<'s> Subject<'s> {
     pub(in crate::checker) fn read_by(mut self, table: &'s str) -> Self {
         self.readers.push(table);
         self
+    }
+
+    pub(in crate::checker) fn of_producer(self, producer: u32) -> Self {
+        Subject { producer: Some(producer), ..self }
     }
 
     pub(in crate::checker) fn needing_all(self) -> Self {
@@ -129,8 +145,9 @@ impl<'s> Subject<'s> {
                 Harm::Corrupted { is_index, .. } if self.reach == Reach::Replicas => !is_index,
                 Harm::Corrupted { is_served, .. } => is_served,
                 Harm::Expired => is_end_to_end,
-                Harm::Misdecided { may_hang } => {
-                    (is_end_to_end || self.reach == Reach::Records) && (may_hang || !self.waits)
+                Harm::Misdecided { may_hang, producer } => {
+                    let is_its = producer.zip(self.producer).is_none_or(|(whose, own)| whose == own);
+                    (is_end_to_end || self.reach == Reach::Records) && (may_hang || !self.waits) && is_its
                 }
                 Harm::Unavailable { until, lacks } => {
                     let is_felt =

@@ -112,7 +112,8 @@ impl Torn {
     fn subject<'s, 'r: 's>(&'s self, run: &FinishedRun<'r>) -> Option<Subject<'s>> {
         let one = run.history.transactions.get(self.transaction)?;
         let subject = Subject::new(Reach::Clients, one.ended.unwrap_or(Instant::START))
-            .written_by([run.producer(one.producer)?.name]);
+            .written_by([run.producer(one.producer)?.name])
+            .of_producer(one.producer);
         let places = [&self.place].into_iter().chain(&self.counted);
         Some(places.fold(subject, |subject, (partition, offset)| {
             let (marker, at) = run.decided(one, partition, *offset);

@@ -100,7 +100,9 @@ impl Checker for TransactionsAtomic {
             // Nobody knows where the record was, or until when.
             let subject =
                 Subject::new(Reach::Clients, run.end).written_by([run.producer(send.record.producer)?.name]);
-            return run.follows(&subject).filter(|_| !matches!(send.outcome, SendOutcome::Failed(_)));
+            return run
+                .follows(&subject.of_producer(send.record.producer))
+                .filter(|_| !matches!(send.outcome, SendOutcome::Failed(_)));
         };
         let (partition, offset) = (&torn.place.0, torn.place.1);
         let misread = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));

@@ -35,8 +35,8 @@ impl Log {
         let dropped = parts.max(committed)..self.truth.end;
         let inherited = self.truth.branches.get(&self.truth.leads).map_or(Offset::ZERO, |last| last.start);
         if self.name.topic.as_str() == TopicName::TRANSACTION_STATE && dropped.start < inherited {
-            self.write(book, at, Harm::Misdecided { may_hang: true }, Facts::Inherited).origin =
-                deposition.origin;
+            self.write(book, at, Harm::Misdecided { may_hang: true, producer: None }, Facts::Inherited)
+                .origin = deposition.origin;
         }
         self.take(book, at, takeover, dropped, false);
 
