@@ -46,6 +46,12 @@ impl Variant {
         self.figures.lost_by_fault.get(fault).copied().unwrap_or(0)
     }
 
+    /// Acknowledged records that retention deleted, or whose fault is not known, in all runs.
+    #[must_use]
+    pub fn lost_otherwise(&self) -> u64 {
+        self.figures.lost.saturating_sub(self.figures.lost_by_fault.values().sum())
+    }
+
     /// The faults for which losses are shown one by one: all that fired, if there are several and any of them lost a record.
     #[must_use]
     pub fn faults_that_share_losses(variants: &[Variant]) -> BTreeSet<&str> {

@@ -98,8 +98,8 @@ pub struct GuaranteeVerdict {
     /// The setting that allows it: `acks=1`. Only with [`Outcome::Allowed`].
     #[serde(default, with = "super::stored")]
     pub allowed_by: Option<String>,
-    /// If it is allowed as a consequence of other harm, that harm, in the run with `first_seed`: `the loss of committed offsets 3 to
-    /// 81 of __consumer_offsets/1 at 4.2 s (fault outage)`.
+    /// If it is allowed as a consequence of other harm, that harm, in the run with `first_seed`: `the loss of the committed records at
+    /// offsets 3 to 81 of __consumer_offsets/1 at 4.2 s (fault outage)`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follows_from: Option<String>,
     /// Some occurrences, smallest and most severe first, one sentence each.

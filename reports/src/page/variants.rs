@@ -168,10 +168,17 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
                 @for variant in variants { td.number { (format::count(variant.seeds)) } }
             }
             @for row in ROWS.iter().filter(|row| says_something(row, variants)) { (figure_row(row, variants)) }
-            @for fault in Variant::faults_that_share_losses(variants) {
+            @let faults = Variant::faults_that_share_losses(variants);
+            @for fault in &faults {
                 tr {
                     th scope="row" { "records lost by fault " code { (fault) } }
                     @for variant in variants { td.number { (format::count(variant.lost_by(fault))) } }
+                }
+            }
+            @if !faults.is_empty() && variants.iter().any(|variant| variant.lost_otherwise() > 0) {
+                tr {
+                    th scope="row" { "records lost by no known fault" }
+                    @for variant in variants { td.number { (format::count(variant.lost_otherwise())) } }
                 }
             }
         }

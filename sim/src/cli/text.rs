@@ -388,9 +388,15 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
-    for fault in Variant::faults_that_share_losses(&artifact.variants) {
+    let faults = Variant::faults_that_share_losses(&artifact.variants);
+    for fault in &faults {
         rows.push(plain(&format!("lost by fault {fault}"), &|variant| {
             format::plural(variant.lost_by(fault), "record")
+        }));
+    }
+    if !faults.is_empty() && artifact.variants.iter().any(|variant| variant.lost_otherwise() > 0) {
+        rows.push(plain("lost by no known fault", &|variant| {
+            format::plural(variant.lost_otherwise(), "record")
         }));
     }
     if artifact.variants.iter().any(|variant| variant.figures.transactions.is_some()) {

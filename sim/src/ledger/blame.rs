@@ -27,11 +27,12 @@ pub(crate) struct Blame<'a> {
     evidence: Evidence<'a>,
     hits: BTreeMap<String, Vec<Hit>>,
     known: BTreeMap<(NodeId, Instant), Option<usize>>,
+    recovery: Option<Duration>,
 }
 
 impl<'a> Blame<'a> {
     pub(crate) fn new(evidence: Evidence<'a>) -> Blame<'a> {
-        Blame { evidence, hits: BTreeMap::new(), known: BTreeMap::new() }
+        Blame { evidence, hits: BTreeMap::new(), known: BTreeMap::new(), recovery: None }
     }
 
     fn hits(&mut self, host: String) -> &[Hit] {
@@ -67,8 +68,8 @@ impl<'a> Blame<'a> {
         *self.known.entry((node, at)).or_insert(fault)
     }
 
-    /// The fault that kept a record from the leader of a log, if a client sent it at a time and no broker is known to have had it. The
-    /// client may still have sent it to the leader before.
+    /// The fault that kept a record from the leader of a log, if it left a client at a time and no broker is known to have had it. The
+    /// client may still have sent it to the leader before, or on a connection that a fault had broken.
     pub(crate) fn fault_in_the_way(
         &mut self,
         ledger: &Ledger,
@@ -76,13 +77,21 @@ impl<'a> Blame<'a> {
         client: &str,
         sent: Instant,
     ) -> Option<usize> {
-        let leaders = ledger.log(log)?.leaders_by(sent).take(2).map(|leader| format!("broker {leader}"));
-        leaders.chain([format!("client {client}")]).find_map(|host| {
+        let recovery = *self.recovery.get_or_insert_with(|| self.evidence.plan.recovery_time());
+        let mut leaders: Vec<NodeId> = ledger.log(log)?.leaders_by(sent).collect();
+        leaders.dedup();
+        let hosts = leaders
+            .iter()
+            .take(2)
+            .map(|leader| format!("broker {leader}"))
+            .chain([format!("client {client}")]);
+        let nearest = hosts.filter_map(|host| {
             let hits = self
                 .hits(host)
                 .iter()
-                .filter(|hit| hit.from <= sent.after(IN_TRANSIT) && sent <= hit.until.after(IN_TRANSIT));
-            hits.max_by_key(|hit| (hit.force, hit.from)).map(|hit| hit.fault)
-        })
+                .filter(|hit| hit.from <= sent.after(IN_TRANSIT) && sent <= hit.until.after(recovery));
+            hits.map(|hit| (hit.force > 0, hit.until.min(sent), hit.from, hit.fault)).max()
+        });
+        nearest.max().map(|(.., fault)| fault)
     }
 }

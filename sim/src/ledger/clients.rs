@@ -10,7 +10,7 @@ use super::Evidence;
 use super::entry::{Book, Harm, Scope};
 use super::facts::Facts;
 use super::permit::admits_late_requests;
-use crate::evidence::history::{RecordId, Transaction, TransactionEnd};
+use crate::evidence::history::{RecordId, Send, SendOutcome, Transaction, TransactionEnd};
 use crate::evidence::view::What;
 use crate::scenario::plan::Writer;
 
@@ -51,8 +51,10 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
             && let Some(own) = by_owner.get(&(producer, epoch))
             && let Some(((current, writer), earlier)) =
                 own[..own.partition_point(|(one, _)| one.began <= happening.at)].split_last()
-            && !has_asked(current, committed, happening.at)
-            && earlier.iter().any(|(one, writer)| has_repeated_end(one, *writer))
+            && is_misdecided(evidence, current, committed, happening.at)
+            && earlier
+                .iter()
+                .any(|(one, writer)| may_have_asked(one, committed) && has_repeated_end(one, *writer))
         {
             all.push((
                 happening.at,
@@ -68,12 +70,27 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
     }
 }
 
-/// Whether the producer can have asked for this outcome by a time. It does not note when it asks for an abort.
-fn has_asked(one: &Transaction, is_commit: bool, by: Instant) -> bool {
-    match one.asked {
-        Some(asked) => is_commit && asked <= by,
-        None => !is_commit && matches!(one.end, TransactionEnd::Aborted(_)),
-    }
+/// Whether a decision at a time takes records of a transaction along, and is not the outcome that its producer goes by.
+fn is_misdecided(evidence: Evidence<'_>, one: &Transaction, is_commit: bool, at: Instant) -> bool {
+    let is_wrong = match is_commit {
+        true => one.asked.is_none_or(|asked| at < asked),
+        false => matches!(one.end, TransactionEnd::Committed | TransactionEnd::Unknown),
+    };
+    // A record whose answer never came may have been written all the same.
+    is_wrong
+        && sends(evidence, one)
+            .any(|send| send.invoked <= at && !matches!(send.outcome, SendOutcome::Failed(_)))
+}
+
+/// Whether the producer can have asked for this outcome. It may abort after a commit has failed.
+fn may_have_asked(one: &Transaction, is_commit: bool) -> bool {
+    if is_commit { one.asked.is_some() } else { one.end != TransactionEnd::Committed }
+}
+
+fn sends<'a>(evidence: Evidence<'a>, one: &'a Transaction) -> impl Iterator<Item = &'a Send> {
+    one.records
+        .clone()
+        .filter_map(move |sequence| evidence.history.send(RecordId { producer: one.producer, sequence }))
 }
 
 /// Whether the producer gave up waiting for the answer to its request to end a transaction, and sent it again.
@@ -82,12 +99,8 @@ fn has_repeated_end(one: &Transaction, writer: Writer<'_>) -> bool {
 }
 
 fn has_abandoned_write(evidence: Evidence<'_>, one: &Transaction, writer: Writer<'_>) -> bool {
-    let mut sends = one
-        .records
-        .clone()
-        .filter_map(|sequence| evidence.history.send(RecordId { producer: one.producer, sequence }));
     !matches!(one.end, TransactionEnd::Committed | TransactionEnd::Aborted(None))
-        || sends.any(|send| {
+        || sends(evidence, one).any(|send| {
             let waited =
                 send.completed.filter(|_| send.acknowledged().is_some()).map(|at| at.since(send.invoked));
             waited.is_none_or(|waited| waited >= writer.config.request_timeout)

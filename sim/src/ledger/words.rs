@@ -151,7 +151,7 @@ impl Why {
 }
 
 impl Entry {
-    /// What it is, when, and by which of the run's faults: `the loss of offsets 3 to 81 of orders/0 at 4.2 s (fault outage)`.
+    /// What it is, when, and by which of the run's faults: `the loss of the committed records at offsets 3 to 81 of orders/0 at 4.2 s (fault outage)`.
     #[must_use]
     pub fn in_words(&self, faults: &[FaultRecord]) -> String {
         let whose = match &self.scope {
@@ -161,15 +161,17 @@ impl Entry {
         };
         let records = |places: &super::Places| match places.offsets() {
             Some(offsets) if offsets.start.next() == offsets.end => {
-                format!("offset {} of {whose}", offsets.start)
+                format!("record at offset {} of {whose}", offsets.start)
             }
-            Some(offsets) => format!("offsets {} to {} of {whose}", offsets.start, offsets.end.plus(-1)),
+            Some(offsets) => {
+                format!("records at offsets {} to {} of {whose}", offsets.start, offsets.end.plus(-1))
+            }
             None => format!("records of {whose}"),
         };
         let what = match &self.harm {
-            Harm::Dropped(places) => format!("the truncation of uncommitted {}", records(places)),
-            Harm::Lost(places) => format!("the loss of committed {}", records(places)),
-            Harm::Forked(places) => format!("a second version of {}", records(places)),
+            Harm::Dropped(places) => format!("the truncation of the uncommitted {}", records(places)),
+            Harm::Lost(places) => format!("the loss of the committed {}", records(places)),
+            Harm::Forked(places) => format!("a second version of the {}", records(places)),
             Harm::Corrupted { node, is_index: true, .. } => {
                 format!("a damaged transaction index of {whose} on broker {node}")
             }

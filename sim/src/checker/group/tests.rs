@@ -240,7 +240,10 @@ fn a_lost_commit_follows_from_a_permitted_loss_in_the_log_of_its_group_and_says_
     let judgement = promise::on(&all, Guarantee::AcknowledgedCommitSurvives).expect("a group is judged");
     assert_eq!(allowed_by(&judgement.verdict), FLUSH);
     let entry = run.ledger.entry(judgement.follows_from[0].expect("a consequence"));
-    assert_eq!(entry.in_words(&[]), format!("the loss of committed offset 0 of {} at 0.0 s", sample.home()));
+    assert_eq!(
+        entry.in_words(&[]),
+        format!("the loss of the committed record at offset 0 of {} at 0.0 s", sample.home())
+    );
     // The loss itself is no violation.
     assert_eq!(
         judged(&sample, Guarantee::HighWatermarkNeverBack),

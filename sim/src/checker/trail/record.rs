@@ -12,7 +12,7 @@ use super::{FirstSeen, Given};
 use crate::evidence::history::{RecordId, Send, Transaction};
 use crate::evidence::view::Deletion;
 use crate::evidence::view::{Acknowledgement, Append, PartitionView, holds};
-use crate::ledger::{Entry, Place};
+use crate::ledger::{Entry, IN_TRANSIT, Place};
 use crate::scenario::plan::Writer;
 
 impl<'a> FinishedRun<'a> {
@@ -161,7 +161,7 @@ impl<'a> FinishedRun<'a> {
         all.get(partition)?.get(&record).map(|(_, place)| *place)
     }
 
-    /// The entries that took a record from its offset, or from where a consumer saw it if no broker told its offset. There are
+    /// The entries that took a record from its offset, or from where it presumably was if no broker told its offset. There are
     /// several if it is not known which leader's acknowledgment its producer got.
     pub(crate) fn takers(
         &self,
@@ -170,7 +170,11 @@ impl<'a> FinishedRun<'a> {
         send: &Send,
     ) -> Vec<&'a Entry> {
         let places: Vec<Place> = match offset {
-            None => self.sighting(partition, send.record).into_iter().collect(),
+            None => self
+                .sighting(partition, send.record)
+                .or_else(|| self.next_batch(partition, send))
+                .into_iter()
+                .collect(),
             Some(offset) if self.left_at(partition, offset) == Some(Some(send.record)) => Vec::new(),
             Some(offset) => {
                 let given = self.acknowledgements(partition, offset, send);
@@ -180,6 +184,14 @@ impl<'a> FinishedRun<'a> {
             }
         };
         places.into_iter().filter_map(|place| self.ledger.taker(partition, place)).collect()
+    }
+
+    /// With acks=0 nobody knows where a record was. If it arrived, it shares the fate of the batch that was written next.
+    fn next_batch(&self, partition: &TopicPartition, send: &Send) -> Option<Place> {
+        let (appends, sent) = (&self.partition(partition)?.appends, send.completed?);
+        let next = appends.get(appends.partition_point(|append| append.at < sent))?;
+        (next.at.since(sent) <= IN_TRANSIT)
+            .then_some(Place { epoch: next.batch.epoch, offset: next.batch.last })
     }
 
     /// When the record that an epoch wrote at an offset left the true log; `None` if it is there at the end.

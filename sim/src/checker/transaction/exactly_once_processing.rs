@@ -294,7 +294,9 @@ mod tests {
         plan.consumers.iter_mut().filter_map(|table| table.group.as_mut()).for_each(|group| {
             group.commit = Commit::InTransaction;
         });
-        for (records, seconds) in [(0..1, seconds), (1..4, 0)] {
+        for (records, seconds, end) in
+            [(0..1, seconds, TransactionEnd::Aborted(None)), (1..4, 0, TransactionEnd::Committed)]
+        {
             let began = Instant::from_nanos(1_000_000_000);
             run.history.transactions.push(Transaction {
                 id: "audit".to_owned(),
@@ -304,7 +306,7 @@ mod tests {
                 began,
                 asked: Some(began),
                 ended: Some(began.after(Duration::from_secs(seconds))),
-                end: TransactionEnd::Committed,
+                end,
             });
         }
         // The second transaction is aborted, although its producer asked for a commit.

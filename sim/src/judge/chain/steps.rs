@@ -85,7 +85,7 @@ fn sent(lost: &Lost<'_>, trace: &Trace<'_>) -> ChainStep {
 
 /// Every replica's append of the batch, each once.
 fn appended(trace: &Trace<'_>) -> Vec<ChainStep> {
-    let (Some(state), Some(batch), Some(given)) = (trace.state, trace.batch, &trace.given) else {
+    let (Some(state), Some(batch)) = (trace.state, trace.batch) else {
         return Vec::new();
     };
     let mut first: Vec<&Append> = Vec::new();
@@ -95,7 +95,7 @@ fn appended(trace: &Trace<'_>) -> Vec<ChainStep> {
         }
     }
     let step = |append: &&Append| {
-        let leads = append.broker == given.broker;
+        let leads = Some(append.broker) == trace.leader;
         let offset = trace.offset.unwrap_or(batch.base);
         let is_replaced = trace.election.is_some_and(|election| election.at < append.at);
         let text = match leads {

@@ -324,3 +324,21 @@ fn the_total_counts_what_is_not_kept() {
     let losses = of(&sample, 2);
     assert_eq!((losses.total, losses.chains.len()), (5, 2));
 }
+
+#[test]
+fn a_record_that_was_acknowledged_as_a_retry_is_traced_from_its_first_write() {
+    let mut sample = Sample::new();
+    sample.elect(1, 0, &[1, 2]);
+    [1, 2].into_iter().for_each(|broker| sample.append(broker, 0, 0, 0, broker == 1));
+    sample.elect(2, 1, &[1, 2]);
+    sample.acknowledge(2, 0, 1, Acks::All, &[1, 2]);
+    let producer = sample.producer(Acks::All);
+    sample.acked(producer, 0);
+    [1, 2].into_iter().for_each(|broker| sample.power_cycle(broker, 0));
+    sample.elects_last_known(2, 2);
+    sample.log_is(&[]);
+    let chain = only(&sample);
+    assert_eq!((chain.cause, chain.held_by), (Cause::LostWithPower, [1, 2].map(NodeId).to_vec()));
+    let appends = |step: &ChainStep| step.text.starts_with("Broker 1, the leader in epoch 0, appends");
+    assert!(chain.steps.iter().any(appends), "{:?}", chain.steps);
+}

@@ -51,7 +51,7 @@ pub(super) struct Trace<'a> {
     pub(super) batch: Option<BatchId>,
     /// Who had it when it was acknowledged.
     pub(super) held_by: Vec<NodeId>,
-    /// The broker that led when it was sent: the one that acknowledged, if one did.
+    /// The broker that led when it was sent: the one that wrote it first, if one did.
     pub(super) leader: Option<NodeId>,
     /// What struck that broker.
     pub(super) fault: Option<&'a Happening>,
@@ -87,19 +87,26 @@ impl<'a> Trace<'a> {
             _ => state.acknowledgement(offset, lost.send.completed).cloned(),
         });
         let given = answer.as_ref();
-        let epoch = given.map(|given| given.epoch).or(seen.map(|(_, epoch)| epoch));
-        let batch = state.zip(given).zip(offset).and_then(|((state, given), offset)| {
-            let covers = |batch: &BatchId| batch.base <= offset && offset <= batch.last;
-            let mut appends = state.appends.iter().filter(|append| append.broker == given.broker);
-            let batch = |append: &Append| append.batch;
-            appends.find(|append| append.batch.epoch == given.epoch && covers(&append.batch)).map(batch)
-        });
+        // A leader that recognizes a retry acknowledges a batch of an earlier epoch.
+        let batch = state
+            .zip(given)
+            .zip(offset)
+            .and_then(|((state, given), offset)| Some(state.held(given.broker, offset, given.at)?.batch));
+        let epoch = batch
+            .map(|batch| batch.epoch)
+            .or(given.map(|given| given.epoch))
+            .or(seen.map(|(_, epoch)| epoch));
+        let written = state
+            .zip(batch)
+            .and_then(|(state, batch)| state.appends.iter().find(|append| append.batch == batch));
         let held_by = state.zip(batch).zip(given).map(|((state, batch), given)| {
             let brokers = state.replicas.keys().copied();
             brokers.filter(|broker| holds_at(state, *broker, &batch, given.at)).collect()
         });
-        let leader =
-            given.map(|given| given.broker).or_else(|| led_at(run, lost.partition, lost.send.invoked));
+        let leader = written
+            .map(|append| append.broker)
+            .or(given.map(|given| given.broker))
+            .or_else(|| led_at(run, lost.partition, lost.send.invoked));
         let entry = batch.zip(offset).and_then(|(batch, offset)| {
             run.ledger.taker(lost.partition, Place { epoch: batch.epoch, offset })
         });

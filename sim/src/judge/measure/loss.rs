@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::checker::Finding;
 use crate::checker::no_acked_record_lost::Lost;
-use crate::checker::{Finding, FinishedRun};
-use crate::ledger::{Blame, Entry, Evidence, IN_TRANSIT, Place};
+use crate::ledger::{Blame, Evidence};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
@@ -31,11 +31,14 @@ pub(super) fn by_fault(plan: &Plan, run: &RunOutcome, finding: &Finding) -> BTre
     let all = finding.violations.iter().filter_map(|violation| Lost::of(&run.history, violation));
     for lost in all {
         let entry = finished.takers(lost.partition, lost.offset, lost.send).first().copied();
-        let fault = match entry.or_else(|| of_the_next_batch(&finished, &lost)) {
+        let fault = match entry {
             Some(entry) => entry.fault,
-            None if lost.offset.is_none() => {
-                blame.fault_in_the_way(&run.ledger, lost.partition, &lost.producer.name, lost.send.invoked)
-            }
+            None if lost.offset.is_none() => blame.fault_in_the_way(
+                &run.ledger,
+                lost.partition,
+                &lost.producer.name,
+                lost.send.completed.unwrap_or(lost.send.invoked),
+            ),
             None => None,
         };
         if let Some(fault) = fault.filter(|_| !lost.is_deleted(&finished)) {
@@ -47,15 +50,4 @@ pub(super) fn by_fault(plan: &Plan, run: &RunOutcome, finding: &Finding) -> BTre
         *by_name.entry(fault.name.clone()).or_default() += count;
     }
     by_name
-}
-
-/// With acks=0 nobody knows where a record was. If it arrived, it shares the fate of the batch that was written next.
-fn of_the_next_batch<'a>(run: &FinishedRun<'a>, lost: &Lost<'_>) -> Option<&'a Entry> {
-    let (appends, sent) = (
-        &run.view.partitions.get(lost.partition)?.appends,
-        lost.send.completed.filter(|_| lost.offset.is_none())?,
-    );
-    let next = appends.get(appends.partition_point(|append| append.at < sent))?;
-    let entry = run.ledger.taker(lost.partition, Place { epoch: next.batch.epoch, offset: next.batch.last });
-    entry.filter(|_| next.at.since(sent) <= IN_TRANSIT)
 }

@@ -189,9 +189,29 @@ fn a_consequence_says_which_loss_it_follows_from() {
     let harm =
         verdict(&run.variants[0], "acknowledged-commit-survives").follows_from.as_deref().unwrap_or_default();
     assert!(
-        harm.starts_with("the loss of committed offsets")
+        harm.starts_with("the loss of the committed records")
             && harm.contains("of __consumer_offsets/")
             && harm.contains("(fault "),
         "{harm}"
     );
+}
+
+#[test]
+fn with_acks_0_a_power_loss_of_all_brokers_answers_for_every_lost_record_and_names_the_flush_setting() {
+    let changes = [
+        (r#"acks = ["1", "all"]"#, r#"acks = ["0"]"#),
+        ("skip = [{ acks = \"1\", minisr = 1 }]", "skip = [{ minisr = 1 }, { flush = \"each\" }]"),
+        ("at = \"8s..10s\"", "when = \"acked >= 1000000\"\noptional = true"),
+    ];
+    let run = judged("causes/two-power-losses.toml", &changes, &[1]);
+    let variant = &run.variants[0];
+    assert!(variant.figures.lost > 0);
+    assert_eq!((variant.lost_by("region-down"), variant.lost_otherwise()), (variant.figures.lost, 0));
+    assert_eq!(allowed_by(variant, "no-acked-record-lost"), "log.flush.interval.messages (default), acks=0");
+}
+
+#[test]
+fn a_late_request_of_one_transaction_does_not_hide_a_known_bug() {
+    let run = judged("../../../../scenarios/museum/outdated-answer-opens-transaction.toml", &[], &[1]);
+    assert_eq!(verdict(&run.variants[1], "transactions-atomic").outcome, Outcome::Broken);
 }
