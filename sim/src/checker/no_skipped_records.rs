@@ -98,13 +98,11 @@ impl Checker for NoSkippedRecords {
         let (partition, offset) = violation.partition.as_ref().zip(violation.offset)?;
         let by_retention =
             deleted(run, partition, offset..offset.next(), false).map(|(_, excuse)| excuse.into());
-        // The final read may have been given the record at a corrupted offset.
-        let at_the_end = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));
-        by_retention
-            .or_else(|| {
-                run.follows(&Subject::new(Reach::Present, violation.at?).at(partition, offset..=offset))
-            })
-            .or_else(at_the_end)
+        by_retention.or_else(|| {
+            run.follows(
+                &Subject::new(Reach::Present, violation.at?).at(partition, offset..=offset).read_at_the_end(),
+            )
+        })
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

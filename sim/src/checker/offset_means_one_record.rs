@@ -298,10 +298,8 @@ impl Checker for OffsetMeansOneRecord {
         match violation.record.and_then(|record| run.history.send(record)) {
             // Readers see only what is committed: it must have been given up, and the offset used again.
             None => run.follows(&subject(violation.at.unwrap_or(run.end))),
-            Some(send) if run.takers(partition, Some(offset), send).is_empty() => {
-                run.follows(&subject(run.end))
-            }
-            Some(send) => record::taken(run, send),
+            Some(send) => record::taken(run, send)
+                .or_else(|| run.follows(&subject(run.end)).filter(|_| !record::is_forbidden(run, send))),
         }
     }
 

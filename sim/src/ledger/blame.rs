@@ -6,6 +6,7 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{Evidence, Ledger};
+use crate::evidence::fault::Sides;
 use crate::scenario::plan::Action;
 
 /// How long a record may be on its way to a broker.
@@ -19,6 +20,12 @@ struct Hit {
     until: Instant,
     /// 2 if it ends processes, 0 if it only slows something.
     force: u8,
+}
+
+/// A fault between a host and clients harms no log, and hits those clients themselves.
+fn faces_only_clients(sides: &Sides, host: &str) -> bool {
+    let opposite = if sides.a.iter().any(|name| name == host) { &sides.b } else { &sides.a };
+    opposite.iter().all(|name| name.starts_with("client "))
 }
 
 /// Finds faults by whom they hit. There may be an entry for each partition and each restart, so nothing is looked up twice.
@@ -40,6 +47,9 @@ impl<'a> Blame<'a> {
         self.hits.entry(host).or_insert_with_key(|host| {
             let hits = faults.iter().enumerate().filter_map(|(index, fault)| {
                 let (from, until) = view.hits.time_of(fault, host)?;
+                if view.hits.sides.get(&fault.label()).is_some_and(|sides| faces_only_clients(sides, host)) {
+                    return None;
+                }
                 let force = match &fault.planned(plan)?.1.action {
                     Action::Crash | Action::PowerLoss | Action::LoseFiles(_) | Action::Restart => 2,
                     action => u8::from(!action.only_slows()),

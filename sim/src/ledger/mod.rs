@@ -93,4 +93,10 @@ impl Ledger {
             Fate::Pending | Fate::Stands | Fate::Unknown => None,
         }
     }
+
+    /// The entry that ever took a record out of the true log. A later leader may have brought it back, only for retention to delete it.
+    #[must_use]
+    pub fn ever_taken_by(&self, log: &TopicPartition, place: Place) -> Option<&Entry> {
+        Some(self.entry(self.log(log)?.last_taker(place)?))
+    }
 }

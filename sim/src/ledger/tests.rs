@@ -188,6 +188,31 @@ fn what_was_never_committed_is_dropped_and_what_a_deposed_leader_commits_is_fork
 }
 
 #[test]
+fn a_leader_that_hears_of_its_election_too_late_forks_from_where_its_log_ends() {
+    let mut sample = committed();
+    sample.truncate(3, 5);
+    let (partition, leader, isr) = (sample.partition.clone(), Some(NodeId(3)), vec![NodeId(3)]);
+    sample.event(
+        100,
+        Event::LeaderElected {
+            partition,
+            leader,
+            epoch: LeaderEpoch(1),
+            isr,
+            reason: ElectionReason::Unclean,
+        },
+    );
+    sample.elects_uncleanly(2, 2);
+    sample.became_leader(3, 1);
+    sample.append(3, 5, 6, 1, true);
+    sample.high_watermark(3, 7);
+    assert_eq!(
+        entries(&sample),
+        ["dropped 5..7: acks=1", "forked 5..7: unclean.leader.election.enable=true"]
+    );
+}
+
+#[test]
 fn a_later_leader_brings_records_back() {
     let mut sample = committed();
     sample.truncate(3, 5);
@@ -195,6 +220,13 @@ fn a_later_leader_brings_records_back() {
     sample.append(3, 5, 6, 1, true);
     sample.elects_uncleanly(2, 2);
     assert_eq!(fate(&sample, 0, 9), Fate::Pending);
+    let place = Place { epoch: LeaderEpoch(0), offset: Offset(9) };
+    assert!(
+        sample
+            .ledger()
+            .ever_taken_by(&sample.partition, place)
+            .is_some_and(|entry| matches!(entry.harm, Harm::Lost(_)))
+    );
     assert!(matches!(fate(&sample, 1, 5), Fate::Gone(_)));
 }
 

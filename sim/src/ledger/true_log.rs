@@ -72,11 +72,14 @@ impl TrueLog {
         if self.records.epoch_at(place.offset) == Some(place.epoch) {
             return if place.offset < self.committed { Fate::Stands } else { Fate::Pending };
         }
+        self.last_taker(place).map_or(Fate::Unknown, Fate::Gone)
+    }
+
+    /// That entry, even if a later leader has brought the record back.
+    pub(super) fn last_taker(&self, place: Place) -> Option<EntryId> {
         let own = self.taken.get(&place.epoch).into_iter().flatten();
         let takers = own.filter(|(offsets, ..)| offsets.contains(&place.offset));
-        takers
-            .max_by_key(|(_, id, was_committed)| (*was_committed, *id))
-            .map_or(Fate::Unknown, |(_, id, _)| Fate::Gone(*id))
+        takers.max_by_key(|(_, id, was_committed)| (*was_committed, *id)).map(|(_, id, _)| *id)
     }
 
     /// Whether an entry took a committed record from an offset.

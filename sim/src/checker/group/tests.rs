@@ -297,6 +297,22 @@ fn a_permitted_loss_does_not_hide_one_without_a_permit() {
 }
 
 #[test]
+fn corruption_may_mislead_the_final_read_about_what_a_group_had_passed_before() {
+    let skipped = |file: &str| {
+        let mut sample = GroupSample::new();
+        sample.sample.elect(1, 0, &[1, 2]);
+        sample.log_of(0, 3);
+        let life = sample.life("billing-0", "a");
+        [0..1, 2..3].into_iter().for_each(|offsets| sample.processes(life, 0, offsets));
+        sample.sample.time_is(30_000);
+        sample.sample.rots(1, file);
+        judged(&sample, Guarantee::AtLeastOnceProcessing)
+    };
+    assert_eq!(allowed_by(&skipped("orders-0/0.log")), "disk-corrupt (rare hardware)");
+    assert_eq!(skipped("orders-0/0.index"), Verdict::Broken);
+}
+
+#[test]
 fn nothing_allows_that_a_zombie_commits() {
     let mut sample = GroupSample::new();
     sample.loses_its_only_controller(10);

@@ -37,7 +37,8 @@ pub(in crate::checker) fn allowance(
     let subject = subject
         .not_before(decided.max(acknowledged))
         .at(&one.partition, one.offset..=one.offset)
-        .read_by(&table.name);
+        .read_by(&table.name)
+        .read_at_the_end();
     let asked_for = asked_for(run, table, one, jump).map(Allowance::from);
     asked_for.or_else(|| run.judge(&subject, || went_on_at_the_end(run, table, one, to_the_end?)))
 }

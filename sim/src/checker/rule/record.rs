@@ -17,10 +17,15 @@ use crate::scenario::plan::Writer;
 /// What allows that an acknowledged record is gone.
 pub(in crate::checker) fn gone(run: &FinishedRun<'_>, send: &Send) -> Option<Allowance> {
     let (partition, offset) = send.acknowledged()?;
-    if offset.is_none() || !run.takers(partition, offset, send).is_empty() {
-        return taken(run, send);
-    }
-    run.follows(&missing(run, send, partition, offset?))
+    taken(run, send)
+        .or_else(|| run.follows(&missing(run, send, partition, offset?)).filter(|_| !is_forbidden(run, send)))
+}
+
+/// Whether an entry without a permit took an acknowledged record.
+pub(in crate::checker) fn is_forbidden(run: &FinishedRun<'_>, send: &Send) -> bool {
+    send.acknowledged().is_some_and(|(partition, offset)| {
+        run.takers(partition, offset, send).iter().any(|entry| entry.permit.is_none())
+    })
 }
 
 /// The same if it left the true log. A record that was committed would have been acknowledged with any `acks`, so `acks` is not what
@@ -87,6 +92,6 @@ impl FinishedRun<'_> {
     ) -> Subject<'s> {
         let written = self.ledger.log(partition).and_then(|log| log.written_by(*offsets.end()));
         let by = written.filter(|_| !self.was_given_up(partition, *offsets.end())).unwrap_or(self.end);
-        Subject::new(Reach::Records, by).at(partition, offsets)
+        Subject::new(Reach::Records, by).at(partition, offsets).read_at_the_end()
     }
 }

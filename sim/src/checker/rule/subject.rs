@@ -42,6 +42,8 @@ pub(in crate::checker) struct Subject<'s> {
     readers: Vec<&'s str>,
     /// The only producing client that it is about.
     producer: Option<u32>,
+    /// It relies on the final read, which any corruption until then can mislead.
+    is_read_at_the_end: bool,
     /// It needs every log.
     needs_all: bool,
     /// Something took too long: a log that is unavailable counts, too.
@@ -59,6 +61,7 @@ impl<'s> Subject<'s> {
             writers,
             readers,
             producer: None,
+            is_read_at_the_end: false,
             needs_all: false,
             waits: false,
         }
@@ -97,6 +100,10 @@ impl<'s> Subject<'s> {
         Subject { producer: Some(producer), ..self }
     }
 
+    pub(in crate::checker) fn read_at_the_end(self) -> Self {
+        Subject { is_read_at_the_end: true, ..self }
+    }
+
     pub(in crate::checker) fn needing_all(self) -> Self {
         Subject { needs_all: true, ..self }
     }
@@ -105,8 +112,9 @@ impl<'s> Subject<'s> {
         Subject { waits: true, ..self }
     }
 
+    /// The same, if it was certain then whatever the final read finds.
     pub(in crate::checker) fn certain_by(self, certain_by: Instant) -> Self {
-        Subject { certain_by, ..self }
+        Subject { certain_by, is_read_at_the_end: false, ..self }
     }
 
     /// The same, if it was certain no earlier than this.
@@ -134,7 +142,9 @@ impl<'s> Subject<'s> {
     fn is_reached_by(&self, entry: &Entry, run: &FinishedRun<'_>) -> bool {
         let is_in = |topic: &str| matches!(&entry.scope, Scope::Log(log) if log.topic.as_str() == topic);
         let is_end_to_end = matches!(self.reach, Reach::Coordination | Reach::Clients);
-        entry.at <= self.certain_by
+        let misleads = self.is_read_at_the_end
+            && matches!((&entry.scope, &entry.harm), (Scope::Log(log), Harm::Corrupted { .. }) if !log.topic.is_internal());
+        (entry.at <= self.certain_by || misleads)
             && match entry.harm {
                 Harm::Dropped(_) => false,
                 Harm::Lost(_) | Harm::Forked(_) => {
@@ -239,8 +249,10 @@ impl<'a> FinishedRun<'a> {
             return None;
         }
         let needed = harms.entries.iter().filter(|(scope, _)| subject.needs(scope, harms));
+        let until =
+            if subject.is_read_at_the_end { self.end.max(subject.certain_by) } else { subject.certain_by };
         let last = needed.filter_map(|(_, all)| {
-            all[..all.partition_point(|entry| entry.at <= subject.certain_by)]
+            all[..all.partition_point(|entry| entry.at <= until)]
                 .iter()
                 .rfind(|entry| subject.is_reached_by(entry, self))
         });

@@ -183,7 +183,7 @@ impl<'a> FinishedRun<'a> {
                     .collect()
             }
         };
-        places.into_iter().filter_map(|place| self.ledger.taker(partition, place)).collect()
+        places.into_iter().filter_map(|place| self.ledger.ever_taken_by(partition, place)).collect()
     }
 
     /// With acks=0 nobody knows where a record was. If it arrived, it shares the fate of the batch that was written next.

@@ -25,10 +25,11 @@ pub(super) fn allowance(run: &FinishedRun<'_>, one: &Miscounted) -> Option<Allow
         .map(|(_, input)| run.decided(input, partition, offset).1);
     let by = sends.iter().map(|send| settled(run, send)).chain(input).max().unwrap_or(Instant::START);
     if one.results > 0 {
-        let subject = Subject::new(Reach::Clients, by).at(partition, offset..=offset).read_by(&table.name);
-        let allowance = run.judge(&subject, || stored_again(run, &results).filter(|_| one.results > 1));
-        return allowance
-            .or_else(|| run.follows(&Subject::new(Reach::Present, run.end).read_by(&table.name)));
+        let subject = Subject::new(Reach::Clients, by)
+            .at(partition, offset..=offset)
+            .read_by(&table.name)
+            .read_at_the_end();
+        return run.judge(&subject, || stored_again(run, &results).filter(|_| one.results > 1));
     }
     // If a result that should count was written, the group has not skipped the record.
     let should_count = |send: &&&Send| {

@@ -113,7 +113,8 @@ impl Torn {
         let one = run.history.transactions.get(self.transaction)?;
         let subject = Subject::new(Reach::Clients, one.ended.unwrap_or(Instant::START))
             .written_by([run.producer(one.producer)?.name])
-            .of_producer(one.producer);
+            .of_producer(one.producer)
+            .read_at_the_end();
         let places = [&self.place].into_iter().chain(&self.counted);
         Some(places.fold(subject, |subject, (partition, offset)| {
             let (marker, at) = run.decided(one, partition, *offset);

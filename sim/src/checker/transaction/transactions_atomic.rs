@@ -105,12 +105,12 @@ impl Checker for TransactionsAtomic {
                 .filter(|_| !matches!(send.outcome, SendOutcome::Failed(_)));
         };
         let (partition, offset) = (&torn.place.0, torn.place.1);
-        let misread = || run.follows(&Subject::new(Reach::Present, run.end).within(partition));
+
         if run.must_count(send.record, partition, offset) == Some(torn.is_missing) {
             // The log has what the producer was told, so no loss explains it.
-            return misread();
+            return run.follows(&Subject::new(Reach::Present, run.end).within(partition));
         }
-        record::taken(run, send).or_else(|| run.follows(&torn.subject(run)?)).or_else(misread)
+        record::taken(run, send).or_else(|| run.follows(&torn.subject(run)?))
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {

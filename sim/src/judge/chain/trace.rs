@@ -108,7 +108,7 @@ impl<'a> Trace<'a> {
             .or(given.map(|given| given.broker))
             .or_else(|| led_at(run, lost.partition, lost.send.invoked));
         let entry = batch.zip(offset).and_then(|(batch, offset)| {
-            run.ledger.taker(lost.partition, Place { epoch: batch.epoch, offset })
+            run.ledger.ever_taken_by(lost.partition, Place { epoch: batch.epoch, offset })
         });
         // A replica that had the record again had not lost it.
         let cuts: Vec<&Cut> = state.zip(batch).map_or(Vec::new(), |(state, batch)| {

@@ -30,6 +30,8 @@ pub(super) type Halted = BTreeMap<NodeId, DamageKind>;
 struct Decided {
     leader: Option<NodeId>,
     isr: Vec<NodeId>,
+    /// The last ISR of the minimum size, even if its leader never heard of it.
+    trusted: Vec<NodeId>,
     eligible: Vec<NodeId>,
     /// The elections that named a leader, by epoch.
     elections: BTreeMap<LeaderEpoch, (Instant, ElectionReason)>,
@@ -175,6 +177,9 @@ impl Log {
         self.decided.left = left.map(|node| (*node, at)).or(self.decided.left);
         self.decided.isr = isr.to_vec();
         self.members.extend(isr);
+        if self.has_minimum() {
+            self.decided.trusted = isr.to_vec();
+        }
         // A leader that is elected from outside has yet to be compared with the true log.
         let is_settled =
             self.decided.elections.last_key_value().is_none_or(|(epoch, _)| *epoch <= self.truth.leads);
@@ -270,7 +275,8 @@ impl Log {
         let known = if are_committed { &mut deposition.forked } else { &mut deposition.dropped };
         let id = *known.get_or_insert_with(|| {
             let mut later = self.decided.elections.iter().filter(|(later, _)| epoch < **later);
-            let is_unclean = later.any(|(_, (_, reason))| *reason == ElectionReason::Unclean);
+            let is_unclean = deposition.absence.is_unclean
+                || later.any(|(_, (_, reason))| *reason == ElectionReason::Unclean);
             let facts = Facts::Absent(Absence { is_unclean, ..deposition.absence.clone() });
             let harm = if are_committed {
                 Harm::Forked(Places::default())

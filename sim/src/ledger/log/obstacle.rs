@@ -47,10 +47,10 @@ impl Log {
             return Some((Obstacle::CannotStart(*kind), lacks));
         }
         let none_can_lead = || {
-            let mut in_sync = self.in_sync.iter().filter_map(|node| self.replicas.get(node));
+            let mut trusted = self.decided.trusted.iter().filter_map(|node| self.replicas.get(node));
             // If nothing is committed, the controller cannot tell a log that is empty by right from one that was lost.
             self.truth.committed == Offset::ZERO
-                || in_sync.all(Replica::is_damaged)
+                || trusted.all(Replica::is_damaged)
                 || self.replicas.values().any(Replica::lacks_start)
         };
         let obstacle = match leader {

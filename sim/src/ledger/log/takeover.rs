@@ -23,7 +23,14 @@ impl Log {
         let branch = Branch { leader, began: at, start: end, parent: replica.records.epoch_at(end.plus(-1)) };
         if epoch < self.truth.leads {
             // It hears of its election when it is deposed already.
-            let deposition = self.deposition(at, takeover, end);
+            let parts = self.replicas[&leader]
+                .records
+                .first_difference(&self.truth.records, self.truth.deleted)
+                .unwrap_or(end);
+            let deposition = Deposition {
+                committed: parts.min(self.truth.committed),
+                ..self.deposition(at, takeover, end)
+            };
             self.deposed.entry(epoch).or_insert(deposition);
             self.truth.branches.entry(epoch).or_insert(branch);
             return;

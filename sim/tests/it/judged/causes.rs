@@ -215,3 +215,12 @@ fn a_late_request_of_one_transaction_does_not_hide_a_known_bug() {
     let run = judged("../../../../scenarios/museum/outdated-answer-opens-transaction.toml", &[], &[1]);
     assert_eq!(verdict(&run.variants[1], "transactions-atomic").outcome, Outcome::Broken);
 }
+
+#[test]
+fn a_partition_between_a_broker_and_a_consumer_loses_no_record_of_a_producer() {
+    let file = "../../../../scenarios/regressions/2027-01-04-leader-never-hears-of-its-election.toml";
+    let run = judged(file, &[], &[8]);
+    let variant = &run.variants[0];
+    assert!(variant.figures.lost > 0);
+    assert_eq!(variant.lost_by("r0"), 0);
+}
