@@ -32,6 +32,10 @@ pub(super) const PROCESS_KEYS: &[&str] = &[
     "process.roles",
 ];
 
+/// Real sockets keep the sizes that the operating system chooses.
+const SOCKET_BUFFERS: [&str; 3] =
+    ["replica.socket.receive.buffer.bytes", "socket.receive.buffer.bytes", "socket.send.buffer.bytes"];
+
 /// A name without a dot is shorter than a line of a key.
 const NAME_MAX: usize = 40;
 
@@ -54,6 +58,8 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
                 Ok(value) => drop(read.insert(name.to_owned(), value)),
                 Err(problem) => problems.push(problem),
             }
+        } else if SOCKET_BUFFERS.contains(&name) {
+            passed_over.insert(name.to_owned(), given.value.clone());
         } else if key(Scope::Broker, name).is_some() {
             read.insert(name.to_owned(), given.value.clone());
         } else if let Some((millis, value)) = in_millis(name, &given.value) {

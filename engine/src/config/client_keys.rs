@@ -48,6 +48,20 @@ pub(super) const KEYS: &[Key] = &[
     key(Producer, "retry.backoff.max.ms", integer(0, LONG_MAX), "1000", "Maximum wait before a retry."),
     key(
         Producer,
+        "send.buffer.bytes",
+        integer(-1, INT_MAX),
+        "131072",
+        "Send buffer of each connection, which carries at most this much per round trip. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Producer,
+        "receive.buffer.bytes",
+        integer(-1, INT_MAX),
+        "32768",
+        "Receive buffer of each connection, which carries at most this much per round trip. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Producer,
         "max.in.flight.requests.per.connection",
         integer(1, INT_MAX),
         "5",
@@ -202,6 +216,20 @@ pub(super) const KEYS: &[Key] = &[
         integer(0, INT_MAX),
         "1048576",
         "Maximum number of bytes per partition in a fetch response.",
+    ),
+    key(
+        Consumer,
+        "send.buffer.bytes",
+        integer(-1, INT_MAX),
+        "131072",
+        "Send buffer of each connection, which carries at most this much per round trip. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Consumer,
+        "receive.buffer.bytes",
+        integer(-1, INT_MAX),
+        "65536",
+        "Receive buffer of each connection, which carries at most this much per round trip. With -1 the operating system chooses. Applies only in a simulation.",
     ),
     key(
         Consumer,

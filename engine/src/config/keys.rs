@@ -244,6 +244,27 @@ const GENERAL: &[Key] = &[
     )),
     key(
         Broker,
+        "socket.send.buffer.bytes",
+        integer(-1, INT_MAX),
+        "102400",
+        "Send buffer of the connections that a broker accepts. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Broker,
+        "socket.receive.buffer.bytes",
+        integer(-1, INT_MAX),
+        "102400",
+        "Receive buffer of the connections that a broker accepts. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Broker,
+        "replica.socket.receive.buffer.bytes",
+        integer(-1, INT_MAX),
+        "65536",
+        "Receive buffer of a follower's connections. With -1 the operating system chooses. Applies only in a simulation.",
+    ),
+    key(
+        Broker,
         "socket.request.max.bytes",
         integer(1, INT_MAX),
         "104857600",

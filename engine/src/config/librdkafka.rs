@@ -64,8 +64,10 @@ const DEFAULTS: &[(Scope, &str, &str)] = &[
     (Scope::Producer, "delivery.timeout.ms", "300000"),
     (Scope::Producer, "batch.size", "1000000"),
     (Scope::Producer, "max.request.size", "1000000"),
+    (Scope::Producer, "send.buffer.bytes", "-1"),
     (Scope::Producer, SOCKET_TIMEOUT, "60000"),
     (Scope::Consumer, "isolation.level", "read_committed"),
+    (Scope::Consumer, "receive.buffer.bytes", "-1"),
     (Scope::Consumer, SOCKET_TIMEOUT, "60000"),
 ];
 

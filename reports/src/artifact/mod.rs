@@ -76,12 +76,20 @@ pub struct RunIdentity {
     pub engine_version: String,
     /// Name of the protocol variant, `safe` unless a museum scenario turned a knob.
     pub protocol_variant: String,
+    /// What carried the bytes between hosts: `turmoil` or `direct`.
+    #[serde(default = "direct")]
+    pub network: String,
     /// The command that runs the case the page shows again: `tribunal replay report.html --variant acks=1 --seed 7`.
     pub reproduce: String,
     /// Hash over every event of the run, hexadecimal; two runs of one seed must agree on it.
     pub event_hash: String,
     /// True if the run was interrupted and covers only part of the seeds.
     pub partial: bool,
+}
+
+/// The network of a run that names none.
+fn direct() -> String {
+    "direct".to_owned()
 }
 
 /// The scenario.

@@ -46,16 +46,6 @@ const OF_BROKERS: &[(&str, &[&str], &str)] = &[
 /// What settings affect if they differ from their default.
 const EFFECTS: &[(&str, &[&str])] = &[
     (
-        "throughput over slow links",
-        &[
-            "receive.buffer.bytes",
-            "replica.socket.receive.buffer.bytes",
-            "send.buffer.bytes",
-            "socket.receive.buffer.bytes",
-            "socket.send.buffer.bytes",
-        ],
-    ),
-    (
         "throughput and latency",
         &[
             "batch.num.messages",

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use tribunal_reports::artifact::RunArtifact;
 
+use super::select::OnNetwork;
 use super::shard_file::Reader;
 use super::{Loaded, Streams, files, select};
 use crate::scenario;
@@ -23,6 +24,8 @@ pub(super) struct Which {
     /// Seed to run
     #[arg(long, value_name = "N")]
     pub(super) seed: Option<u64>,
+    #[command(flatten)]
+    pub(super) on: OnNetwork,
 }
 
 /// What the file has.
@@ -40,29 +43,40 @@ impl Which {
     /// Reads the file; `None` if it has no scenario that can run, which is said.
     pub(super) fn open(&self, streams: &mut Streams<'_>) -> io::Result<Option<Opened>> {
         let file = self.file.display().to_string();
-        let (name, source, seeds, artifact) = match files::artifact(&self.file)? {
+        let (name, source, seeds, recorded, artifact) = match files::artifact(&self.file)? {
             Some(Ok(artifact)) => {
                 let seeds = SeedSet::List(artifact.campaign.seeds.clone());
-                (artifact.scenario.file.clone(), artifact.scenario.source.clone(), seeds, Some(artifact))
+                (
+                    artifact.scenario.file.clone(),
+                    artifact.scenario.source.clone(),
+                    seeds,
+                    OnNetwork::recorded(&artifact.run.network),
+                    Some(artifact),
+                )
             }
             Some(Err(error)) => return Err(io::Error::other(format!("{file}: {error}"))),
             None if self.file.extension().is_some_and(|ending| ending == "gz") => {
                 let (head, _) = Reader::open(&self.file)?;
-                (head.scenario, head.source, head.seeds, None)
+                (head.scenario, head.source, head.seeds, OnNetwork::recorded(&head.network), None)
             }
             None => {
-                let opened = |loaded: Loaded| Opened {
-                    file: loaded.0.file_name.clone(),
-                    seeds: loaded.0.run.seeds.clone(),
-                    loaded,
-                    artifact: None,
+                let opened = |mut loaded: Loaded| {
+                    self.on.apply(&mut loaded.0);
+                    Opened {
+                        file: loaded.0.file_name.clone(),
+                        seeds: loaded.0.run.seeds.clone(),
+                        loaded,
+                        artifact: None,
+                    }
                 };
                 return Ok(super::load(&self.file, streams)?.map(opened));
             }
         };
-        let loaded = scenario::parse(&name, &source).map_err(|problems| {
+        let mut loaded = scenario::parse(&name, &source).map_err(|problems| {
             io::Error::other(format!("cannot load the scenario in {file}:\n{problems}"))
         })?;
+        recorded.apply(&mut loaded.0);
+        self.on.apply(&mut loaded.0);
         Ok(Some(Opened { file, loaded, seeds, artifact }))
     }
 

@@ -15,6 +15,7 @@ use super::{Streams, doctor, files, select};
 use crate::campaign::verdict::Exit;
 use crate::report;
 use crate::scenario;
+use crate::scenario::plan::Network;
 
 /// The arguments of `tribunal compare`.
 #[derive(Args, Debug)]
@@ -59,6 +60,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let (was, is) = (seeds(&before.variants), seeds(&after.variants));
     if was != is {
         let _ = writeln!(text, "seeds   {was} -> {is}, so totals are not comparable");
+    }
+    if before.run.network != after.run.network {
+        let _ = writeln!(text, "network {} -> {}", before.run.network, after.run.network);
     }
     let alone = [("before", alone(&before.variants, &pairs)), ("after", alone(&after.variants, &pairs))];
     if alone.iter().any(|(_, labels)| !labels.is_empty()) {
@@ -273,10 +277,16 @@ fn first_event(
         };
         let label = Some(label.as_str()).filter(|label| !label.is_empty());
         let variant = select::variant(&scenario, label).unwrap_or(0);
-        cases.push((files::put_temporary(&std::env::temp_dir(), &artifact.scenario.source)?, variant));
+        let network = Network::named(&artifact.run.network).unwrap_or(scenario.run.network);
+        cases.push((
+            files::put_temporary(&std::env::temp_dir(), &artifact.scenario.source)?,
+            variant,
+            network,
+        ));
     }
-    let files: Vec<&Path> = cases.iter().map(|(file, _)| file.as_path()).collect();
-    let found = doctor::first_difference([(files[0], cases[0].1), (files[1], cases[1].1)], seed);
+    let files: Vec<&Path> = cases.iter().map(|(file, ..)| file.as_path()).collect();
+    let found =
+        doctor::first_difference([0, 1].map(|side| (files[side], cases[side].1, cases[side].2)), seed);
     for file in files {
         // What stays behind is a small file among temporary ones.
         let _ = std::fs::remove_file(file);

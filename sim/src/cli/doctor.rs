@@ -15,6 +15,7 @@ use clap::Args;
 use super::{Streams, select};
 use crate::campaign::verdict::{Exit, with};
 use crate::run::RunOptions;
+use crate::scenario::plan::Network;
 use crate::scenario::seeds::SeedSet;
 use crate::scenario::{self, Scenario};
 
@@ -42,6 +43,8 @@ pub(super) struct Arguments {
     /// Run only these variants
     #[arg(long, value_name = "LABEL")]
     variant: Vec<String>,
+    #[command(flatten)]
+    on: select::OnNetwork,
     /// Let one event depend on the process, to see that the doctor finds it
     #[arg(long, hide = true)]
     plant_nondeterminism: bool,
@@ -58,6 +61,8 @@ pub(super) struct TraceArguments {
     /// The seed
     #[arg(long)]
     seed: u64,
+    #[command(flatten)]
+    on: select::OnNetwork,
     /// Let one event depend on the process
     #[arg(long)]
     plant_nondeterminism: bool,
@@ -66,7 +71,8 @@ pub(super) struct TraceArguments {
 /// Prints every event of one run, a line each.
 pub(super) fn trace(arguments: &TraceArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     // Problems are the parent's to report; a warning does not belong into the middle of a trace.
-    let Ok((scenario, _)) = scenario::find(&arguments.file) else { return Ok(Exit::Usage) };
+    let Ok((mut scenario, _)) = scenario::find(&arguments.file) else { return Ok(Exit::Usage) };
+    arguments.on.apply(&mut scenario);
     let Some(plan) = scenario.variants.get(arguments.variant) else { return Ok(Exit::Usage) };
     streams.out.flush()?;
     let planted = arguments.plant_nondeterminism.then(std::process::id);
@@ -87,7 +93,8 @@ pub(super) fn trace(arguments: &TraceArguments, streams: &mut Streams<'_>) -> io
 
 /// Compares two runs of every case.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let Some((scenario, _)) = super::load(&arguments.file, streams)? else { return Ok(Exit::Usage) };
+    let Some((mut scenario, _)) = super::load(&arguments.file, streams)? else { return Ok(Exit::Usage) };
+    arguments.on.apply(&mut scenario);
     let variants = match select::variants(&scenario, &arguments.variant) {
         Ok(variants) => variants,
         Err(problem) => {
@@ -105,12 +112,19 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     }
     let cases = seeds.len() * variants.len();
     let answer = match exit {
-        Exit::Met => format!("deterministic: {}", super::words::counted(cases, "case")),
+        Exit::Met => format!(
+            "deterministic: {} on the {} network",
+            super::words::counted(cases, "case"),
+            scenario.run.network
+        ),
         _ => "not deterministic, see above".to_owned(),
     };
     writeln!(streams.out, "{answer}\nexit {}: {}", exit.code(), exit.meaning())?;
     Ok(exit)
 }
+
+/// A scenario file, one of its variants, and the network.
+pub(super) type Case<'a> = (&'a Path, usize, Network);
 
 /// A child that prints its trace.
 struct Twin {
@@ -120,10 +134,17 @@ struct Twin {
 }
 
 impl Twin {
-    fn start((file, variant): (&Path, usize), seed: u64, plant_nondeterminism: bool) -> io::Result<Twin> {
+    fn start((file, variant, network): Case<'_>, seed: u64, plant_nondeterminism: bool) -> io::Result<Twin> {
         let mut command = Command::new(std::env::current_exe()?);
         command.arg("trace").arg(file);
-        command.args(["--variant", &variant.to_string(), "--seed", &seed.to_string()]);
+        command.args([
+            "--variant",
+            &variant.to_string(),
+            "--seed",
+            &seed.to_string(),
+            "--network",
+            network.name(),
+        ]);
         if plant_nondeterminism {
             command.arg("--plant-nondeterminism");
         }
@@ -212,7 +233,7 @@ fn compare(mut twins: [Twin; 2]) -> io::Result<Compared> {
 }
 
 /// The first event that differs between two scenario files with one seed, in words.
-pub(super) fn first_difference(cases: [(&Path, usize); 2], seed: u64) -> io::Result<Option<String>> {
+pub(super) fn first_difference(cases: [Case<'_>; 2], seed: u64) -> io::Result<Option<String>> {
     let [before, after] = cases;
     match compare([Twin::start(before, seed, false)?, Twin::start(after, seed, false)?])? {
         Compared::Identical(_) => Ok(None),
@@ -229,7 +250,9 @@ fn case(
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
     let name = format!("seed {seed}{}", with(&scenario.variants[variant].label));
-    let twin = || Twin::start((&arguments.file, variant), seed, arguments.plant_nondeterminism);
+    let twin = || {
+        Twin::start((&arguments.file, variant, scenario.run.network), seed, arguments.plant_nondeterminism)
+    };
     match compare([twin()?, twin()?])? {
         Compared::Identical(events) => {
             writeln!(streams.out, "✔ identical: {name}, {events} events")?;

@@ -102,7 +102,8 @@ fn merge(folders: &[PathBuf], streams: &mut Streams<'_>) -> io::Result<Merged> {
         }
     }
     let loaded = super::said(scenario::parse(&first.scenario, &first.source), streams)?;
-    let loaded = loaded.ok_or_else(|| io::Error::other(format!("{one}: its scenario is invalid")))?;
+    let mut loaded = loaded.ok_or_else(|| io::Error::other(format!("{one}: its scenario is invalid")))?;
+    super::select::OnNetwork::recorded(&first.network).apply(&mut loaded.0);
     let options = CampaignOptions { seeds: first.seeds.clone(), variants: first.variants.clone(), jobs: 1 };
     if options.variants.iter().any(|variant| *variant >= loaded.0.variants.len()) {
         return Err(io::Error::other(format!("{one}: its variants do not match its scenario")));

@@ -56,6 +56,8 @@ pub(super) struct How {
     #[arg(long, value_name = "LABEL")]
     variant: Vec<String>,
     #[command(flatten)]
+    on: select::OnNetwork,
+    #[command(flatten)]
     output: Output,
 }
 
@@ -81,7 +83,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             _ => out.join(format!("{:02}-{}", index + 1, files::stem(&file.to_string_lossy()))),
         });
         exit = exit.gravest(match super::load(file, streams)? {
-            Some(loaded) => judge(how, folder, &loaded, &stop, &mut suites, streams)?,
+            Some(loaded) => judge(how, folder, loaded, &stop, &mut suites, streams)?,
             None => {
                 suites.push(junit::not_run(&file.to_string_lossy(), Exit::Usage));
                 Exit::Usage
@@ -109,7 +111,8 @@ fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<
         Ok(shard) => shard,
         Err(problem) => return super::refuse(streams, &problem),
     };
-    let Some(loaded) = super::load(file, streams)? else { return Ok(Exit::Usage) };
+    let Some(mut loaded) = super::load(file, streams)? else { return Ok(Exit::Usage) };
+    arguments.how.on.apply(&mut loaded.0);
     let options = match options(&arguments.how, &loaded.0) {
         Ok(options) => options,
         Err(problem) => return super::refuse(streams, &problem.to_string()),
@@ -122,7 +125,7 @@ fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<
 pub(super) fn loaded(how: &How, loaded: &Loaded, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let stop = outcome::stop_on_interrupt();
     let mut suites = Vec::new();
-    let exit = judge(how, how.output.out.clone(), loaded, &stop, &mut suites, streams)?;
+    let exit = judge(how, how.output.out.clone(), loaded.clone(), &stop, &mut suites, streams)?;
     outcome::conclude(&how.output, exit, &stop, suites)
 }
 
@@ -130,12 +133,14 @@ pub(super) fn loaded(how: &How, loaded: &Loaded, streams: &mut Streams<'_>) -> i
 fn judge(
     how: &How,
     folder: Option<PathBuf>,
-    loaded: &Loaded,
+    mut loaded: Loaded,
     stop: &AtomicBool,
     suites: &mut Vec<quick_junit::TestSuite>,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let scenario = &loaded.0;
+    let of_file = loaded.0.run.network;
+    how.on.apply(&mut loaded.0);
+    let (loaded, scenario) = (&loaded, &loaded.0);
     let options = match options(how, scenario) {
         Ok(options) => options,
         Err(problem) => {
@@ -148,10 +153,11 @@ fn judge(
         writeln!(streams.err, "tribunal: {warning}")?;
     }
     let campaign = run_campaign(scenario, &options, stop, streams.err_style.terminal);
-    // The scenario of a trial is in no file, nor is one from standard input.
+    // The scenario of a trial is in no file, nor is one from standard input, or one on another network.
     let places = Places {
         folder,
-        scenario: Some(scenario.file_name.clone()).filter(|name| name != new::TRIAL && name != "-"),
+        scenario: Some(scenario.file_name.clone())
+            .filter(|name| name != new::TRIAL && name != "-" && scenario.run.network == of_file),
     };
     outcome::judge(&how.output, places, loaded, &campaign, stop, suites, streams)
 }

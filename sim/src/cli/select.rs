@@ -1,8 +1,12 @@
-//! Which seeds and variants the command line asks for.
+//! Which seeds, variants and network the command line asks for.
 
 use std::fmt;
 
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser as _};
+
 use crate::scenario::Scenario;
+use crate::scenario::plan::Network;
 use crate::scenario::seeds::{SEEDS_MAX, SeedSet};
 
 /// A selection that does not fit the scenario: a sentence for stderr.
@@ -13,6 +17,31 @@ impl fmt::Display for BadSelection {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.0)
     }
+}
+
+/// The flag `--network`.
+#[derive(Args, Clone, Copy, Default, Debug)]
+pub(super) struct OnNetwork {
+    /// Network to run on instead of the scenario's
+    #[arg(long, value_parser = PossibleValuesParser::new(Network::NAMED.iter().map(|(name, _)| name)).try_map(network))]
+    pub(super) network: Option<Network>,
+}
+
+impl OnNetwork {
+    pub(super) fn apply(self, scenario: &mut Scenario) {
+        if let Some(network) = self.network {
+            scenario.use_network(network);
+        }
+    }
+
+    /// The network that a file says was used.
+    pub(super) fn recorded(name: &str) -> OnNetwork {
+        OnNetwork { network: Network::named(name) }
+    }
+}
+
+fn network(name: String) -> Result<Network, String> {
+    Network::named(&name).ok_or(name)
 }
 
 /// Reads `1..200`, or `50` for the seeds 1 to 50.

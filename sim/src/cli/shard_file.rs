@@ -40,6 +40,7 @@ pub(super) struct Head {
     pub(super) seeds: SeedSet,
     /// Indexes into the variants of the scenario.
     pub(super) variants: Vec<usize>,
+    pub(super) network: String,
 }
 
 impl Head {
@@ -52,6 +53,7 @@ impl Head {
             source: scenario.source.clone(),
             seeds: options.seeds.clone(),
             variants: options.variants.clone(),
+            network: scenario.run.network.to_string(),
         }
     }
 
@@ -72,6 +74,8 @@ impl Head {
             Some(format!("the seeds are {} and {}", self.seeds, other.seeds))
         } else if self.variants != other.variants {
             Some("the variants differ (--variant)".to_owned())
+        } else if self.network != other.network {
+            Some(format!("the networks are {} and {} (--network)", self.network, other.network))
         } else {
             (own != its).then(|| format!("the shard counts are {own} and {its}"))
         }

@@ -77,7 +77,10 @@ impl Page<'_> {
             planted => format!(", protocol {planted}"),
         };
         let partial = if artifact.run.partial { "  PARTIAL: interrupted" } else { "" };
-        let facts = format!("{variants} × {seeds}, engine {}{protocol}", artifact.run.engine_version);
+        let facts = format!(
+            "{variants} × {seeds}, {} network, engine {}{protocol}",
+            artifact.run.network, artifact.run.engine_version
+        );
         let name = &artifact.scenario.name;
         let fits = name.chars().count() + facts.chars().count() + partial.len() + 2 <= style.width;
         let between = if fits { "  " } else { "\n" };

@@ -21,13 +21,19 @@ fn fnv(parts: &[&str]) -> u64 {
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// Eight hexadecimal digits of scenario text, seeds, variants and binary.
+/// Eight hexadecimal digits of scenario text, seeds, variants, network and binary.
 #[must_use]
 pub fn run_id(scenario: &Scenario, campaign: &Campaign) -> String {
     let seeds: Vec<String> = campaign.seeds.iter().map(u64::to_string).collect();
     let labels = campaign.variants.iter().map(|result| scenario.variants[result.variant].label.as_str());
     let labels: Vec<&str> = labels.collect();
-    let hash = fnv(&[&scenario.source, ENGINE_VERSION, &seeds.join(","), &labels.join(";")]);
+    let hash = fnv(&[
+        &scenario.source,
+        ENGINE_VERSION,
+        &seeds.join(","),
+        &labels.join(";"),
+        scenario.run.network.name(),
+    ]);
     format!("{:08x}", (hash >> 32) ^ (hash & 0xffff_ffff))
 }
 

@@ -37,6 +37,7 @@ pub fn artifact(scenario: &Scenario, warnings: &[Diagnostic], campaign: &Campaig
             id: run_id(scenario, campaign),
             engine_version: ENGINE_VERSION.to_owned(),
             protocol_variant: protocol(scenario, campaign),
+            network: scenario.run.network.to_string(),
             reproduce: String::new(),
             event_hash: String::new(),
             partial: campaign.partial,

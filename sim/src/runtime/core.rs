@@ -201,6 +201,6 @@ impl Runtime {
     pub(super) fn close(&self) {
         self.closing.set(true);
         self.kill_tasks(None);
-        self.network.stacks.stop();
+        self.network.stop();
     }
 }

@@ -1,10 +1,10 @@
 //! A flow: one direction of one connection.
 //!
 //! Keeps the bytes themselves, at the sender and at the receiver, the
-//! order of messages, how many bytes are on the way or unread, and whether somebody still reads at the far end.
+//! order of messages, the window, and whether somebody still reads at the far end.
 //! Does not know when a message arrives; `network` does.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -16,9 +16,9 @@ use tribunal_engine::wire::make_room;
 
 use super::host::HostId;
 use super::link::FaultId;
+use super::tcp::TcpPath;
+use super::window::{Limits, SocketBuffers, Window};
 
-/// Room in a sender's socket.
-pub(super) const SEND_BUFFER_BYTES: usize = 1 << 20;
 /// Largest payload of a packet: the window of TCP's headers, without scaling.
 pub(super) const PAYLOAD_MAX: u32 = 65_535;
 
@@ -42,12 +42,12 @@ impl Spares {
     const BYTES_MIN: usize = 2 * 1024;
     const BYTES_MAX: usize = 16 * 1024;
 
-    fn take(&self) -> BytesMut {
+    pub(super) fn take(&self) -> BytesMut {
         self.0.borrow_mut().pop().unwrap_or_else(|| BytesMut::with_capacity(Self::BYTES_MIN))
     }
 
     /// Keeps an empty buffer that nobody else has a part of.
-    fn keep(&self, mut buffer: BytesMut) {
+    pub(super) fn keep(&self, mut buffer: BytesMut) {
         let mut spares = self.0.borrow_mut();
         // Its capacity does not tell: it may be one piece of a large write.
         let is_large = buffer.try_reclaim(Self::BYTES_MAX + 1);
@@ -58,7 +58,7 @@ impl Spares {
 }
 
 /// Takes back the room of the frames that were split off an empty buffer. False if one of them still lives.
-fn reclaim(buffer: &mut BytesMut) -> bool {
+pub(super) fn reclaim(buffer: &mut BytesMut) -> bool {
     buffer.try_reclaim(buffer.capacity() + 1)
 }
 
@@ -107,8 +107,15 @@ pub(super) struct Flow {
     pub(super) to: Socket,
     outgoing: RefCell<Outgoing>,
     incoming: RefCell<Incoming>,
-    /// Bytes on the way or unread.
-    outstanding: Cell<u64>,
+    pub(super) window: RefCell<Window>,
+    /// The sockets that carry it on the turmoil network.
+    pub(super) tcp: OnceCell<TcpPath>,
+    /// When the network looks whether acknowledgments have opened the full window.
+    pub(super) resumes: Cell<Option<u64>>,
+    /// Whether its sender has closed the socket, and so has sent everything whatever the window was.
+    pub(super) is_flushed: Cell<bool>,
+    /// The partition that holds its acknowledgments, and the segments that have arrived since it began.
+    pub(super) unacknowledged: Cell<Option<(FaultId, u64)>>,
     /// When the last message arrives: none may overtake it.
     last_arrival: Cell<u64>,
     /// Until then every packet waits: an earlier one was held.
@@ -138,7 +145,15 @@ impl Flow {
             to,
             outgoing: RefCell::default(),
             incoming: RefCell::default(),
-            outstanding: Cell::new(0),
+            window: RefCell::new(Window::new(Limits::between(
+                SocketBuffers::default(),
+                SocketBuffers::default(),
+                0,
+            ))),
+            tcp: OnceCell::new(),
+            resumes: Cell::new(None),
+            is_flushed: Cell::new(false),
+            unacknowledged: Cell::new(None),
             last_arrival: Cell::new(0),
             barrier: Cell::new(0),
             stalled: Cell::new(None),
@@ -153,14 +168,8 @@ impl Flow {
     }
 
     /// Takes what the sender writes, as far as its socket has room.
-    pub(super) fn write(
-        &self,
-        context: &Context<'_>,
-        bytes: &[u8],
-        room: usize,
-        spares: &Spares,
-    ) -> Poll<usize> {
-        let outgoing = &mut *self.outgoing.borrow_mut();
+    pub(super) fn write(&self, context: &Context<'_>, bytes: &[u8], spares: &Spares) -> Poll<usize> {
+        let (outgoing, room) = (&mut *self.outgoing.borrow_mut(), self.window.borrow().limits().unsent);
         let taken = bytes.len().min(room.saturating_sub(outgoing.bytes.len()));
         if taken == 0 && !bytes.is_empty() {
             outgoing.writer = Some(context.waker().clone());
@@ -173,14 +182,14 @@ impl Flow {
         Poll::Ready(taken)
     }
 
-    /// Takes the sender's buffer and leaves another, unless something waits to be sent.
+    /// Takes the sender's buffer and leaves another, unless something waits to be sent or the socket has no room for it.
     pub(super) fn take_whole(&self, buffer: &mut BytesMut, spares: &Spares) -> bool {
         let outgoing = &mut *self.outgoing.borrow_mut();
-        let is_empty = outgoing.bytes.is_empty();
-        if is_empty {
+        let fits = outgoing.bytes.is_empty() && buffer.len() <= self.window.borrow().limits().unsent;
+        if fits {
             outgoing.bytes = std::mem::replace(buffer, spares.take());
         }
-        is_empty
+        fits
     }
 
     /// Whether the network must be told of what was written. From then on it counts as told.
@@ -201,11 +210,16 @@ impl Flow {
         Poll::Pending
     }
 
-    /// The next message for the network: at most `size_max` bytes, and only while less than `window` bytes are on
-    /// the way or unread. After `None` the flow is off the network's list.
-    pub(super) fn next_message(&self, size_max: usize, window: u64) -> Option<BytesMut> {
-        let outgoing = &mut *self.outgoing.borrow_mut();
-        outgoing.waits = self.outstanding.get() >= window && !outgoing.bytes.is_empty();
+    /// Whether something was written that the window keeps back.
+    pub(super) fn waits(&self) -> bool {
+        self.outgoing.borrow().waits
+    }
+
+    /// The next packet's bytes, as far as the window allows. After `None` the flow is off the network's list.
+    pub(super) fn next_message(&self) -> Option<BytesMut> {
+        let (outgoing, window) = (&mut *self.outgoing.borrow_mut(), &mut *self.window.borrow_mut());
+        let size_max = window.room().min(PAYLOAD_MAX.into()) as usize;
+        outgoing.waits = size_max == 0 && !outgoing.bytes.is_empty();
         if outgoing.waits || outgoing.bytes.is_empty() {
             outgoing.listed = false;
             return None;
@@ -214,7 +228,7 @@ impl Flow {
             true => outgoing.bytes.split_to(size_max),
             false => std::mem::take(&mut outgoing.bytes),
         };
-        self.outstanding.set(self.outstanding.get() + message.len() as u64);
+        window.note_sent(message.len());
         if let Some(writer) = outgoing.writer.take() {
             writer.wake();
         }
@@ -227,15 +241,23 @@ impl Flow {
         self.last_arrival.get()
     }
 
-    /// A message reached the receiver's socket. False if nobody will ever read it.
-    pub(super) fn arrived(&self, message: BytesMut) -> bool {
-        let incoming = &mut *self.incoming.borrow_mut();
-        if incoming.closed || self.ended.get() || self.gone.get() {
-            return false;
-        }
-        incoming.messages.push_back(message);
-        incoming.wake_reader();
-        true
+    /// Whether somebody may still read what arrives.
+    pub(super) fn accepts(&self) -> bool {
+        !self.incoming.borrow().closed && !self.ended.get() && !self.gone.get()
+    }
+
+    /// Adds to what the receiver can read.
+    pub(super) fn push(&self, message: BytesMut) {
+        self.incoming.borrow_mut().messages.push_back(message);
+    }
+
+    pub(super) fn wake_reader(&self) {
+        self.incoming.borrow_mut().wake_reader();
+    }
+
+    /// How much a read can take without a look into turmoil-net's socket.
+    pub(super) fn readable(&self) -> usize {
+        self.incoming.borrow().messages.iter().map(BytesMut::len).sum()
     }
 
     /// Copies what has arrived into `buffer`; waits if there is nothing.
@@ -302,11 +324,12 @@ impl Flow {
     /// Whether something has arrived that is unread.
     pub(super) fn is_unread(&self) -> bool {
         !self.incoming.borrow().messages.is_empty()
+            || self.tcp.get().is_some_and(|tcp| tcp.receiver.unread() > 0)
     }
 
     /// Whether the receiver is not done with what was sent: some is on its way, or it has not asked for more yet.
     pub(super) fn is_busy(&self) -> bool {
-        !self.incoming.borrow().waits || self.outstanding.get() > 0 && !self.cut_short.get()
+        !self.incoming.borrow().waits || self.window.borrow().is_outstanding() && !self.cut_short.get()
     }
 
     /// Whether something that was sent lies unread in the receiver's socket, or waits to be sent again after a fault.
@@ -322,18 +345,6 @@ impl Flow {
     /// Whether the receiver's socket is gone, by a reset or with its process.
     pub(super) fn is_gone(&self) -> bool {
         self.gone.get()
-    }
-
-    /// Notes that the receiver took `bytes` out of its socket. True if the network may go on sending.
-    pub(super) fn consumed(&self, bytes: u64, window: u64) -> bool {
-        self.outstanding.set(self.outstanding.get().saturating_sub(bytes));
-        let outgoing = &mut *self.outgoing.borrow_mut();
-        let resumes = outgoing.waits && self.outstanding.get() <= window / 2;
-        if resumes {
-            outgoing.waits = false;
-            outgoing.listed = true;
-        }
-        resumes
     }
 
     /// The receiver closes its socket: what has arrived is thrown away, what will arrive is refused.
@@ -354,6 +365,7 @@ impl Flow {
     pub(super) fn give_up(&self) {
         let outgoing = &mut *self.outgoing.borrow_mut();
         outgoing.bytes.clear();
+        outgoing.waits = false;
         if let Some(writer) = outgoing.writer.take() {
             writer.wake();
         }

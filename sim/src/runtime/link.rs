@@ -31,7 +31,8 @@ pub struct NetworkSettings {
     pub retransmission_timeout: Duration,
     /// The same for the first message of a connection (RFC 6298, 2.1).
     pub connect_retransmission_timeout: Duration,
-    /// Bytes a connection may have on the way or unread at its receiver (Linux `tcp_rmem`, after scaling).
+    /// Bytes a connection may have on the way or unread at its receiver, unless the processes set their socket buffers (Linux
+    /// `tcp_rmem`, after scaling).
     pub window_bytes: u64,
 }
 
@@ -119,6 +120,9 @@ pub(super) struct Links {
     links: Vec<Vec<Link>>,
     /// Until when each host's network card is sending.
     cards: Vec<(Option<u64>, u64)>,
+    /// The zone of each host, if there are zones.
+    zones: Vec<Option<usize>>,
+    between_zones: Option<Latency>,
     partitions: Vec<Fault<Direction>>,
     slowed: Vec<Fault<SlowLink>>,
     last_fault: u64,
@@ -130,6 +134,8 @@ impl Links {
             settings,
             links: Vec::new(),
             cards: Vec::new(),
+            zones: Vec::new(),
+            between_zones: None,
             partitions: Vec::new(),
             slowed: Vec::new(),
             last_fault: 0,
@@ -147,6 +153,15 @@ impl Links {
         link_of(&mut self.links, from, to).latency = Some(latency);
     }
 
+    /// Gives a latency to all links but those within one of these zones.
+    pub(super) fn set_zones(&mut self, zones: &[Vec<HostId>], between: Latency) {
+        self.zones = vec![None; self.links.len()];
+        for (zone, hosts) in zones.iter().enumerate() {
+            hosts.iter().for_each(|host| self.zones[host.index()] = Some(zone));
+        }
+        self.between_zones = Some(between);
+    }
+
     /// When a message of `bytes` bytes sent at `now` arrives.
     pub(super) fn arrival(
         &mut self,
@@ -159,11 +174,10 @@ impl Links {
         let card = &mut self.cards[from.index()];
         card.1 = card.1.max(now).saturating_add(transfer_nanos(bytes + HEADER_BYTES, card.0));
         let mut at = card.1;
-        let (mut loss, common) = (self.settings.loss, self.settings.latency);
+        let (mut loss, mut travel) = (self.settings.loss, self.latency(from, to).draw(rng));
         let link = link_of(&mut self.links, from, to);
         link.packets += 1;
         link.bytes += bytes;
-        let mut travel = link.latency.unwrap_or(common).draw(rng);
         for Fault { what: slow, .. } in self.slowed.iter().filter(|fault| fault.crosses(from, to)) {
             if slow.bytes_per_second.is_some() {
                 let transfer = transfer_nanos(bytes + HEADER_BYTES, slow.bytes_per_second);
@@ -187,12 +201,21 @@ impl Links {
         (from, to): (HostId, HostId),
         rng: &mut Rng,
     ) -> u64 {
-        let common = self.settings.latency;
-        let link = link_of(&mut self.links, from, to);
-        link.packets += 1;
+        link_of(&mut self.links, from, to).packets += 1;
+        again.saturating_add(self.travel((from, to), rng))
+    }
+
+    /// How long a packet travels that neither queues nor is lost.
+    pub(super) fn travel(&mut self, (from, to): (HostId, HostId), rng: &mut Rng) -> u64 {
         let slowed = self.slowed.iter().filter(|fault| fault.crosses(from, to));
         let extra = slowed.map(|fault| fault.what.extra.draw(rng)).fold(0, u64::saturating_add);
-        again.saturating_add(link.latency.unwrap_or(common).draw(rng)).saturating_add(extra)
+        self.latency(from, to).draw(rng).saturating_add(extra)
+    }
+
+    fn latency(&mut self, from: HostId, to: HostId) -> Latency {
+        let zone = |host: HostId| self.zones.get(host.index()).copied().flatten();
+        let between = self.between_zones.filter(|_| zone(from).is_none() || zone(from) != zone(to));
+        link_of(&mut self.links, from, to).latency.or(between).unwrap_or(self.settings.latency)
     }
 
     fn retransmission_delay(&self, loss: f64, opening: bool, rng: &mut Rng) -> u64 {
@@ -227,9 +250,15 @@ impl Links {
     }
 
     pub(super) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
-        self.partitions
-            .iter()
-            .any(|cut| cut.crosses(from, to) || cut.what == Direction::Full && cut.crosses(to, from))
+        self.blocked_by(from, to).is_some()
+    }
+
+    /// The oldest partition that blocks a link.
+    pub(super) fn blocked_by(&self, from: HostId, to: HostId) -> Option<FaultId> {
+        let blocks = |cut: &&Fault<Direction>| {
+            cut.crosses(from, to) || cut.what == Direction::Full && cut.crosses(to, from)
+        };
+        self.partitions.iter().find(blocks).map(|cut| cut.id)
     }
 
     pub(super) fn window_bytes(&self) -> u64 {

@@ -16,7 +16,9 @@
 //! | `stack`      | turmoil-net's stacks: listeners, and connections of a host with itself      |
 //! | `ends`       | ports, and how far connections between hosts are opened or closed           |
 //! | `signal`     | the packets that open and close a connection                                |
-//! | `flow`       | order and window of one direction of a connection                           |
+//! | `flow`       | the bytes of one direction of a connection, and their order                 |
+//! | `window`     | socket buffers and acknowledgments of a flow                                |
+//! | `tcp`        | turmoil-net's sockets, which carry the bytes on the turmoil network         |
 //! | `link`       | latency, bandwidth, loss, partitions between two hosts                      |
 //! | `stream`     | sockets                                                                     |
 //! | `disk`       | page cache, durability, device time, power loss, faults of the disk         |
@@ -45,10 +47,12 @@ mod stack;
 #[cfg(feature = "stock")]
 pub mod stock;
 mod stream;
+mod tcp;
 #[cfg(test)]
 mod tests;
 mod timer;
 mod trace;
+mod window;
 
 pub use clock::{ClockSettings, SimClock, WALL_START_MS};
 pub use cpu::CpuSettings;
@@ -60,4 +64,7 @@ pub use link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};
 pub use platform::{SimNetwork, SimPlatform, SimSpawner};
 pub use simulation::{Paused, RuntimeSettings, SimHandle, Simulation};
 pub use stream::{SimListener, SimStream};
+#[cfg(test)]
+pub(crate) use tcp::tap;
 pub use trace::{LineSink, TraceKind};
+pub use window::{HostBuffers, SocketBuffers};

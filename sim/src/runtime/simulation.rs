@@ -21,6 +21,7 @@ use super::link::{Direction, FaultId, LinkTraffic, NetworkSettings, SlowLink};
 use super::platform::SimPlatform;
 use super::program::Program;
 use super::trace::{LineSink, TraceKind};
+use super::window::HostBuffers;
 
 /// What a simulation is like as a whole.
 #[derive(Clone, Debug)]
@@ -68,6 +69,26 @@ impl Simulation {
     /// If the name is taken, or the simulation has begun.
     pub fn add_host(&mut self, name: &str, settings: HostSettings) -> HostId {
         self.runtime.add_host(name, settings)
+    }
+
+    /// Sends every byte between hosts through turmoil-net's TCP. Its window is at most 65 535 bytes, and the cost of a packet grows with
+    /// the number of connections. Otherwise bytes go directly from host to host. Links and faults are the same.
+    ///
+    /// # Panics
+    /// If the simulation has begun.
+    pub fn use_turmoil_network(&mut self) {
+        self.runtime.network.stacks.carry_bytes();
+    }
+
+    /// Sets the socket buffers of a host's future connections. A connection carries at most the smaller of the sender's send buffer and
+    /// the receiver's receive buffer in a round trip.
+    pub fn set_socket_buffers(&mut self, host: HostId, buffers: HostBuffers) {
+        self.runtime.network.buffers.borrow_mut().insert(host, buffers);
+    }
+
+    /// Holds a host's writes to the speed of its disk while more than so many bytes wait in the page cache.
+    pub fn limit_dirty_bytes(&mut self, host: HostId, bytes: u64) {
+        self.runtime.hosts.borrow()[host.index()].disk.borrow_mut().dirty.limit = bytes;
     }
 
     /// The platform of the host's current boot. It goes dead with that boot.
@@ -265,6 +286,11 @@ impl Simulation {
         for (from, to) in from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to))) {
             links.set_latency(from, to, latency);
         }
+    }
+
+    /// Gives a latency to all links but those within one of the zones, for good. A host in no zone is apart from all others.
+    pub fn set_zones(&mut self, zones: &[Vec<HostId>], between: Latency) {
+        self.runtime.network.links.borrow_mut().set_zones(zones, between);
     }
 
     /// Sets a host's clocks: the wall clock jumps to its new offset, both go on at the new rate.

@@ -1,9 +1,9 @@
 //! turmoil-net's socket stacks. They listen, answer or refuse a handshake, keep a connection until it is accepted, reset one that
-//! nobody knows, and carry those of a host with itself: without latency and without faults.
+//! nobody knows, and carry those of a host with itself: without latency and without faults. On the turmoil network they also have the
+//! sockets of `tcp`, at addresses of their own.
 //!
-//! To learn what one socket has to send, turmoil-net looks at every socket of every stack. So there are few stacks, and they keep few
-//! sockets: those that a process holds to other hosts are in `ends`. The stacks know no time. Their retransmission counts looks, and is
-//! switched off.
+//! To learn what one socket has to send, turmoil-net looks at every socket of every stack. So on the direct network there are few stacks,
+//! and they keep few sockets. The stacks know no time. Their retransmission counts looks, and is switched off.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -17,14 +17,17 @@ use turmoil_net::shim::tokio::net::TcpStream;
 use turmoil_net::{EnterGuard, KernelConfig, Net, Packet, TcpFlags, TcpSegment, Transport};
 
 use super::ends::Heard;
-use super::flow::{PAYLOAD_MAX, SEND_BUFFER_BYTES, Socket};
+use super::flow::{PAYLOAD_MAX, Socket};
 use super::host::HostId;
 use super::signal::{Kind, Signal};
+use super::window::SEND_BUFFER_BYTES;
 
-/// So many hosts have a stack of their own, which is enough for the brokers and controllers of any scenario. Further hosts share one.
+/// On the direct network so many hosts have a stack of their own, which is enough for the brokers and controllers of any scenario. Further hosts share one.
 pub(super) const OWN_STACKS: usize = 128;
-/// Room in a receiver's socket.
-const RECEIVE_BUFFER_BYTES: usize = 64 * 1024;
+/// The largest window that turmoil-net offers: it has no window scaling.
+pub(super) const WINDOW_MAX: usize = u16::MAX as usize;
+/// Room in a receiver's socket. A stack announces new room only after a read of half of it, so the window must not shrink before that.
+const RECEIVE_BUFFER_BYTES: usize = 2 * WINDOW_MAX;
 const IP_AND_TCP_HEADER_BYTES: u32 = 40;
 /// Connections waiting for their `accept`. No listener is to refuse for this reason.
 const BACKLOG: usize = 1 << 16;
@@ -34,6 +37,8 @@ const NEAR: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const FAR: Ipv4Addr = Ipv4Addr::new(11, 0, 0, 1);
 /// Where a host of the shared stack calls itself from. A stack takes its first address for that, which must not be another host's.
 const SHARED: IpAddr = IpAddr::V4(Ipv4Addr::new(12, 0, 0, 1));
+/// The addresses between which `tcp` carries bytes.
+const CARRIER: Ipv4Addr = Ipv4Addr::new(13, 0, 0, 0);
 
 thread_local! {
     /// Whether a simulation has its stacks on this thread. turmoil-net refuses a second one, too, but does not say what to do.
@@ -44,6 +49,10 @@ thread_local! {
 #[derive(Default)]
 pub(super) struct Stacks {
     hosts: Cell<usize>,
+    /// Whether they carry the bytes between hosts.
+    carries: Cell<bool>,
+    /// What they have emitted and nobody has taken.
+    emitted: RefCell<Vec<Packet>>,
     running: RefCell<Option<(EnterGuard, Vec<turmoil_net::HostId>)>>,
     /// Whether the simulation is over; sockets that outlive it are not closed.
     is_over: Cell<bool>,
@@ -58,6 +67,19 @@ impl Stacks {
     pub(super) fn add_host(&self) {
         assert!(self.running.borrow().is_none(), "hosts are added before the first event of the simulation");
         self.hosts.update(|hosts| hosts + 1);
+    }
+
+    /// Gives each host a stack, with an address for `tcp`.
+    pub(super) fn carry_bytes(&self) {
+        assert!(
+            self.running.borrow().is_none(),
+            "the network is chosen before the first event of the simulation"
+        );
+        self.carries.set(true);
+    }
+
+    pub(super) fn carries(&self) -> bool {
+        self.carries.get()
     }
 
     /// Puts the stacks in place on this thread. After this no host can be added.
@@ -84,9 +106,17 @@ impl Stacks {
             .default_backlog(BACKLOG)
             .retx_threshold(u32::MAX);
         let mut net = Net::with_config(config);
-        let mut addresses = (0..self.hosts.get()).map(|index| ip(NEAR, HostId::from_index(index)));
-        let mut stacks: Vec<_> = addresses.by_ref().take(OWN_STACKS).map(|own| net.add_host(own)).collect();
-        stacks.push(net.add_host(std::iter::once(SHARED).chain(addresses).collect::<Vec<_>>()));
+        let hosts = (0..self.hosts.get()).map(HostId::from_index);
+        let stacks = if self.carries() {
+            // A stack calls from its first address.
+            hosts.map(|host| net.add_host(vec![carrier_address(host), ip(NEAR, host)])).collect()
+        } else {
+            let mut addresses = hosts.map(|host| ip(NEAR, host));
+            let mut stacks: Vec<_> =
+                addresses.by_ref().take(OWN_STACKS).map(|own| net.add_host(own)).collect();
+            stacks.push(net.add_host(std::iter::once(SHARED).chain(addresses).collect::<Vec<_>>()));
+            stacks
+        };
         self.running.replace(Some((net.enter(), stacks)));
     }
 
@@ -103,8 +133,14 @@ impl Stacks {
         self.start();
         let running = self.running.borrow();
         let (guard, stacks) = running.as_ref().ok_or(io::ErrorKind::NotConnected)?;
-        guard.set_current(stacks[host.index().min(OWN_STACKS)]);
+        guard.set_current(stacks[host.index().min(stacks.len() - 1)]);
         Ok(())
+    }
+
+    /// Does something with the sockets of `host` while the simulation runs.
+    pub(super) fn within<T>(&self, host: HostId, work: impl FnOnce() -> T) -> T {
+        self.enter(host).expect("the simulation is not over");
+        work()
     }
 
     /// Drops a socket of `host` under that host.
@@ -129,13 +165,31 @@ impl Stacks {
 
     /// Delivers what hosts send to themselves, and gives what they have to say to others.
     pub(super) fn take_news(&self) -> impl Iterator<Item = Signal> + use<> {
-        let mut packets = Vec::new();
-        if self.has_news.take()
-            && let Some((guard, _)) = &*self.running.borrow()
-        {
-            guard.egress_all(&mut packets);
+        if self.has_news.take() {
+            self.emit();
         }
-        packets.into_iter().filter_map(|packet| signal_of(&packet))
+        let mut emitted = self.emitted.borrow_mut();
+        let others = emitted.extract_if(.., |packet| !is_carried(packet));
+        others.filter_map(|packet| signal_of(&packet)).collect::<Vec<_>>().into_iter()
+    }
+
+    /// Hands over what the sockets of `tcp` have to send.
+    pub(super) fn take_carried(&self, take: impl FnMut(Packet)) {
+        self.emit();
+        self.emitted.borrow_mut().extract_if(.., |packet| is_carried(packet)).for_each(take);
+    }
+
+    fn emit(&self) {
+        if let Some((guard, _)) = &*self.running.borrow() {
+            guard.egress_all(&mut self.emitted.borrow_mut());
+        }
+    }
+
+    /// Gives a packet to the stack that it is addressed to.
+    pub(super) fn deliver(&self, packet: Packet) {
+        if let Some((guard, _)) = &*self.running.borrow() {
+            guard.deliver(packet);
+        }
     }
 
     /// Gives a stack what another host has sent.
@@ -150,7 +204,7 @@ impl Stacks {
         // A caller's SYN has the number 0. Its bytes go past the stack, so all that follows has the number 1.
         let seq = u32::from(kind != Kind::Syn);
         let ack = if let Kind::Ack(first) = kind { first.wrapping_add(1) } else { 0 };
-        self.deliver(SocketAddr::new(ip(FAR, from.host), from.port), address(to), flags, (seq, ack));
+        self.deliver_empty(SocketAddr::new(ip(FAR, from.host), from.port), address(to), flags, (seq, ack));
     }
 
     /// Takes a connection that was just accepted out of its stack, without a word to the peer. Says what has arrived for it meanwhile.
@@ -170,7 +224,7 @@ impl Stacks {
         let own = ip(NEAR, host);
         for socket in turmoil_net::netstat(own).entries {
             if let Some(peer) = socket.peer.filter(|peer| [socket.local.ip(), peer.ip()].contains(&own)) {
-                self.deliver(peer, socket.local, TcpFlags { rst: true, ..TcpFlags::default() }, (0, 0));
+                self.deliver_empty(peer, socket.local, TcpFlags { rst: true, ..TcpFlags::default() }, (0, 0));
                 self.note_news();
             }
         }
@@ -193,7 +247,7 @@ impl Stacks {
             // After small reads the stack tells nobody of new room, and a sender that had filled the buffer would wait for ever.
             if std::mem::take(taken) >= RECEIVE_BUFFER_BYTES {
                 let flags = TcpFlags { ack: true, ..TcpFlags::default() };
-                self.deliver(stream.local_addr()?, stream.peer_addr()?, flags, (0, 0));
+                self.deliver_empty(stream.local_addr()?, stream.peer_addr()?, flags, (0, 0));
                 self.note_news();
             }
             return Poll::Pending;
@@ -208,13 +262,11 @@ impl Stacks {
     }
 
     /// Gives a stack a packet without data, whose window is wide open.
-    fn deliver(&self, from: SocketAddr, to: SocketAddr, flags: TcpFlags, (seq, ack): (u32, u32)) {
+    fn deliver_empty(&self, from: SocketAddr, to: SocketAddr, flags: TcpFlags, (seq, ack): (u32, u32)) {
         let (src_port, dst_port) = (from.port(), to.port());
         let segment =
             TcpSegment { src_port, dst_port, seq, ack, flags, window: u16::MAX, payload: Bytes::new() };
-        if let Some((guard, _)) = &*self.running.borrow() {
-            guard.deliver(Packet { src: from.ip(), dst: to.ip(), ttl: 64, payload: Transport::Tcp(segment) });
-        }
+        self.deliver(Packet { src: from.ip(), dst: to.ip(), ttl: 64, payload: Transport::Tcp(segment) });
     }
 }
 
@@ -226,6 +278,15 @@ pub(super) fn address(socket: Socket) -> SocketAddr {
 /// The socket at the address of a peer, if it is on another host.
 pub(super) fn far_socket(peer: SocketAddr) -> Option<Socket> {
     Some(Socket { host: host_at(FAR, peer.ip())?, port: peer.port() })
+}
+
+/// The address of a host for `tcp`.
+pub(super) fn carrier_address(host: HostId) -> IpAddr {
+    ip(CARRIER, host)
+}
+
+fn is_carried(packet: &Packet) -> bool {
+    host_at(CARRIER, packet.dst).is_some()
 }
 
 fn ip(first: Ipv4Addr, host: HostId) -> IpAddr {

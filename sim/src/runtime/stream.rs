@@ -104,11 +104,11 @@ impl SimStream {
         }
         let mut call = Call { runtime, pair, abandoned: Some(runtime.network.connect(pair)?) };
         poll_fn(|context| call.poll(context)).await?;
-        Ok(SimStream::far(runtime, pair))
+        Ok(SimStream::far(runtime, pair, true))
     }
 
-    fn far(runtime: &Rc<Runtime>, pair: Pair) -> Self {
-        let (outgoing, incoming) = runtime.network.flows(pair);
+    fn far(runtime: &Rc<Runtime>, pair: Pair, is_caller: bool) -> Self {
+        let (outgoing, incoming) = runtime.network.flows(pair, is_caller);
         SimStream { runtime: Rc::clone(runtime), way: Way::Far { outgoing, incoming, is_shut: false } }
     }
 
@@ -135,7 +135,7 @@ impl SimStream {
         buffer: &mut BytesMut,
     ) -> Poll<io::Result<usize>> {
         if let Some(incoming) = self.incoming() {
-            return self.runtime.network.receive(incoming, context, buffer).map(Ok);
+            return self.runtime.network.receive(self.runtime.now_nanos(), incoming, context, buffer).map(Ok);
         }
         cold_path();
         make_room(buffer);
@@ -166,7 +166,7 @@ impl AsyncRead for SimStream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if let Some(incoming) = self.incoming() {
-            return self.runtime.network.read(incoming, context, buffer).map(Ok);
+            return self.runtime.network.read(self.runtime.now_nanos(), incoming, context, buffer).map(Ok);
         }
         let SimStream { runtime, way } = self.get_mut();
         match way {
@@ -329,6 +329,6 @@ impl SimListener {
         };
         let heard = runtime.network.stacks.take_out(stream, self.at, peer);
         runtime.network.ends()?.accept((self.at, peer), heard);
-        Ok(SimStream::far(runtime, (self.at, peer)))
+        Ok(SimStream::far(runtime, (self.at, peer), false))
     }
 }

@@ -200,7 +200,7 @@ codes! {
         "`rto` is the time until writes resume. Writes do not wait for consumers, so the limit is met even \
          if nothing is consumed. Limit `max(end-to-end)` or `max(lag(GROUP))` instead.";
     NOT_SIMULATED = "T118" local "a setting whose effect is not simulated":
-        "Thread counts, socket buffers, racks and some timeouts change throughput or timing in production. The run \
+        "Thread counts and some timeouts change throughput or timing in production. The run \
          does not model them, so its figures may differ.";
     PARTLY_READ = "T119" local "only part of a settings file was read":
         "A table takes one service, channel, topic, client or profile. `FILE#NAME` chooses it; separate several \

@@ -35,7 +35,11 @@ impl Draft {
         let mut draft = Draft(table(&file));
         draft.set(&["format"], i64::from(scenario.format));
         draft.set(&["name"], name);
-        draft.take_settings_from(&scenario.variants[variant]);
+        let plan = &scenario.variants[variant];
+        if draft.get(&["run", "network"]).is_some() || plan.run.network != plan.default_network() {
+            draft.set(&["run", "network"], plan.run.network.name());
+        }
+        draft.take_settings_from(plan);
         draft
     }
 

@@ -13,7 +13,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use super::action::{self, ACTIONS};
 use super::disk_fault::FileKind;
 use super::limits;
-use super::plan::{Commit, FORMAT, Mode, OnPowerLoss};
+use super::plan::{Commit, FORMAT, Mode, Network, OnPowerLoss};
 use super::profile::PROFILES;
 use super::schema::{self, Keys};
 use super::seeds::SEEDS_MAX;
@@ -38,6 +38,7 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("run", "duration", "string", "Simulated time under load: \"40s\""),
     ("run", "settle", "string", "Maximum time for the cluster to recover after the load ends"),
     ("run", "seeds", "array", "\"1..20\", 20, or a list"),
+    ("run", "network", "string", "What carries the bytes between hosts: turmoil or direct"),
     ("cluster", "brokers", "integer", "Number of brokers"),
     ("cluster", "controllers", "integer", "Number of controllers: 1, 3 or 5"),
     ("cluster", "mode", "string", "dedicated, or combined: controllers run in broker processes"),
@@ -47,6 +48,12 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("cluster", "disk", "object", "[cluster.disk]"),
     ("disk", "fsync", "object", "How long a flush takes"),
     ("disk", "on-power-loss", "string", "Which unflushed data is lost on power loss"),
+    (
+        "disk",
+        "dirty-limit",
+        "string",
+        "Unwritten bytes in the page cache above which writes wait for the disk: \"1GiB\"",
+    ),
     ("topic", "partitions", "integer", "Number of partitions"),
     ("topic", "replication", "integer", "Replication factor"),
     ("producer", "topic", "string", "Topic to produce to"),
@@ -255,6 +262,7 @@ fn words(key: &str) -> Option<Vec<&'static str>> {
         "action" => ACTIONS.iter().map(|(name, _)| *name).collect(),
         "profile" => PROFILES.iter().map(|profile| profile.name).collect(),
         "commit" => Commit::NAMED.iter().map(|(name, _)| *name).collect(),
+        "network" => Network::NAMED.iter().map(|(name, _)| *name).collect(),
         "mode" => Mode::NAMED.iter().map(|(name, _)| *name).collect(),
         "protocol" => ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).collect(),
         "on-power-loss" => OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect(),

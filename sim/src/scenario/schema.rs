@@ -29,7 +29,7 @@ pub(crate) const TOP: &Keys = &Keys {
     later: &["report"],
 };
 pub(crate) const EXPECT: &Keys = &Keys { built: &["that", "on"], later: &[] };
-pub(crate) const RUN: &Keys = &Keys { built: &["duration", "settle", "seeds"], later: &[] };
+pub(crate) const RUN: &Keys = &Keys { built: &["duration", "settle", "seeds", "network"], later: &[] };
 pub(crate) const CLUSTER: &Keys = &Keys {
     built: &[
         "brokers",
@@ -45,7 +45,8 @@ pub(crate) const CLUSTER: &Keys = &Keys {
     ],
     later: &["network", "racks"],
 };
-pub(crate) const DISK: &Keys = &Keys { built: &["fsync", "on-power-loss"], later: &["writeback"] };
+pub(crate) const DISK: &Keys =
+    &Keys { built: &["fsync", "on-power-loss", "dirty-limit"], later: &["writeback"] };
 pub(crate) const TOPIC: &Keys =
     &Keys { built: &["partitions", "replication", "properties-file", "properties", "config"], later: &[] };
 pub(crate) const PRODUCER: &Keys = &Keys {

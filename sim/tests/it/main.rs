@@ -6,6 +6,7 @@ mod diagnostics;
 mod hostile_bytes;
 mod judged;
 mod library;
+mod networks;
 mod overlapping_faults;
 mod scenario_plan;
 mod scenario_text;

@@ -44,6 +44,7 @@ pub(crate) fn with_windows(windows: u64) -> RunArtifact {
         run: RunIdentity {
             id: "7f3a".to_owned(),
             engine_version: "0.1.0+a1b2c3d".to_owned(),
+            network: "turmoil".to_owned(),
             protocol_variant: "safe".to_owned(),
             reproduce: "tribunal replay report.html --variant acks=all --seed 12".to_owned(),
             event_hash: "9c1185a5c5e9fc54".to_owned(),

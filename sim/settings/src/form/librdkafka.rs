@@ -7,7 +7,8 @@ use crate::Reading;
 
 const OFFSET_STORE: &str = "enable.auto.offset.store";
 const BUFFER: &str = "queue.buffering.max.kbytes";
-pub(super) const KEYS: &[&str] = &[OFFSET_STORE, BUFFER];
+pub(super) const KEYS: &[&str] =
+    &[OFFSET_STORE, BUFFER, "socket.receive.buffer.bytes", "socket.send.buffer.bytes"];
 
 /// Names that Java's client does not have. A Java application may have them for its own use.
 const TYPICAL: &[&str] = &[
@@ -48,6 +49,11 @@ pub fn translate<'n>(scope: Scope, name: &'n str, value: &str) -> (&'n str, Stri
     match (scope, name, kibibytes) {
         (Scope::Producer, BUFFER, Ok(bytes)) => ("buffer.memory", bytes),
         (Scope::Producer, "message.max.bytes", _) => ("max.request.size", value.to_owned()),
+        (
+            Scope::Producer | Scope::Consumer,
+            "socket.send.buffer.bytes" | "socket.receive.buffer.bytes",
+            _,
+        ) => (&name["socket.".len()..], if value.trim() == "0" { "-1" } else { value }.to_owned()),
         _ => (kafkas_name(name).unwrap_or(name), kafkas_value(name, value).unwrap_or(value).to_owned()),
     }
 }

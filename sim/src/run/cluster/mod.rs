@@ -7,6 +7,7 @@
 mod damage;
 mod halts;
 mod logs;
+mod machines;
 mod models;
 mod recorder;
 mod witness;
@@ -27,13 +28,12 @@ use tribunal_engine::time::{Duration, Instant};
 
 pub use crate::scenario::plan::OPERATOR;
 use halts::{HaltingPlatform, Halts};
+use machines::Machines;
 pub use recorder::Recorder;
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
-use crate::runtime::{
-    HostId, HostStatus, LineSink, Paused, RuntimeSettings, SimHandle, SimPlatform, Simulation,
-};
+use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use crate::scenario::Plan;
 use crate::scenario::plan::{ConsumerPlan, FIRST_CONTROLLER};
 
@@ -96,18 +96,7 @@ impl Cluster {
         recorder: Rc<Recorder>,
         trace: Option<LineSink>,
     ) -> Cluster {
-        let network = models::network(&plan.cluster.network);
-        let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
-        simulation.record_trace(trace);
-        let machine = models::host(&plan.cluster);
-        let mut nodes = BTreeMap::new();
-        for id in plan.cluster.broker_ids().chain(plan.cluster.controller_ids()) {
-            nodes.entry(id).or_insert_with(|| simulation.add_host(&host_name(id), machine.clone()));
-        }
-        let mut hosts = BTreeMap::new();
-        for name in clients.iter().map(String::as_str).chain([OPERATOR]) {
-            hosts.insert(name.to_owned(), simulation.add_host(name, models::client_host()));
-        }
+        let Machines { simulation, nodes, clients } = Machines::new(plan, seed, clients, trace);
         let rng = Rng::from_seed(seed);
         recorder.listen(plan);
         Cluster {
@@ -116,7 +105,7 @@ impl Cluster {
             plan: plan.clone(),
             rng,
             nodes,
-            clients: hosts,
+            clients,
             boots: BTreeMap::new(),
             disks_replaced: BTreeMap::new(),
             told: Rc::new(Cell::new(Offset::ZERO)),

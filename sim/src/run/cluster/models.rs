@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
+use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
 
 use super::Cluster;
 use crate::runtime::{
-    CpuSettings, DiskFault, DiskScope, DiskSettings, HostSettings, Latency, NetworkSettings, PowerLoss,
+    CpuSettings, DiskFault, DiskScope, DiskSettings, HostBuffers, HostSettings, Latency, NetworkSettings,
+    PowerLoss, SocketBuffers,
 };
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use crate::scenario::distribution::Distribution;
-use crate::scenario::plan::{ClusterPlan, OnPowerLoss};
+use crate::scenario::plan::{ClusterPlan, OnPowerLoss, socket_buffer};
 use crate::scenario::profile::NetworkModel;
 
 /// Writing to and reading from the page cache: what a system call and a copy cost.
@@ -42,6 +44,32 @@ pub(super) fn host(cluster: &ClusterPlan) -> HostSettings {
 /// Clients' machines cost no time: the cluster is on trial, not they.
 pub(super) fn client_host() -> HostSettings {
     HostSettings::default()
+}
+
+/// A broker's other connections carry little, so all that it opens get the buffers of a follower.
+pub(super) fn node_buffers(given: &Properties) -> HostBuffers {
+    let size = |name| socket_buffer(Scope::Broker, given, name);
+    HostBuffers {
+        accepted: SocketBuffers {
+            send: size("socket.send.buffer.bytes"),
+            receive: size("socket.receive.buffer.bytes"),
+        },
+        opened: SocketBuffers { send: None, receive: size("replica.socket.receive.buffer.bytes") },
+    }
+}
+
+/// A host that reads and writes has the consumer's receive buffer and the producer's send buffer: those limit its records.
+pub(super) fn client_buffers(producer: Option<&Properties>, consumer: Option<&Properties>) -> HostBuffers {
+    let (producer, consumer) =
+        (producer.map(|given| (Scope::Producer, given)), consumer.map(|given| (Scope::Consumer, given)));
+    let size = |client: Option<(Scope, &Properties)>, name| {
+        client.and_then(|(scope, given)| socket_buffer(scope, given, name))
+    };
+    let opened = SocketBuffers {
+        send: size(producer.or(consumer), "send.buffer.bytes"),
+        receive: size(consumer.or(producer), "receive.buffer.bytes"),
+    };
+    HostBuffers { opened, ..HostBuffers::default() }
 }
 
 pub(super) fn power_loss(model: OnPowerLoss) -> PowerLoss {

@@ -3,7 +3,7 @@
 //! Both share a prefix, `synced`. Behind it the reader sees unsynced appends; the platter still has `cut`, the
 //! durable bytes that a truncation took from the reader and no sync has made durable yet.
 //!
-//! The kernel writes by itself what has waited for long enough, so each second with unsynced appends is noted.
+//! The kernel writes by itself what has waited for long enough, so the time of the first unsynced change is noted.
 //!
 //! A sync that failed leaves `gone` behind: bytes below `synced` that the page cache calls clean and the platter does
 //! not have. They stay readable; a power loss takes them. A page that is written again goes to the platter whole, so
@@ -14,6 +14,7 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use super::content::Content;
+use super::writeback;
 
 /// What the kernel writes at a time.
 pub(super) const PAGE: u64 = 4096;
@@ -31,18 +32,13 @@ pub(super) struct File {
     pub(super) named: bool,
     /// Bytes below `synced` that never reached the platter; ascending, apart from each other.
     gone: Vec<Range<u64>>,
-    /// Each second with appends that are not synced: when it began, and the length of the file then.
-    written: Vec<(u64, u64)>,
-    /// Since when `cut` has bytes.
-    cut_at: u64,
+    /// When it was first changed since all of it was last written.
+    dirty_since: Option<u64>,
     /// When the sync failed that left the first of `gone` behind.
     failed_at: u64,
     /// Up to where a sync that lied has called the file durable.
     pub(super) lied: Option<u64>,
 }
-
-/// How long one entry of [`File::written`] lasts.
-const SECOND: u64 = 1_000_000_000;
 
 impl File {
     /// A file whose content and name are durable.
@@ -79,24 +75,17 @@ impl File {
         self.seen.append(part);
     }
 
-    /// Notes that bytes are appended now.
+    /// Notes that it changes now.
     pub(super) fn is_written(&mut self, now: u64) {
-        if self.written.last().is_none_or(|(began, _)| began + SECOND <= now) {
-            self.written.push((now, self.length()));
-        }
+        self.dirty_since.get_or_insert(now);
     }
 
-    /// The kernel writes what has not changed since `before`.
-    pub(super) fn write_back(&mut self, before: u64) {
-        let is_young = self.cut.length() > 0 && self.cut_at > before;
-        if is_young || (self.written.is_empty() && !self.named) {
-            return;
-        }
-        let young = self.written.iter().find(|(began, _)| began + SECOND > before);
-        match young.map(|(_, length)| *length) {
-            None => self.sync(self.length()),
-            Some(old) if old > self.synced || self.cut.length() > 0 => self.sync(old),
-            Some(_) => {}
+    /// The kernel writes the file if that is due, and otherwise what exceeds the limit of dirty bytes.
+    pub(super) fn write_back(&mut self, now: u64, dirty_limit: u64) {
+        if self.dirty_since.is_some_and(|since| writeback::due(since) <= now) {
+            self.sync(self.length());
+        } else if self.unsynced() > dirty_limit {
+            self.sync(self.length() - dirty_limit);
         }
     }
 
@@ -106,15 +95,11 @@ impl File {
 
     /// Cuts the file at `now`.
     pub(super) fn truncate_at(&mut self, length: u64, now: u64) {
-        // A later truncation does not put off the writing of an earlier one.
-        if self.cut.length() == 0 {
-            self.cut_at = now;
-        }
+        self.is_written(now);
         self.truncate(length);
     }
 
     pub(super) fn truncate(&mut self, length: u64) {
-        self.written.retain(|(_, before)| *before < length);
         self.lied = self.lied.map(|end| end.min(length));
         if length < self.synced {
             let mut cut = self.seen.split_off(length);
@@ -145,9 +130,7 @@ impl File {
         }
         let synced = self.synced;
         self.lied = self.lied.filter(|end| synced < *end);
-        // The last entry that began before is about the bytes after it, too.
-        let known = self.written.partition_point(|(_, before)| *before <= synced).saturating_sub(1);
-        self.written.drain(..if synced == self.seen.length() { self.written.len() } else { known });
+        self.dirty_since = self.dirty_since.filter(|_| synced < self.seen.length());
         self.cut = Content::default();
         self.named = true;
     }
@@ -169,7 +152,6 @@ impl File {
     pub(super) fn replaced(self, content: Bytes, now: u64) -> Self {
         let mut old = self;
         old.truncate_at(0, now);
-        old.is_written(now);
         old.append(content);
         old.lied = Some(old.length());
         old
@@ -216,30 +198,30 @@ mod tests {
     }
 
     #[test]
-    fn the_kernel_writes_what_is_old_enough() {
+    fn the_kernel_writes_the_whole_file_when_its_first_change_is_old_enough() {
+        const SECOND: u64 = 1_000_000_000;
         let file = || {
             let mut file = File::default();
-            for (second, part) in (0..).zip([&b"ab"[..], b"cd", b"ef"]) {
+            for (second, part) in [(1, &b"ab"[..]), (20, b"cd"), (34, b"ef")] {
                 file.is_written(second * SECOND);
                 file.append(Bytes::from_static(part));
             }
             file
         };
-        let synced = |before: u64| {
+        let synced = |now: u64, dirty_limit: u64| {
             let mut file = file();
-            file.write_back(before);
+            file.write_back(now, dirty_limit);
             (file.synced(), file.named)
         };
-        assert_eq!(synced(SECOND / 2), (0, false));
-        assert_eq!(synced(SECOND), (2, true));
-        assert_eq!(synced(2 * SECOND + 1), (4, true));
-        assert_eq!(synced(3 * SECOND), (6, true));
+        assert_eq!(synced(35 * SECOND - 1, 6), (0, false));
+        assert_eq!(synced(35 * SECOND, 6), (6, true));
+        assert_eq!(synced(34 * SECOND, 4), (2, true), "more than the limit never waits");
         let mut cut = file();
-        cut.sync(4);
-        cut.truncate_at(1, 5 * SECOND);
-        cut.write_back(4 * SECOND);
-        assert_eq!(cut.cut.read(0, 9), Bytes::from_static(b"bcd"), "the truncation is younger");
-        cut.write_back(5 * SECOND);
+        cut.sync(6);
+        cut.truncate_at(1, 40 * SECOND);
+        cut.write_back(69 * SECOND, 6);
+        assert_eq!(cut.cut.read(0, 9), Bytes::from_static(b"bcdef"), "the truncation is younger");
+        cut.write_back(70 * SECOND, 6);
         assert_eq!(cut.cut.length(), 0);
     }
 

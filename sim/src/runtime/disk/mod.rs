@@ -6,7 +6,7 @@
 //! |---------------------------|----------------------|--------------------------------------------------------|
 //! | append, then sync         | kept                 | kept                                                   |
 //! | append, no sync           | kept                 | as [`PowerLoss`] says: all, none, a prefix, some pages |
-//! | the same, 35 s ago        | kept                 | kept: the kernel has written it by itself              |
+//! | the same, and a writeback | kept                 | kept: 30 to 35 s after the file's first such change    |
 //! | append, still under way   | not written          | not written                                            |
 //! | sync still under way      | as without the sync  | as without the sync                                    |
 //! | truncate, then sync       | cut                  | cut                                                    |
@@ -32,6 +32,7 @@ mod fault;
 mod file;
 mod power_loss;
 mod report;
+mod writeback;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -58,6 +59,7 @@ use super::timer::Timer;
 use super::trace::TraceKind;
 use fault::{Fate, Faults};
 use file::File;
+use writeback::Dirty;
 
 /// How fast a disk is. The default takes no time.
 #[derive(Clone, Debug, Default)]
@@ -83,10 +85,6 @@ pub struct FileStatus {
     pub synced: u64,
 }
 
-/// After so many nanoseconds the kernel has written a changed page by itself: Linux looks every 5 s for pages that changed 30 s
-/// ago (`vm.dirty_expire_centisecs`, `vm.dirty_writeback_centisecs`).
-const WRITTEN_BACK_AFTER: u64 = 35_000_000_000;
-
 /// A disk that has taken more bytes compresses its files. Most runs write less, and would only have to unpack it at their end.
 const PLAIN_BYTES_MAX: u64 = 16 << 20;
 
@@ -100,6 +98,7 @@ pub(super) struct DiskState {
     appended: u64,
     recent: RecentBlocks,
     busy_until: u64,
+    pub(super) dirty: Dirty,
     faults: Faults,
     rng: Rng,
     /// What the last power loss or cut of files took.
@@ -116,6 +115,7 @@ impl DiskState {
             appended: 0,
             recent,
             busy_until: 0,
+            dirty: Dirty::unlimited(),
             faults,
             rng,
             report: Vec::new(),
@@ -164,7 +164,13 @@ impl DiskState {
             return self.queue(now, op, cost);
         }
         if !matches!(op, DiskOp::Sync { .. } | DiskOp::Replace { .. } | DiskOp::Rename { .. }) {
-            return now.saturating_add(self.cost(op));
+            let admitted = match op {
+                DiskOp::Append { .. } => {
+                    self.dirty.admit(now, op.bytes(), self.settings.write_bytes_per_second)
+                }
+                _ => now,
+            };
+            return admitted.saturating_add(self.cost(op));
         }
         let cost = self.cost(op);
         if cost == 0 {
@@ -219,7 +225,11 @@ impl DiskState {
         let fate = self.faults.fate(&op);
         match (op, fate) {
             (DiskOp::Append { file, parts }, fate) => {
+                let is_sound = !self.faults.spoils_syncs(&file);
                 let content = self.files.entry(file).or_default();
+                if is_sound {
+                    content.write_back(self.now, self.dirty.limit);
+                }
                 content.is_written(self.now);
                 if let Fate::Full(mut fits) = fate {
                     for part in parts {
@@ -248,6 +258,9 @@ impl DiskState {
             }
             (DiskOp::Truncate { file, length }, _) => {
                 let content = self.files.get_mut(&file).ok_or(DiskError::NotFound)?;
+                if !self.faults.spoils_syncs(&file) {
+                    content.write_back(self.now, self.dirty.limit);
+                }
                 let before = content.length();
                 content.truncate_at(length, self.now);
                 self.faults.freed(&file, before.saturating_sub(length));
@@ -344,19 +357,18 @@ impl DiskState {
         self.now = self.now.max(now);
     }
 
-    /// Makes durable what the kernel has written by itself by now. That is worked out only when bytes may get lost.
+    /// Makes durable what the kernel has written by itself by now. That is worked out only when a file changes, or bytes may get lost.
     fn write_back(&mut self) {
-        if let Some(before) = self.now.checked_sub(WRITTEN_BACK_AFTER) {
-            let faults = &self.faults;
-            let sound = self.files.iter_mut().filter(|(name, _)| !faults.spoils_syncs(name));
-            sound.for_each(|(_, file)| file.write_back(before));
-        }
+        let faults = &self.faults;
+        let sound = self.files.iter_mut().filter(|(name, _)| !faults.spoils_syncs(name));
+        sound.for_each(|(_, file)| file.write_back(self.now, self.dirty.limit));
     }
 
-    /// Takes what was not synced, as `model` says. The device forgets its queue. What is older than [`WRITTEN_BACK_AFTER`] stays,
+    /// Takes what was not synced, as `model` says. The device forgets its queue. What the kernel has written back stays,
     /// unless the disk fails to write it, or lies about it.
     pub(super) fn power_loss(&mut self, model: PowerLoss) {
         self.busy_until = 0;
+        self.dirty.clear();
         self.write_back();
         self.report.clear();
         self.files.retain(|name, file| {

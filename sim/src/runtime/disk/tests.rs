@@ -58,9 +58,9 @@ fn what_was_written_long_ago_survives_unless_the_disk_lies() {
             disk.begin_fault(DiskFault::SyncLie { share: 1.0 }, DiskScope::default());
         }
         disk.finish(append(b"old"), 0).expect("an append succeeds");
-        disk.time_is(2_000_000_000);
+        disk.time_is(31_000_000_000);
         disk.finish(append(b"young"), 0).expect("an append succeeds");
-        disk.time_is(WRITTEN_BACK_AFTER + 1_000_000_000);
+        disk.time_is(36_000_000_000);
         disk.power_loss(PowerLoss::LoseUnsynced);
         disk.peek(&file())
     };

@@ -74,6 +74,10 @@ async fn call(platform: SimPlatform, mut rng: Rng) {
 
 /// The hash of all events of a seed. `idle` hosts are added before the three that talk.
 fn run(seed: u64, idle: usize) -> u64 {
+    run_on(seed, idle, false)
+}
+
+fn run_on(seed: u64, idle: usize, on_turmoil: bool) -> u64 {
     let mut rng = Rng::from_seed(seed);
     let jitter = Latency::Uniform { low: Duration::ZERO, high: Duration::from_millis(2) };
     let mut settings = if rng.chance(0.5) { one_millisecond() } else { latency(jitter) };
@@ -81,6 +85,9 @@ fn run(seed: u64, idle: usize) -> u64 {
     settings.network.connect_retransmission_timeout = Duration::from_millis(3);
     settings.network.loss = 0.05;
     let mut simulation = Simulation::new(seed, settings);
+    if on_turmoil {
+        simulation.use_turmoil_network();
+    }
     add_hosts(&mut simulation, idle);
     let hosts = NAMES.map(|name| simulation.add_host(name, HostSettings::default()));
     let start = |simulation: &Simulation, host: HostId, rng: &mut Rng| {
@@ -120,6 +127,11 @@ proptest! {
     #[test]
     fn connections_keep_their_order_and_give_their_ports_back(seed in any::<u64>(), share_a_stack in any::<bool>()) {
         run(seed, if share_a_stack { OWN_STACKS } else { 0 });
+    }
+
+    #[test]
+    fn both_networks_give_the_same_events_while_no_window_is_full(seed in any::<u64>()) {
+        assert_eq!(run_on(seed, 0, true), run_on(seed, 0, false));
     }
 }
 

@@ -7,6 +7,7 @@ mod drawn;
 mod faults;
 mod many_hosts;
 mod time;
+mod windows;
 
 use std::cell::RefCell;
 use std::io;

@@ -7,6 +7,7 @@ mod change;
 mod fault;
 mod librdkafka;
 mod load;
+mod network;
 mod recovery;
 mod tight_limits;
 
@@ -28,6 +29,8 @@ pub use load::{
     Commit, ConsumerPlan, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
 };
+pub(crate) use network::socket_buffer;
+pub use network::{Network, TURMOIL_HOSTS_MAX};
 pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
@@ -73,6 +76,8 @@ pub struct RunSettings {
     pub settle_stated: bool,
     /// The seeds.
     pub seeds: SeedSet,
+    /// What carries the bytes between hosts.
+    pub network: Network,
 }
 
 /// One axis of the matrix.
@@ -182,6 +187,8 @@ pub struct ClusterPlan {
     pub disk: DiskModel,
     /// What a power loss leaves of bytes that were not synced.
     pub on_power_loss: OnPowerLoss,
+    /// Writers wait for the disk while the page cache holds more unwritten bytes than this.
+    pub dirty_limit: u64,
     /// `server.properties` as given; defaults not included.
     pub properties: Properties,
     /// The same, read, with defaults.

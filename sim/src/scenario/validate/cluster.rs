@@ -12,12 +12,17 @@ use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
 use super::super::tree::{Kind, Table};
+use super::super::units;
 use super::Marks;
 
 const BROKERS_DEFAULT: i64 = 3;
 
 /// Controllers of a cluster that does not say how many, if it has room for them.
 const CONTROLLERS_DEFAULT: i64 = 3;
+
+/// About where Linux begins to throttle writers on a machine with 8 GiB of memory: halfway between `vm.dirty_background_ratio` and
+/// `vm.dirty_ratio`.
+const DIRTY_LIMIT_DEFAULT: u64 = 1 << 30;
 
 /// A protocol variant with its name.
 pub(super) type Protocol = (&'static str, ProtocolVariant);
@@ -42,7 +47,7 @@ pub(super) fn cluster(
     let profile = profile(sink, &section);
     let latency = section.distribution(sink, "latency");
     let protocol = protocol(sink, &section);
-    let (fsync, on_power_loss) = disk(sink, &section);
+    let (fsync, on_power_loss, dirty_limit) = disk(sink, &section);
     let given = Given::read(sink, &section, Scope::Broker);
     let settings = given.table(sink, &section, Scope::Broker);
     marks.insert("cluster".to_owned(), head);
@@ -70,6 +75,7 @@ pub(super) fn cluster(
                 cpu: profile.cpu,
                 disk: DiskModel { fsync: fsync.unwrap_or(profile.disk.fsync), ..profile.disk },
                 on_power_loss,
+                dirty_limit,
                 properties: given.properties.clone(),
                 config,
             }
@@ -130,10 +136,10 @@ fn protocol(sink: &mut Sink<'_>, section: &Section<'_>) -> Protocol {
 fn disk(
     sink: &mut Sink<'_>,
     cluster: &Section<'_>,
-) -> (Option<super::super::distribution::Distribution>, OnPowerLoss) {
+) -> (Option<super::super::distribution::Distribution>, OnPowerLoss, u64) {
     let mut on_power_loss = OnPowerLoss::UnsyncedSuffix;
-    let Some(entry) = cluster.table(sink, "disk") else { return (None, on_power_loss) };
-    let Kind::Table(table) = &entry.node.kind else { return (None, on_power_loss) };
+    let Some(entry) = cluster.table(sink, "disk") else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
+    let Kind::Table(table) = &entry.node.kind else { return (None, on_power_loss, DIRTY_LIMIT_DEFAULT) };
     let section = Section { path: "cluster.disk", table, head: entry.key_span };
     section.check_keys(sink, schema::DISK);
     let names: Vec<&'static str> = OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect();
@@ -141,5 +147,6 @@ fn disk(
     if let Some((_, named)) = OnPowerLoss::NAMED.iter().find(|(known, _)| Some(*known) == name) {
         on_power_loss = *named;
     }
-    (section.distribution(sink, "fsync"), on_power_loss)
+    let dirty_limit = section.quantity(sink, "dirty-limit", "a size", ["MiB", "GiB"], units::size);
+    (section.distribution(sink, "fsync"), on_power_loss, dirty_limit.unwrap_or(DIRTY_LIMIT_DEFAULT))
 }

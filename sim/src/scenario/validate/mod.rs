@@ -70,7 +70,7 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
         lint::plans(sink, &variants);
     }
     let axes = axes(sink, &matrix);
-    Some(Scenario {
+    let mut scenario = Scenario {
         name: name?,
         hypothesis,
         tags,
@@ -81,7 +81,9 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
         axes,
         variants: variants.into_iter().map(|(plan, _)| with_expectations(plan, &expectations)).collect(),
         expectations,
-    })
+    };
+    run::choose_network(sink, &top, &mut scenario);
+    Some(scenario)
 }
 
 fn empty(sink: &mut Sink<'_>) {

@@ -7,7 +7,7 @@ use super::super::diagnostic::{Sink, Span, TextProblem};
 use super::super::expect::{Claim, Expectation};
 use super::super::limits::RUN_MAX;
 use super::super::matrix::Matrix;
-use super::super::plan::RunSettings;
+use super::super::plan::{Network, Plan, RunSettings, Scenario};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::seeds::{SEEDS_MAX, SeedSet};
@@ -47,7 +47,33 @@ pub(super) fn settings(sink: &mut Sink<'_>, top: &Section<'_>) -> Option<RunSett
     let seeds = section.node("seeds").map_or(Some(SEEDS_DEFAULT), |node| seeds(sink, node));
     let settle_stated = section.entry("settle").is_some();
     let settle = if settle_stated { settle? } else { SETTLE_DEFAULT };
-    Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds? })
+    let names: Vec<&'static str> = Network::NAMED.iter().map(|(name, _)| *name).collect();
+    let network = section.word(sink, "network", &names).and_then(Network::named).unwrap_or(Network::Turmoil);
+    Some(RunSettings { duration: duration?, settle, settle_stated, seeds: seeds?, network })
+}
+
+/// Chooses one network for all variants, so that they compare, unless the file names one.
+pub(super) fn choose_network(sink: &mut Sink<'_>, top: &Section<'_>, scenario: &mut Scenario) {
+    let stated = top.node("run").and_then(Node::table).and_then(|run| run.get("network"));
+    let Some(stated) = stated else {
+        if scenario.variants.iter().any(|plan| plan.default_network() == Network::Direct) {
+            scenario.use_network(Network::Direct);
+        }
+        return;
+    };
+    if scenario.run.network == Network::Turmoil && scenario.variants.iter().any(Plan::has_large_windows) {
+        let problem = TextProblem::new(
+            codes::NOT_SIMULATED,
+            0..0,
+            "socket buffers above 64 KiB have no effect on the turmoil network",
+        );
+        sink.push(
+            stated.node.span,
+            problem
+                .label("its window is at most 64 KiB")
+                .help("write network = \"direct\", or leave `network` out"),
+        );
+    }
 }
 
 fn seeds(sink: &mut Sink<'_>, node: &Node) -> Option<SeedSet> {

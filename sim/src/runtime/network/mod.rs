@@ -5,11 +5,13 @@
 //! - In one connection packets arrive in the order they were sent, whatever latency was drawn.
 //! - Between living machines nothing is lost for good: a lost packet is late, a partition holds packets until it heals
 //!   and the running retransmission timeout is over.
-//! - Acknowledgements do not travel, but for the end of a handshake and that of a FIN. A sender knows at once how
-//!   much is on the way or unread, and stops when that fills the connection's window.
+//! - A sender stops when its window is full, and acknowledgments take the time of the link back (`transfer`). While a partition
+//!   holds them, only one congestion window arrives.
 //! - A dead machine hears and says nothing. Of what was sent to it the newest packet of each connection is kept and
 //!   delivered after the reboot, as a retransmission would be; the fresh stack answers with a reset. What a partition
 //!   held of its own packets is lost, and with it the rest of those connections.
+
+mod transfer;
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::cmp::Reverse;
@@ -17,20 +19,25 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::hint::cold_path;
 use std::io;
 use std::rc::Rc;
-use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
-use tokio::io::ReadBuf;
 use tribunal_engine::rng::Rng;
+use turmoil_net::Packet;
 
 use super::core::Runtime;
 use super::ends::{Ends, Pair};
-use super::flow::{Flow, Flows, PAYLOAD_MAX, SEND_BUFFER_BYTES, Spares};
+use super::flow::{Flow, Flows, Spares};
 use super::host::{HostId, HostStatus};
 use super::link::{FaultId, Links, NetworkSettings};
 use super::signal::{Kind, Signal};
 use super::stack::Stacks;
+use super::tcp::{Tcp, segment};
 use super::trace::{Digest, TraceKind};
+use super::window::HostBuffers;
+
+/// Segments that a sender sends without an acknowledgment (Linux's initial congestion window), and the bytes in each on Ethernet.
+const CONGESTION_WINDOW: u64 = 10;
+const SEGMENT_BYTES: u64 = 1_448;
 
 /// What travels.
 enum Load {
@@ -38,6 +45,10 @@ enum Load {
     Signal(Kind),
     /// Bytes of a connection.
     Bytes(BytesMut),
+    /// The same on the turmoil network.
+    Segment(Box<Packet>),
+    /// No packet: an acknowledgment reaches a sender whose window is full.
+    Resume,
 }
 
 /// A packet on its way.
@@ -57,6 +68,10 @@ struct Transit {
     free: Vec<u32>,
     sequence: u64,
     rng: Rng,
+    /// For the travel of acknowledgments.
+    rng_back: Rng,
+    /// Flows whose acknowledgments a partition holds, and since when.
+    unheard: Vec<(Rc<Flow>, u64)>,
     /// Packets held by a partition, in order of arrival.
     held: BTreeMap<(HostId, HostId), Vec<InFlight>>,
     /// Connections that stand still, and what they hold.
@@ -70,7 +85,10 @@ struct Transit {
 /// The network of one simulation.
 pub(super) struct Network {
     pub(super) stacks: Stacks,
+    tcp: Tcp,
     ends: RefCell<Ends>,
+    /// The socket buffers of the hosts that set theirs.
+    pub(super) buffers: RefCell<BTreeMap<HostId, HostBuffers>>,
     /// Flows with bytes to send, in the order in which they were written to.
     written: RefCell<Vec<Rc<Flow>>>,
     pub(super) links: RefCell<Links>,
@@ -82,7 +100,9 @@ impl Network {
     pub(super) fn new(settings: NetworkSettings, rng: Rng) -> Self {
         Network {
             stacks: Stacks::default(),
+            tcp: Tcp::default(),
             ends: RefCell::default(),
+            buffers: RefCell::default(),
             written: RefCell::default(),
             links: RefCell::new(Links::new(settings)),
             transit: RefCell::new(Transit {
@@ -91,7 +111,9 @@ impl Network {
                 slots: Vec::new(),
                 free: Vec::new(),
                 sequence: 0,
+                rng_back: rng.fork("acknowledgments"),
                 rng,
+                unheard: Vec::new(),
                 held: BTreeMap::new(),
                 stalls: BTreeMap::new(),
                 unanswered: BTreeMap::new(),
@@ -105,6 +127,12 @@ impl Network {
     pub(super) fn add_host(&self, send_bytes_per_second: Option<u64>) {
         self.stacks.add_host();
         self.links.borrow_mut().add_host(send_bytes_per_second);
+    }
+
+    /// Takes the stacks away. Sockets that are left are dead.
+    pub(super) fn stop(&self) {
+        self.tcp.stop();
+        self.stacks.stop();
     }
 
     /// The ends of connections. Fails if the simulation is over.
@@ -130,34 +158,6 @@ impl Network {
         Ok(abandoned)
     }
 
-    /// Both directions of a standing connection: what its owner sends, and what it receives.
-    pub(super) fn flows(&self, (own, peer): Pair) -> (Rc<Flow>, Rc<Flow>) {
-        let flows = &mut self.transit.borrow_mut().flows;
-        (flows.get(own, peer), flows.get(peer, own))
-    }
-
-    /// Takes what a process writes to its socket.
-    pub(super) fn write(&self, flow: &Rc<Flow>, context: &Context<'_>, bytes: &[u8]) -> Poll<usize> {
-        let taken = ready!(flow.write(context, bytes, SEND_BUFFER_BYTES, &self.spares));
-        self.note_written(flow);
-        Poll::Ready(taken)
-    }
-
-    /// The same without a copy, if the socket is empty and has room for all of `buffer`.
-    pub(super) fn take_whole(&self, flow: &Rc<Flow>, buffer: &mut BytesMut) -> bool {
-        let is_taken = buffer.len() <= SEND_BUFFER_BYTES && flow.take_whole(buffer, &self.spares);
-        if is_taken {
-            self.note_written(flow);
-        }
-        is_taken
-    }
-
-    fn note_written(&self, flow: &Rc<Flow>) {
-        if flow.has_news() {
-            self.written.borrow_mut().push(Rc::clone(flow));
-        }
-    }
-
     /// Whether something waits to be sent.
     pub(super) fn is_busy(&self) -> bool {
         self.has_signals() || !self.written.borrow().is_empty()
@@ -169,10 +169,9 @@ impl Network {
 
     /// Sends what was written, and then the signals: a FIN comes after what was written before it.
     pub(super) fn flush(&self, runtime: &Runtime) {
-        let window = self.links.borrow().window_bytes();
         let mut written = self.written.take();
         for flow in written.drain(..) {
-            self.send_written(runtime, &flow, window);
+            self.send_written(runtime, &flow);
         }
         self.written.replace(written);
         if self.has_signals() {
@@ -191,12 +190,6 @@ impl Network {
 
     fn ask_stacks(&self) {
         self.stacks.take_news().for_each(|signal| self.ends.borrow_mut().pass_on(signal));
-    }
-
-    fn send_written(&self, runtime: &Runtime, flow: &Rc<Flow>, window: u64) {
-        while let Some(message) = flow.next_message(PAYLOAD_MAX as usize, window) {
-            self.launch(runtime, flow, Load::Bytes(message));
-        }
     }
 
     fn send(&self, runtime: &Runtime, Signal { from, to, kind }: Signal) {
@@ -244,49 +237,6 @@ impl Network {
         transit.schedule(arrival, InFlight { load, flow: Rc::clone(flow), sent: now, sequence });
     }
 
-    /// Gives a process what has arrived at its socket. That may open the sender's window.
-    pub(super) fn read(&self, flow: &Rc<Flow>, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<()> {
-        let bytes = ready!(flow.read(context, buffer, &self.spares));
-        self.note_read(flow, bytes);
-        Poll::Ready(())
-    }
-
-    /// The same without a copy where that can be done. Says how many bytes.
-    pub(super) fn receive(
-        &self,
-        flow: &Rc<Flow>,
-        context: &Context<'_>,
-        buffer: &mut BytesMut,
-    ) -> Poll<usize> {
-        let bytes = ready!(flow.receive(context, buffer, &self.spares));
-        self.note_read(flow, bytes);
-        Poll::Ready(bytes)
-    }
-
-    fn note_read(&self, flow: &Rc<Flow>, bytes: usize) {
-        if flow.consumed(bytes as u64, self.links.borrow().window_bytes()) {
-            self.written.borrow_mut().push(Rc::clone(flow));
-        }
-    }
-
-    /// A process closes its socket. All that it wrote is sent, whatever the window says. But with bytes unread the connection is reset,
-    /// as Linux does, and what the window keeps back is given up.
-    pub(super) fn close(&self, runtime: &Runtime, outgoing: &Rc<Flow>, incoming: &Flow) {
-        if self.stacks.is_over() {
-            return;
-        }
-        if incoming.is_unread() && !incoming.is_gone() {
-            let window = self.links.borrow().window_bytes();
-            self.send_written(runtime, outgoing, window);
-            outgoing.give_up();
-            self.reset(runtime, incoming);
-        } else {
-            self.send_written(runtime, outgoing, u64::MAX);
-        }
-        incoming.close_reader();
-        self.ends.borrow_mut().close(outgoing.sockets());
-    }
-
     /// Tells both ends of a connection that it is over; the far one learns it when the packet arrives.
     fn reset(&self, runtime: &Runtime, incoming: &Flow) {
         let reset = Signal::along(incoming, Kind::Reset);
@@ -322,6 +272,12 @@ impl Network {
             }
             let Some(in_flight) = transit.pop() else { return false };
             let (from, to) = (in_flight.flow.from.host, in_flight.flow.to.host);
+            if matches!(in_flight.load, Load::Resume) {
+                cold_path();
+                in_flight.flow.resumes.set(None);
+                self.written.borrow_mut().push(in_flight.flow);
+                return true;
+            }
             if in_flight.flow.barrier.get() > now {
                 cold_path();
                 transit.put(in_flight.flow.barrier.get(), in_flight);
@@ -334,7 +290,7 @@ impl Network {
                 held.push(in_flight);
                 return true;
             }
-            if self.links.borrow().is_blocked(from, to) {
+            if self.links.borrow().is_blocked(from, to) || self.exceeds_congestion_window(&in_flight) {
                 cold_path();
                 transit.held.entry((from, to)).or_default().push(in_flight);
                 return true;
@@ -350,6 +306,15 @@ impl Network {
         true
     }
 
+    /// Whether its sender would not have sent it yet, because a partition holds the acknowledgments. Counts it otherwise.
+    fn exceeds_congestion_window(&self, InFlight { flow, load, .. }: &InFlight) -> bool {
+        let Some(cut) = self.links.borrow().blocked_by(flow.to.host, flow.from.host) else { return false };
+        let before =
+            flow.unacknowledged.get().filter(|(since, _)| *since == cut).map_or(0, |(_, count)| count);
+        flow.unacknowledged.set(Some((cut, before + load.bytes().div_ceil(SEGMENT_BYTES))));
+        before >= CONGESTION_WINDOW
+    }
+
     fn arrive(&self, runtime: &Runtime, now: u64, InFlight { load, flow, .. }: InFlight) {
         // TCP hands nothing over that lies behind a gap. A reset needs no place in the order: it may come from the next boot.
         if flow.cut_short.get() && !matches!(load, Load::Signal(Kind::Reset)) {
@@ -360,12 +325,11 @@ impl Network {
         let line = Line { flow: &flow, load: &load };
         runtime.trace.borrow_mut().event(now, flow.to.host, TraceKind::Packet, digest.finish(), line);
         match load {
-            Load::Bytes(bytes) => {
-                if !flow.arrived(bytes) {
-                    self.refuse(runtime, &flow);
-                }
-            }
             Load::Signal(kind) => self.signal_arrives(runtime, &flow, kind),
+            _ if !flow.accepts() => self.refuse(runtime, &flow),
+            Load::Bytes(bytes) => self.bytes_arrive(now, &flow, bytes),
+            Load::Segment(packet) => self.segment_arrives(now, &flow, *packet),
+            Load::Resume => unreachable!("it is no packet"),
         }
     }
 
@@ -411,6 +375,7 @@ impl Network {
                 self.hand_over(signal);
                 flow.end();
                 back.give_up();
+                self.release_sockets(flow);
             }
             Kind::Ack(_) | Kind::FinAck | Kind::Stray => self.hand_over(signal),
         }
@@ -450,6 +415,7 @@ impl Network {
 
     /// Sends on the packets that were held on links which are open again.
     pub(super) fn release(&self, runtime: &Runtime) {
+        self.release_acknowledgments(runtime.now_nanos());
         let transit = &mut *self.transit.borrow_mut();
         let opened = transit.held.extract_if(.., |(from, to), _| !self.links.borrow().is_blocked(*from, *to));
         for in_flight in opened.flat_map(|(_, held)| held).collect::<Vec<_>>() {
@@ -484,6 +450,7 @@ impl Network {
         transit.flows.close_all_of(host, runtime.status(host) == HostStatus::Crashed);
         drop(transit);
         self.ends.borrow_mut().reset_all_of(host);
+        self.tcp.close_all_of(&self.stacks, host);
         self.stacks.reset_all_of(host);
         self.flush(runtime);
     }
@@ -494,7 +461,7 @@ impl Network {
         let unanswered = transit.unanswered.remove(&host).unwrap_or_default();
         // Behind a full window nothing was sent. TCP asks for room from time to time, and learns of the reboot that way.
         for flow in transit.flows.to(host).iter().filter(|flow| !unanswered.contains_key(&flow.key())) {
-            self.note_read(flow, usize::MAX);
+            self.probe_window(flow);
         }
         for in_flight in unanswered.into_values() {
             self.retransmit(runtime, transit, in_flight);
@@ -538,11 +505,16 @@ impl Transit {
 }
 
 impl Load {
-    fn bytes(&self) -> u64 {
+    fn payload(&self) -> &[u8] {
         match self {
-            Load::Signal(_) => 0,
-            Load::Bytes(bytes) => bytes.len() as u64,
+            Load::Signal(_) | Load::Resume => &[],
+            Load::Bytes(bytes) => bytes,
+            Load::Segment(packet) => &segment(packet).payload,
         }
+    }
+
+    fn bytes(&self) -> u64 {
+        self.payload().len() as u64
     }
 
     fn is_opening(&self) -> bool {
@@ -552,7 +524,7 @@ impl Load {
     fn digest(&self, digest: &mut Digest) {
         match self {
             Load::Signal(kind) => digest.add(kind.flag().0),
-            Load::Bytes(bytes) => digest.add_ends(bytes),
+            _ => digest.add_ends(self.payload()),
         }
     }
 }
@@ -570,7 +542,7 @@ impl std::fmt::Display for Line<'_> {
         let mut digest = Digest(0);
         match self.load {
             Load::Signal(kind) => formatter.write_str(kind.flag().1)?,
-            Load::Bytes(bytes) => digest.add_bytes(bytes),
+            load => digest.add_bytes(load.payload()),
         }
         write!(formatter, " {}B {:016x}", self.load.bytes(), digest.finish())
     }

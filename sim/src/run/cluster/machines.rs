@@ -1,0 +1,104 @@
+//! Builds the simulation of a plan: its hosts, and the network between them.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::id::NodeId;
+
+use super::{OPERATOR, host_name, models};
+use crate::runtime::{HostId, LineSink, RuntimeSettings, Simulation};
+use crate::scenario::Plan;
+use crate::scenario::plan::Network;
+
+/// A simulation in which nothing runs yet.
+pub(super) struct Machines {
+    pub(super) simulation: Simulation,
+    pub(super) nodes: BTreeMap<NodeId, HostId>,
+    pub(super) clients: BTreeMap<String, HostId>,
+}
+
+impl Machines {
+    pub(super) fn new(plan: &Plan, seed: u64, clients: &[String], trace: Option<LineSink>) -> Machines {
+        let network = models::network(&plan.cluster.network);
+        let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
+        simulation.record_trace(trace);
+        if plan.run.network == Network::Turmoil {
+            simulation.use_turmoil_network();
+        }
+        let (machine, buffers) =
+            (models::host(&plan.cluster), models::node_buffers(&plan.cluster.properties));
+        let mut nodes = BTreeMap::new();
+        for id in plan.cluster.broker_ids().chain(plan.cluster.controller_ids()) {
+            let host =
+                *nodes.entry(id).or_insert_with(|| simulation.add_host(&host_name(id), machine.clone()));
+            simulation.set_socket_buffers(host, buffers);
+            simulation.limit_dirty_bytes(host, plan.cluster.dirty_limit);
+        }
+        let names = clients.iter().map(String::as_str).chain([OPERATOR]);
+        let clients =
+            names.map(|name| (name.to_owned(), simulation.add_host(name, models::client_host()))).collect();
+        let mut machines = Machines { simulation, nodes, clients };
+        machines.set_client_buffers(plan);
+        machines
+    }
+
+    fn set_client_buffers(&mut self, plan: &Plan) {
+        let producers = plan
+            .producers
+            .iter()
+            .map(|table| (table.hosts(), models::client_buffers(Some(&table.properties), None)));
+        let consumers = plan.consumers.iter().map(|table| {
+            let output = table.output.as_ref().map(|output| &output.properties);
+            (table.hosts(), models::client_buffers(output, Some(&table.properties)))
+        });
+        for (names, buffers) in producers.chain(consumers) {
+            for host in names.iter().filter_map(|name| self.clients.get(name)) {
+                self.simulation.set_socket_buffers(*host, buffers);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::run::{RunOptions, run};
+    use crate::runtime::tap;
+    use crate::scenario::planned;
+
+    #[test]
+    fn every_record_of_a_run_passes_through_the_packets_of_turmoil_net() {
+        let text = r#"
+format = 1
+name = "packets"
+run = { duration = "1s", network = "turmoil" }
+topic.orders = { replication = 3 }
+producer.shop = { topic = "orders", rate = "50/s" }
+consumer.audit = { topics = ["orders"] }
+"#;
+        let packets_of =
+            |text: &str| tap::during(|| run(&planned(text).variants[0], 1, RunOptions::default()));
+        let (outcome, flows) = packets_of(text);
+        let streams: Vec<Vec<u8>> = flows
+            .values()
+            .map(|segments| segments.iter().flat_map(|one| one.payload.clone()).collect())
+            .collect();
+        let sends = &outcome.history.sends[0];
+        assert!(sends.len() > 30);
+        for send in sends {
+            let value = send.record.to_value(send.size);
+            let carriers =
+                streams.iter().filter(|stream| stream.windows(value.len()).any(|part| part == value));
+            assert_eq!(carriers.count(), 5, "to the leader, two followers, the consumer and the final read");
+        }
+        // turmoil-net has acknowledged all but the last segments before the end of the run.
+        let acknowledged = flows.iter().flat_map(|((from, to), segments)| {
+            let back = &flows[&(*to, *from)];
+            let data = segments.iter().filter(|one| !one.payload.is_empty());
+            data.map(|one| {
+                back.iter().any(|ack| ack.payload.is_empty() && ack.ack == one.seq + one.payload.len() as u32)
+            })
+        });
+        let (with, without): (Vec<bool>, Vec<bool>) = acknowledged.partition(|is| *is);
+        assert!(without.len() * 20 < with.len(), "{} of {}", without.len(), with.len());
+        assert!(packets_of(&text.replace("turmoil", "direct")).1.is_empty());
+    }
+}
