@@ -1,8 +1,8 @@
 //! How many simulated seconds of a whole cluster fit into a second: `scenarios/steady.toml` (three brokers, a
-//! controller, four producers, a consumer) in Tribunal's runtime, as a run has it, and beside it the same engine,
+//! controller, four producers, a consumer) in Tribunal's runtime on both of its networks, and beside it the same engine,
 //! clients and rates on stock `turmoil::Sim` with a tick of 1 ms. At the file's load and at 50/s for each producer.
 //!
-//! One iteration is one simulated second, so criterion's `elem/s` is the speed. Both arms are booted and under load
+//! One iteration is one simulated second, so criterion's `elem/s` is the speed. All arms are booted and under load
 //! before the clock runs, and every sample must have acknowledged what its load asks for. The tick is stock's weakness and
 //! its granularity: it sees nothing shorter, while Tribunal's clock counts nanoseconds.
 //!
@@ -20,6 +20,7 @@ use tribunal_bench::simulated::Simulated;
 use tribunal_bench::steady::{self, Arm, LOADS, Load};
 use tribunal_bench::stock::Stock;
 use tribunal_sim::scenario::Plan;
+use tribunal_sim::scenario::plan::{Network, RunSettings};
 
 const SEED: u64 = 1;
 /// Simulated seconds under load before the clock runs.
@@ -88,11 +89,15 @@ impl Contender {
 }
 
 /// Measures stock turmoil and Tribunal in turns.
-fn take_turns(criterion: &mut Criterion, load: Load) -> [Contender; 2] {
+fn take_turns(criterion: &mut Criterion, load: Load) -> [Contender; 3] {
     let plan = steady::plan(load);
     let mut contenders = [
         Contender::new("stock_turmoil_1ms", |plan| Box::new(Stock::boot(plan, SEED))),
         Contender::new("tribunal", |plan| Box::new(Simulated::boot(plan, SEED))),
+        Contender::new("tribunal_direct", |plan| {
+            let run = RunSettings { network: Network::Direct, ..plan.run.clone() };
+            Box::new(Simulated::boot(&Plan { run, ..plan.clone() }, SEED))
+        }),
     ];
     let mut group = criterion.benchmark_group(format!("cluster_steady/{}", load.name));
     group
@@ -135,7 +140,7 @@ fn main() {
     let is_test = std::env::args().any(|argument| argument == "--test");
     let mut rows = String::new();
     for load in LOADS {
-        let [stock, ours] = take_turns(&mut criterion, load);
+        let [stock, ours, direct] = take_turns(&mut criterion, load);
         if is_test || !stock.has_run || !ours.has_run {
             continue;
         }
@@ -146,7 +151,9 @@ fn main() {
             );
             continue;
         }
-        for Contender { name, wall, processor, .. } in [&stock, &ours] {
+        for Contender { name, wall, processor, .. } in
+            [&stock, &ours, &direct].into_iter().filter(|one| one.wall > 0.0)
+        {
             let (by_wall, by_processor) = (wall / stock.wall, processor / stock.processor);
             rows.push_str(&format!(
                 "| {} | {name} | {wall:.0} | {by_wall:.1} | {processor:.0} | {by_processor:.1} |\n",

@@ -40,6 +40,26 @@ impl RunArtifact {
 }
 
 impl Variant {
+    /// The bytes that crossed racks in an average run: a row for each kind of traffic that some variant has, with a cell for each variant.
+    #[must_use]
+    pub fn cross_rack_rows(variants: &[Variant]) -> Vec<(&'static str, Vec<String>)> {
+        type Kind = (&'static str, fn(crate::artifact::CrossRackBytes) -> u64);
+        let kinds: [Kind; 3] = [
+            ("between racks per run: replication", |bytes| bytes.replication),
+            ("between racks per run: producers", |bytes| bytes.producers),
+            ("between racks per run: consumers", |bytes| bytes.consumers),
+        ];
+        let rows = kinds.into_iter().filter_map(|(name, of)| {
+            let bytes =
+                |variant: &Variant| Some(of(variant.figures.cross_rack_bytes?) / variant.seeds.max(1));
+            let cells = variants
+                .iter()
+                .map(|variant| bytes(variant).map_or_else(|| "–".to_owned(), crate::format::bytes));
+            variants.iter().any(|variant| bytes(variant) > Some(0)).then(|| (name, cells.collect()))
+        });
+        rows.collect()
+    }
+
     /// Acknowledged records that a fault lost, in all runs.
     #[must_use]
     pub fn lost_by(&self, fault: &str) -> u64 {

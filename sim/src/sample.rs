@@ -209,6 +209,8 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         trace_hash: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15),
         event_count: 1_000,
         abandoned: None,
+        altered: None,
+        between_racks: None,
     }
 }
 

@@ -12,6 +12,7 @@ pub mod boot;
 mod connection;
 mod files;
 mod gate;
+mod intercept;
 mod limits;
 mod mailbox;
 mod node;
@@ -26,6 +27,7 @@ pub(crate) mod test_platform;
 
 pub(crate) use alarm::Alarm;
 pub use boot::{BootError, start_broker, start_controller};
+pub use intercept::{Interception, Interceptor, Until};
 pub use limits::ConnectionLimits;
 pub use node::{Node, Observer};
 pub use platform::{Clock, Network, Platform, Spawner};

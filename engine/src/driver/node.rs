@@ -10,6 +10,7 @@ use super::alarm::Alarm;
 use super::connection::{Answer, Closed, Connection, OpenRequests};
 use super::files::Directories;
 use super::gate::Gate;
+use super::intercept::Interceptor;
 use super::limits::{ConnectionLimits, Connections};
 use super::mailbox::Mailbox;
 use super::peer::{Outgoing, Peer, converse};
@@ -69,6 +70,10 @@ pub trait Observer<M> {
     fn note(&self, now: Now, event: &Event);
     /// The machine after a step.
     fn stepped(&self, now: Now, machine: &M);
+    /// Who may interfere with requests. It is asked once for each connection.
+    fn interceptor(&self) -> Option<Rc<dyn Interceptor>> {
+        None
+    }
 }
 
 /// What arrives at the loop.
@@ -411,6 +416,7 @@ impl<P: Platform, M: Machine + 'static> Node<P, M> {
                     alarm: Alarm::new(platform.clock().clone()),
                     open: OpenRequests::new(may_overlap),
                     gate: gate.clone(),
+                    interceptor: observer.interceptor(),
                 };
                 platform.spawner().spawn("connection", connection.serve());
             }

@@ -23,8 +23,8 @@ pub use exhibit::{
 pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use variant::{
-    AxisValue, Costs, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles, RecoveryTime, Refusal,
-    Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles,
+    RecoveryTime, Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
 };
 pub use verdict::{
     Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, FailedRun, Guarantee,

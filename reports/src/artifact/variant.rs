@@ -36,6 +36,17 @@ pub struct AxisValue {
     pub of_faults: bool,
 }
 
+/// Bytes between racks, in both directions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CrossRackBytes {
+    /// Between brokers, and with controllers.
+    pub replication: u64,
+    /// Between producers and brokers.
+    pub producers: u64,
+    /// Between consumers and brokers.
+    pub consumers: u64,
+}
+
 /// What a variant did, over all its seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
@@ -50,6 +61,9 @@ pub struct Figures {
     /// How many of them each fault that fired has lost, by its name; empty if none was lost. The rest has no known fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// Bytes that crossed from one rack to another; absent without racks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cross_rack_bytes: Option<CrossRackBytes>,
     /// The seed that lost most; absent if none lost any.
     pub worst_loss: Option<WorstSeed>,
     /// Produce latency.

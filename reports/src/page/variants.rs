@@ -168,6 +168,12 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
                 @for variant in variants { td.number { (format::count(variant.seeds)) } }
             }
             @for row in ROWS.iter().filter(|row| says_something(row, variants)) { (figure_row(row, variants)) }
+            @for (name, cells) in Variant::cross_rack_rows(variants) {
+                tr {
+                    th scope="row" { (name) }
+                    @for cell in cells { td.number { (cell) } }
+                }
+            }
             @let faults = Variant::faults_that_share_losses(variants);
             @for fault in &faults {
                 tr {

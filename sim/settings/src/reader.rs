@@ -83,6 +83,8 @@ pub struct Reading {
     pub partitions: Option<Entry>,
     /// Its replication factor.
     pub replicas: Option<Entry>,
+    /// The broker ids of the replicas of its first partitions, as far as the file lists them.
+    pub placement: Vec<Vec<i32>>,
     /// The profiles that Spring Boot or Quarkus would also load a file `application-PROFILE` for.
     pub profiles: Vec<String>,
     /// Whether automatic commits can include records that the application has not processed yet.

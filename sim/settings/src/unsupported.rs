@@ -102,14 +102,11 @@ const EFFECTS: &[(&str, &[&str])] = &[
     ),
     (
         "which broker or partition is used",
-        &[
-            "broker.rack",
-            "client.rack",
-            "partitioner",
-            "partitioner.availability.timeout.ms",
-            "partitioner.rack.aware",
-            "replica.selector.class",
-        ],
+        &["client.rack", "partitioner", "partitioner.availability.timeout.ms", "partitioner.rack.aware"],
+    ),
+    (
+        "replica placement; list the racks of all brokers with `racks`, or for a trial with --racks",
+        &["broker.rack"],
     ),
     ("when offsets are committed", &["commit.interval.ms", "spring.kafka.listener.ack-mode"]),
     ("whether corrupt records are detected", &["check.crcs"]),
@@ -125,6 +122,9 @@ pub fn unsupported(scope: Scope, name: &str, value: &str) -> Option<Unsupported>
     if let Some((_, harmless, why)) = table.iter().find(|(known, ..)| names.contains(&squashed(known))) {
         let is_harmless = harmless.iter().any(|harmless| value.trim().eq_ignore_ascii_case(harmless));
         return (!is_harmless).then_some(Unsupported::Guarantee(why));
+    }
+    if (scope, name) == (Scope::Consumer, "client.rack") {
+        return None;
     }
     let (effect, _) = EFFECTS.iter().find(|(_, names)| names.contains(&name))?;
     (!is_default(scope, name, value)).then_some(Unsupported::Effect(effect))

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_reports::heaped_up;
 
 use super::RunSummary;
+use crate::evidence::traffic::RackTraffic;
 use crate::judge::measure::{
     Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, TransactionCounts,
 };
@@ -131,6 +132,9 @@ pub struct Totals {
     /// Those that each fault lost, by its name.
     #[serde(default)]
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// What crossed racks, if there are some.
+    #[serde(default)]
+    pub between_racks: Option<RackTraffic>,
     /// Seed and lost records of the seed that lost most; the first of them.
     pub worst_loss: Option<(u64, u64)>,
     worst_place: usize,
@@ -204,6 +208,7 @@ impl Totals {
             counts: measured.counts,
             lost: summary.lost,
             lost_by_fault: measured.lost_by_fault,
+            between_racks: measured.between_racks,
             worst_loss: (summary.lost > 0).then_some((summary.seed, summary.lost)),
             worst_place: place,
             latency: measured.latency,
@@ -270,6 +275,9 @@ impl Totals {
 
     fn add_loss(&mut self, other: &Totals) {
         self.lost += other.lost;
+        if let Some(more) = other.between_racks {
+            self.between_racks = Some(more.with(self.between_racks.unwrap_or_default(), u64::saturating_add));
+        }
         for (fault, lost) in &other.lost_by_fault {
             *self.lost_by_fault.entry(fault.clone()).or_default() += lost;
         }

@@ -203,7 +203,8 @@ fn unnoticed_losses(run: &FinishedRun<'_>, found: &[Violation]) -> Vec<Violation
 }
 
 fn enough_in_sync(state: &PartitionView) -> bool {
-    let min = state.min_insync_replicas.min(state.replicas.len().max(1));
+    let min =
+        state.min_insync_replicas.max(state.highest_min_insync_replicas).min(state.replicas.len().max(1));
     state.committed.as_ref().is_some_and(|committed| committed.isr.len() >= min)
 }
 

@@ -202,6 +202,8 @@ impl Sample {
             trace_hash: 0,
             event_count: 0,
             abandoned: None,
+            altered: None,
+            between_racks: None,
         }
     }
 
@@ -352,7 +354,10 @@ impl Sample {
     /// Sets `min.insync.replicas` of the topic.
     pub(crate) fn needs_in_sync(&mut self, min: usize) {
         self.plan.topics[0].config.min_insync_replicas = min;
-        self.view.partitions.values_mut().for_each(|state| state.min_insync_replicas = min);
+        self.view
+            .partitions
+            .values_mut()
+            .for_each(|state| (state.min_insync_replicas, state.highest_min_insync_replicas) = (min, min));
     }
 
     pub(crate) fn take(&mut self, happening: Happening) {

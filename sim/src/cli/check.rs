@@ -217,5 +217,10 @@ fn strike(strike: &Strike) -> String {
         Hardware::Legal => String::new(),
         hardware => format!(", {}", hardware.label()),
     };
-    format!("{action}{duration}{stagger}{hardware}")
+    let config = if strike.config.is_empty() {
+        String::new()
+    } else {
+        format!(" with {}", crate::scenario::action::settings(&strike.config))
+    };
+    format!("{action}{config}{duration}{stagger}{hardware}")
 }

@@ -20,6 +20,7 @@ mod list;
 mod merge;
 mod new;
 mod outcome;
+mod placement;
 mod printable;
 mod progress;
 mod replay;

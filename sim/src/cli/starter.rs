@@ -1,5 +1,6 @@
 //! The scenario of `new` and `trial`, fitted to the user's settings files.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
@@ -7,6 +8,8 @@ use clap::Args;
 use tribunal_engine::config::{Scope, kafka, key};
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_settings::{Reading, RemarkKind, Source};
+
+use super::placement::Placement;
 
 /// How long a broker is away with the defaults, and at most.
 const RESTART_SECONDS: u64 = 12;
@@ -37,6 +40,15 @@ pub(super) struct Files {
     /// Consumer settings
     #[arg(long, value_name = "FILE")]
     consumer: Option<PathBuf>,
+    /// The rack or zone of each broker, by ascending id: a,b,c. A shorter list repeats. Each rack then fails in turn
+    #[arg(long, value_name = "RACKS", value_delimiter = ',', value_parser = rack)]
+    racks: Vec<String>,
+}
+
+fn rack(name: &str) -> Result<String, &'static str> {
+    let is_legal =
+        !name.is_empty() && name.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one));
+    is_legal.then(|| name.to_owned()).ok_or("the name of a rack has letters, digits, `.`, `-` and `_`")
 }
 
 /// One of these files.
@@ -126,7 +138,11 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
     let read = |file: &Option<File>, scope| file.as_ref().map(|file| file.read(scope)).unwrap_or_default();
     let (of_broker, of_topic, of_consumer) =
         (read(&broker, Scope::Broker), read(&topic, Scope::Topic), read(&consumer, Scope::Consumer));
-    let shape = Shape::of(&of_broker, &of_topic);
+    let racks = u8::try_from(files.racks.len()).ok().filter(|racks| *racks <= BROKERS_MAX);
+    let racks = racks
+        .ok_or_else(|| format!("--racks takes at most {BROKERS_MAX} entries; a shorter list repeats"))?;
+    let shape = Shape::of(&of_broker, &of_topic, racks);
+    let racks = if racks == 0 { String::new() } else { format!("racks = {:?}\n", files.racks) };
     let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
     let topic_name = of_topic.topic.as_deref().filter(|name| is_plain(name)).unwrap_or("orders");
     let group = of_consumer
@@ -145,12 +161,12 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         ("brokers", shape.brokers.to_string()),
         ("topic", topic_name.to_owned()),
         ("group", group.to_owned()),
-        ("cluster-file", line(&broker)),
+        ("cluster-keys", format!("{racks}{}", line(&broker))),
         ("topic-keys", format!("{}{}", shape.keys, line(&topic))),
         ("producer-file", line(&producer)),
         ("consumer-keys", format!("{commit}{}", line(&consumer))),
     ];
-    values.extend(faults(&shape, topic_name, restart_seconds(&of_broker)));
+    values.extend(faults(&shape, topic_name, &files.racks, restart_seconds(&of_broker)));
     Ok(Starter { text: filled(include_str!("new.toml"), &values), assumed: shape.assumed })
 }
 
@@ -179,15 +195,25 @@ struct Shape {
 }
 
 impl Shape {
-    fn of(broker: &Reading, topic: &Reading) -> Shape {
+    fn of(broker: &Reading, topic: &Reading, racks: u8) -> Shape {
         let number = |text: &str| text.trim().parse::<u8>().ok();
         let of_topic = topic.replicas.as_ref().map(|entry| entry.value.as_str());
         let given = of_topic.or_else(|| broker.value("default.replication.factor"));
         let replicas = given.and_then(number).unwrap_or(THREE);
         let internal = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"];
         let internal = internal.into_iter().filter_map(|name| number(broker.value(name)?));
-        let brokers = internal.fold(replicas, u8::max).clamp(THREE, BROKERS_MAX);
+        let placement = Placement::of(topic, BROKERS_MAX);
+        let needed = internal.chain([racks]).chain(placement.as_ref().map(Placement::brokers));
+        let brokers = needed.fold(replicas, u8::max).clamp(THREE, BROKERS_MAX);
         let (mut keys, mut assumed) = (String::new(), vec![format!("{brokers} brokers")]);
+        match &placement {
+            Some(placement) => {
+                keys += &placement.key();
+                assumed.extend(placement.renumbering());
+            }
+            None if topic.placement.is_empty() => {}
+            None => assumed.push("a new placement of the replicas".to_owned()),
+        }
         if topic.partitions.is_none() && broker.value("num.partitions").is_none() {
             keys += &format!("partitions = {THREE}\n");
             assumed.push(format!("{THREE} partitions"));
@@ -216,12 +242,20 @@ fn restart_seconds(broker: &Reading) -> u64 {
 }
 
 /// The values for the faults. Every fault of a broker lasts `away` seconds: it outlasts the session, and is over before the next.
-fn faults(shape: &Shape, topic: &str, away: u64) -> Vec<(&'static str, String)> {
+fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'static str, String)> {
     let first = 10;
     let restart = first + away + 4;
     let power_loss = restart + u64::from(shape.brokers) * away + 1;
     let cut = power_loss + away + 5;
     let consumer_crash = cut + away + 8;
+    let (mut zones, mut end) = (String::new(), consumer_crash + 10);
+    for (number, rack) in (1..).zip(racks.iter().collect::<BTreeSet<_>>()) {
+        zones += &format!(
+            "\n[fault.zone-{number}]\nat = \"{end}s\"\naction = \"power-loss\"\ntarget = \"rack {rack}\"\nfor = \"{away}s\"\n"
+        );
+        // The rack's brokers are in sync again before the next one fails.
+        end += 2 * away + 5;
+    }
     let has_followers = shape.replicas > 1;
     let worst_moment = |seconds: u64, comment: &str| match has_followers {
         true => format!("when = \"time >= {seconds}s and unreplicated({topic}/0) >= 1\"{comment}"),
@@ -233,12 +267,13 @@ fn faults(shape: &Shape, topic: &str, away: u64) -> Vec<(&'static str, String)> 
         ("restart", restart),
         ("cut", cut),
         ("consumer-crash", consumer_crash),
-        ("end", consumer_crash + 10),
+        ("end", end),
     ];
     let others = [
         ("leader-crash", worst_moment(first, "   # the worst moment: a record is not yet replicated")),
         ("power-loss", worst_moment(power_loss, "")),
         ("followers", followers),
+        ("zone-keys", zones),
     ];
     times.into_iter().map(|(name, seconds)| (name, format!("{seconds}s"))).chain(others).collect()
 }

@@ -391,6 +391,13 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
+    for (name, cells) in Variant::cross_rack_rows(&artifact.variants) {
+        let place =
+            |variant: &Variant| artifact.variants.iter().position(|other| std::ptr::eq(other, variant));
+        rows.push(plain(name, &|variant| {
+            place(variant).map(|place| cells[place].clone()).unwrap_or_default()
+        }));
+    }
     let faults = Variant::faults_that_share_losses(&artifact.variants);
     for fault in &faults {
         rows.push(plain(&format!("lost by fault {fault}"), &|variant| {

@@ -4,4 +4,5 @@
 pub mod damage;
 pub mod fault;
 pub mod history;
+pub mod traffic;
 pub mod view;

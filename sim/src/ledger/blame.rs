@@ -52,7 +52,7 @@ impl<'a> Blame<'a> {
                 }
                 let force = match &fault.planned(plan)?.1.action {
                     Action::Crash | Action::PowerLoss | Action::LoseFiles(_) | Action::Restart => 2,
-                    action => u8::from(!action.only_slows()),
+                    action => u8::from(!action.only_slows() && !action.is_of_clocks()),
                 };
                 Some(Hit { fault: index, from, until: until.unwrap_or(end), force })
             });

@@ -108,6 +108,12 @@ impl Listener {
         }
     }
 
+    /// Takes the weakest settings so far.
+    pub fn take_settings(&mut self, plan: &Plan) {
+        self.plan = plan.clone();
+        self.logs.values_mut().for_each(|log| log.take_settings(plan));
+    }
+
     /// Takes what a fault did to the files of one disk.
     pub fn take_damage(&mut self, all: &[Damage]) {
         for damage in all {

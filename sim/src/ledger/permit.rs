@@ -128,7 +128,8 @@ pub(super) fn permit(entry: &Entry, earlier: &Ledger, evidence: Evidence<'_>) ->
                 .or_else(|| inherited(entry.at))
         }
         (_, Facts::BelowLogStart, Scope::Log(log)) => {
-            retention(LogSettings::of(plan, &log.topic), entry.at).or_else(|| inherited(entry.at))
+            retention(LogSettings::of(plan, &log.topic), entry.at.after(plan.leeway.clock))
+                .or_else(|| inherited(entry.at))
         }
         (Harm::Corrupted { is_index: true, .. }, Facts::Damage(kind), _) => {
             Some(by(Setting::Disk(*kind), Why::AbortedIndex(*kind)))
@@ -426,6 +427,6 @@ fn expiry(plan: &Plan, table: &str, members: usize, empty_for: Option<Duration>)
         GroupProtocol::Classic => plan.cluster.config.group.offsets_retention,
         GroupProtocol::Consumer => Duration::ZERO,
     };
-    (members == 0 && empty_for.is_none_or(|time| time >= retention))
+    (members == 0 && empty_for.is_none_or(|time| time + plan.leeway.clock >= retention))
         .then(|| by(Setting::Name("offsets.retention.minutes"), Why::OffsetsExpired))
 }

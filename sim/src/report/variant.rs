@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use tribunal_reports::artifact::{
-    AxisValue, Costs, Curve, CurvePoint, Figures, Latency, LongestOutage, RecoveryTime, Refusal, Slowed,
-    Spread, Spreads, TransactionFigures, Variant, WorstSeed,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, RecoveryTime,
+    Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
 };
 
 use crate::campaign::verdict;
@@ -88,6 +88,11 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         failed: totals.counts.failed,
         unknown: totals.counts.unknown,
         lost: totals.lost,
+        cross_rack_bytes: totals.between_racks.map(|all| CrossRackBytes {
+            replication: all.replication,
+            producers: all.producers,
+            consumers: all.consumers,
+        }),
         lost_by_fault: totals
             .lost_by_fault
             .iter()

@@ -1,6 +1,7 @@
 //! What a run leaves behind. Plain data: it can go to another thread and outlive the simulation.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
@@ -9,6 +10,7 @@ use tribunal_engine::time::Instant;
 use crate::checker::{Finding, FinishedRun, Known, Recovery};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::History;
+use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, Phase};
 use crate::ledger::Ledger;
 use crate::scenario::Plan;
@@ -41,6 +43,10 @@ pub struct RunOutcome {
     pub event_count: u64,
     /// Why the run ended early, if it did: the cluster never became ready, or a machine panicked.
     pub abandoned: Option<String>,
+    /// The plan by which checkers judge the run, if faults have changed settings or added partitions.
+    pub altered: Option<Arc<Plan>>,
+    /// What crossed racks from the start of the load until the cluster had settled, if there are racks.
+    pub between_racks: Option<RackTraffic>,
 }
 
 impl RunOutcome {
@@ -67,7 +73,7 @@ impl RunOutcome {
     #[must_use]
     pub fn finished<'a>(&'a self, plan: &'a Plan) -> FinishedRun<'a> {
         FinishedRun {
-            plan,
+            plan: self.altered.as_deref().unwrap_or(plan),
             history: &self.history,
             view: &self.view,
             ledger: &self.ledger,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
@@ -11,6 +12,7 @@ use tribunal_engine::time::{Duration, Instant};
 use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome};
 use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
+use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::ledger::Evidence;
 use crate::run::cluster::{Cluster, Recorder};
@@ -32,6 +34,9 @@ pub(super) struct Run<'a> {
     load: Load,
     phases: Vec<(Phase, Instant)>,
     kept_log_bytes: u64,
+    /// The plan with what faults have changed about it.
+    altered: Option<Arc<Plan>>,
+    between_racks: Option<RackTraffic>,
 }
 
 impl<'a> Run<'a> {
@@ -39,31 +44,46 @@ impl<'a> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
         let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
         let load = Load::new(cluster.handle());
-        Run { plan, seed, cluster, load, phases: Vec::new(), kept_log_bytes }
+        Run {
+            plan,
+            seed,
+            cluster,
+            load,
+            phases: Vec::new(),
+            kept_log_bytes,
+            altered: None,
+            between_racks: None,
+        }
     }
 
     pub(super) fn play(mut self) -> RunOutcome {
         if let Err(why) = self.boot() {
             return self.finish(Vec::new(), Recovery::Pending(Vec::new()), Some(why));
         }
+        let at_boot = self.cluster.traffic_between_racks();
         let schedule = self.work();
+        self.altered = self.cluster.altered_plan().map(Arc::new);
+        let altered = self.altered.clone();
+        let plan = altered.as_deref().unwrap_or(self.plan);
         let faults = schedule.records();
         let healed = self.cluster.now();
-        let recovery = self.settle(&schedule);
+        let recovery = self.settle(&schedule, plan);
+        let traffic = self.cluster.traffic_between_racks().zip(at_boot);
+        self.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
         self.enter(Phase::FinalRead);
         if matches!(recovery, Recovery::Pending(_)) {
             self.wait_for_leaders(healed);
         }
-        let reading = workload::read_everything(&self.load, &mut self.cluster, self.plan);
+        let reading = workload::read_everything(&self.load, &mut self.cluster, plan);
         self.wait_for(&reading, FINAL_READ);
-        let asking = workload::committed_offsets(&self.load, &mut self.cluster, self.plan);
+        let asking = workload::committed_offsets(&self.load, &mut self.cluster, plan);
         self.wait_for(&asking, FINAL_READ);
         if self.plan.has_transactions() || self.plan.consumers.iter().any(|table| table.output.is_some()) {
             // Of a cluster that has not come back nobody demands that transactions end.
             let within = self.plan.transactions_end_within();
             let is_back = !matches!(recovery, Recovery::Pending(_));
             let patience = if is_back { within } else { self.plan.bearable(within) } + FINAL_READ;
-            let reading = workload::read_committed(&self.load, &mut self.cluster, self.plan);
+            let reading = workload::read_committed(&self.load, &mut self.cluster, plan);
             self.wait_for(&reading, patience);
         }
         self.finish(faults, recovery, None)
@@ -149,10 +169,10 @@ impl<'a> Run<'a> {
     }
 
     /// No fault, no load: the cluster must converge, serve a probe, and let nothing hang.
-    fn settle(&mut self, schedule: &Schedule) -> Recovery {
+    fn settle(&mut self, schedule: &Schedule, plan: &Plan) -> Recovery {
         self.enter(Phase::Settle);
         let healed = self.cluster.now();
-        let deadline = healed.after(self.plan.settle_max());
+        let deadline = healed.after(self.plan.settle_max().max(plan.settle_max()));
         let unfinished = schedule.unfinished();
         if !unfinished.is_empty() {
             return Recovery::Pending(unfinished.into_iter().map(Pending::Operation).collect());
@@ -163,7 +183,7 @@ impl<'a> Run<'a> {
         if !converged {
             return Recovery::Pending(pending(&self.cluster));
         }
-        let probing = workload::probe(&self.load, &mut self.cluster, self.plan);
+        let probing = workload::probe(&self.load, &mut self.cluster, plan);
         if !self.cluster.run_while(deadline, |_| !probing.is_done()) {
             let mut reasons = pending(&self.cluster);
             reasons.push(Pending::Probe);
@@ -229,7 +249,8 @@ impl<'a> Run<'a> {
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
         let end = self.cluster.now();
-        let evidence = Evidence { plan: self.plan, history: &history, view: &view, faults: &faults, end };
+        let plan = self.altered.as_deref().unwrap_or(self.plan);
+        let evidence = Evidence { plan, history: &history, view: &view, faults: &faults, end };
         let ledger = self
             .cluster
             .recorder()
@@ -239,7 +260,7 @@ impl<'a> Run<'a> {
         // The checkers can use its memory.
         drop(self.cluster);
         let finished = FinishedRun {
-            plan: self.plan,
+            plan,
             history: &history,
             view: &view,
             ledger: &ledger,
@@ -263,6 +284,8 @@ impl<'a> Run<'a> {
             trace_hash,
             event_count,
             abandoned,
+            altered: self.altered,
+            between_racks: self.between_racks,
         }
     }
 

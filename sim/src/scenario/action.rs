@@ -8,14 +8,18 @@
 
 use std::fmt;
 
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::config::Properties;
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 
 use super::diagnostic::Sink;
 use super::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use super::distribution::Distribution;
 use super::file_loss::{FileLoss, FileLossKind};
+use super::plan::{Alteration, Altered};
 use super::read::Section;
+use super::request_fault::{RequestFault, RequestFaultKind};
 use super::target::{Target, TargetExpr};
+use super::units;
 use super::validate::{self, Names};
 
 /// How a fault stands to the contract of the hardware.
@@ -112,6 +116,32 @@ pub enum Action {
     },
     /// The operator asks for the preferred leader of a partition. Over when the controller has answered.
     MoveLeader(TopicPartition),
+    /// The operator changes settings of a topic or of brokers. Over when the controller has answered.
+    AlterConfig(Alteration),
+    /// The operator raises the number of partitions of a topic. Over when the controller has answered.
+    AddPartitions {
+        /// The topic.
+        topic: TopicName,
+        /// How many it has afterwards.
+        partitions: i32,
+    },
+    /// The targets refuse or delay requests of clients, or do not respond to them.
+    Requests(RequestFault),
+    /// The wall clocks of the targets are wrong until the fault ends.
+    ClockJump {
+        /// So far ahead, or behind if it is negative.
+        millis: i64,
+    },
+    /// Both clocks of the targets run at another rate.
+    ClockDrift {
+        /// Microseconds gained in a second, or lost if it is negative.
+        ppm: i64,
+    },
+    /// The targets take longer for each request.
+    SlowCpu {
+        /// So many times.
+        factor: u32,
+    },
 }
 
 /// Direction of a partition.
@@ -175,6 +205,21 @@ macro_rules! lose_files {
     };
 }
 
+/// An action on the requests of clients.
+macro_rules! requests {
+    ($kind:pat, $name:literal, $read:ident, [$($key:literal),*], $meaning:literal) => {
+        Row {
+            name: $name,
+            meaning: $meaning,
+            keys: &["api", $($key,)* "client", "topic", "target", "share", "requests"],
+            hardware: Hardware::Legal,
+            ends_by_itself: false,
+            is: |action| matches!(action, Action::Requests(RequestFault { kind: $kind, .. })),
+            read: validate::request::$read,
+        }
+    };
+}
+
 /// The keys that only some actions have: the type besides text, and what it means. None may have the name of a key that every
 /// fault has.
 pub(in crate::scenario) const KEYS: &[(&str, &str, &str)] = &[
@@ -186,11 +231,19 @@ pub(in crate::scenario) const KEYS: &[(&str, &str, &str)] = &[
     ("files", "string", "Which files are affected: all, log, index, epoch-checkpoint or producer-snapshot"),
     ("partition", "string", "A topic partition, such as orders/0"),
     ("free", "string", "Free space left on the disk"),
-    ("share", "string", "Percentage of operations that fail"),
+    ("share", "string", "Percentage of operations or requests that are affected"),
     ("bits", "integer", "Number of bits to flip"),
     ("replicas", "array", "The new replicas, the preferred leader first"),
     ("factor", "integer", "Factor by which processing time grows"),
     ("stagger", "string", "Delay between one target and the next"),
+    ("config", "object", "The Kafka settings that change"),
+    ("partitions", "integer", "The new number of partitions"),
+    ("api", "array", "The API whose requests are affected, such as Produce, or a list of them"),
+    ("error", "string", "The error code of the response, such as NOT_ENOUGH_REPLICAS"),
+    ("client", "array", "The clients whose requests are affected: \"producer shop\""),
+    ("topic", "string", "The topic whose requests are affected"),
+    ("requests", "integer", "Number of requests after which the fault ends"),
+    ("by", "string", "How much: the delay of a request, the jump of a clock, or its drift as a percentage"),
 ];
 
 /// Every action that is built.
@@ -222,8 +275,8 @@ pub const TABLE: &[Row] = &[
         meaning: "Graceful shutdown, then a start, immediately or after `for`. A broker rejoins once its old \
                   session expires (broker.session.timeout.ms). A consumer without group.instance.id leaves \
                   its group. A producer ends its transaction and awaits pending responses, until at most a \
-                  minute after the load ends.",
-        keys: &["target", "stagger"],
+                  minute after the load ends. With `config`, producers or consumers start with other settings.",
+        keys: &["target", "stagger", "config"],
         hardware: Hardware::Legal,
         ends_by_itself: true,
         is: |action| matches!(action, Action::Restart),
@@ -383,6 +436,75 @@ pub const TABLE: &[Row] = &[
         is: |action| matches!(action, Action::MoveLeader(_)),
         read: validate::operate::move_leader,
     },
+    Row {
+        name: "alter-config",
+        meaning: "Sets `config` for `topic NAME`, `all-brokers` or `broker N`, as kafka-configs --alter does.",
+        keys: &["target", "config"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::AlterConfig(_)),
+        read: validate::alter::config,
+    },
+    Row {
+        name: "add-partitions",
+        meaning: "Raises the number of partitions of `topic NAME` to `partitions`. Clients notice when they refresh their metadata.",
+        keys: &["target", "partitions"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::AddPartitions { .. }),
+        read: validate::alter::add_partitions,
+    },
+    requests!(
+        RequestFaultKind::Refuse(_),
+        "refuse",
+        refuse,
+        ["error"],
+        "Brokers answer requests of `api` with `error`, and the requests have no effect."
+    ),
+    requests!(
+        RequestFaultKind::Delay(_),
+        "delay",
+        delay,
+        ["by"],
+        "Brokers handle requests of `api` later by `by`, or when the fault ends. Later requests on the same connection wait."
+    ),
+    requests!(
+        RequestFaultKind::DropResponse,
+        "drop-response",
+        drop_response,
+        [],
+        "Brokers handle requests of `api` but do not respond. The connection stays silent until the client gives up, and is \
+         closed when the fault ends."
+    ),
+    Row {
+        name: "clock-jump",
+        meaning: "The wall clock jumps by `by`, such as \"2h\" or \"-5m\", and is corrected when the fault ends. Timestamps and \
+                  retention follow it; request and session timeouts do not.",
+        keys: &["target", "by"],
+        hardware: Hardware::Legal,
+        ends_by_itself: false,
+        is: |action| matches!(action, Action::ClockJump { .. }),
+        read: validate::machine::clock_jump,
+    },
+    Row {
+        name: "clock-drift",
+        meaning: "The wall clock and all timers run faster by `by`, from \"-50%\" to \"50%\". The wall clock is corrected when \
+                  the fault ends.",
+        keys: &["target", "by"],
+        hardware: Hardware::Rare,
+        ends_by_itself: false,
+        is: |action| matches!(action, Action::ClockDrift { .. }),
+        read: validate::machine::clock_drift,
+    },
+    Row {
+        name: "slow-cpu",
+        meaning: "Brokers or controllers take `factor` times longer for each request, and requests queue up.",
+        keys: &["target", "factor"],
+        hardware: Hardware::Legal,
+        ends_by_itself: false,
+        is: |action| matches!(action, Action::SlowCpu { .. }),
+        read: validate::machine::slow_cpu,
+    },
 ];
 
 /// Every action that is built: its name in scenario files, and what happens.
@@ -413,7 +535,12 @@ impl Action {
     #[must_use]
     pub fn only_slows(&self) -> bool {
         let is_slow = |disk: &DiskFaultPlan| matches!(disk.kind, DiskFaultKind::Slow { .. });
-        matches!(self, Action::SlowLink { .. }) || matches!(self, Action::Disk(disk) if is_slow(disk))
+        matches!(
+            self,
+            Action::SlowLink { .. }
+                | Action::SlowCpu { .. }
+                | Action::Requests(RequestFault { kind: RequestFaultKind::Delay(_), .. })
+        ) || matches!(self, Action::Disk(disk) if is_slow(disk))
     }
 
     /// What it asks of hardware.
@@ -442,15 +569,66 @@ impl Action {
                 format!("{name} {partition} to {}", replicas.join(", "))
             }
             Action::MoveLeader(partition) => format!("{name} of {partition}"),
-            Action::SlowWork { factor } => format!("{name} (x{factor}) of {targets}"),
+            Action::SlowWork { factor } | Action::SlowCpu { factor } => {
+                format!("{name} (x{factor}) of {targets}")
+            }
+            Action::AlterConfig(Alteration { config, .. }) => {
+                format!("{name} ({}) of {}", settings(config), self.subject().unwrap_or_default())
+            }
+            Action::AddPartitions { topic, partitions } => {
+                format!("{name} (to {partitions}) of topic {topic}")
+            }
+            Action::Requests(fault) => format!("{name} {fault} at {targets}"),
+            Action::ClockJump { millis } => {
+                let by = units::show(std::time::Duration::from_millis(millis.unsigned_abs()));
+                format!("{name} ({}{by}) of {targets}", if *millis < 0 { "-" } else { "+" })
+            }
+            Action::ClockDrift { ppm } => format!("{name} ({:+}%) of {targets}", *ppm as f64 / 1e4),
             _ => format!("{name} of {targets}"),
         }
+    }
+
+    /// What it changes, if that is no machine.
+    pub(crate) fn subject(&self) -> Option<String> {
+        match self {
+            Action::AddPartitions { topic, .. }
+            | Action::AlterConfig(Alteration { of: Altered::Topic(topic), .. }) => {
+                Some(format!("topic {topic}"))
+            }
+            Action::AlterConfig(Alteration { of: Altered::AllBrokers, .. }) => {
+                Some("the settings of all brokers".to_owned())
+            }
+            Action::AlterConfig(Alteration { of: Altered::Broker(id), .. }) => {
+                Some(format!("the settings of broker {id}"))
+            }
+            _ => None,
+        }
+    }
+
+    /// What is counted to tell whether it had an effect, if something is.
+    pub(crate) fn counts(&self) -> Option<&'static str> {
+        match self {
+            Action::Disk(_) => Some("disk operation"),
+            Action::Requests(_) => Some("request"),
+            Action::AlterConfig(_) => Some("setting"),
+            _ => None,
+        }
+    }
+
+    /// Whether it harms nothing but what depends on the time of day, or on a machine's timers.
+    pub(crate) fn is_of_clocks(&self) -> bool {
+        matches!(self, Action::ClockJump { .. } | Action::ClockDrift { .. })
     }
 
     /// Whether it ends by itself, at the latest when what it began is done.
     pub(crate) fn ends_by_itself(&self) -> bool {
         self.row().ends_by_itself
     }
+}
+
+/// `acks=all, linger.ms=5`.
+pub(crate) fn settings(config: &Properties) -> String {
+    config.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

@@ -44,6 +44,19 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("cluster", "mode", "string", "dedicated, or combined: controllers run in broker processes"),
     ("cluster", "profile", "string", "Hardware profile: network, disk and CPU speeds"),
     ("cluster", "latency", "string", "One-way network latency of each message: \"0.3ms..1.5ms\""),
+    (
+        "cluster",
+        "racks",
+        "array",
+        "Racks or zones, in which the brokers are placed in turn: [\"a\", \"b\", \"c\"]",
+    ),
+    ("cluster", "controller-racks", "array", "Racks in which dedicated controllers are placed in turn"),
+    (
+        "cluster",
+        "latency-between-racks",
+        "string",
+        "One-way latency between racks; `latency` then applies within a rack",
+    ),
     ("cluster", "protocol", "string", "safe, or the name of an injected bug"),
     ("cluster", "disk", "object", "[cluster.disk]"),
     ("disk", "fsync", "object", "How long a flush takes"),
@@ -56,6 +69,14 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ),
     ("topic", "partitions", "integer", "Number of partitions"),
     ("topic", "replication", "integer", "Replication factor"),
+    (
+        "topic",
+        "replicas",
+        "array",
+        "The brokers of each partition, the preferred leader first: [[1, 2, 3], [2, 3, 1]]",
+    ),
+    ("producer", "rack", "array", "The rack of its instances, or a list in which they are placed in turn"),
+    ("consumer", "rack", "array", "The rack of its members, or a list in which they are placed in turn"),
     ("producer", "topic", "string", "Topic to produce to"),
     ("producer", "count", "integer", "Number of producer instances"),
     ("producer", "rate", "string", "Record rate of each instance: \"50/s\""),
@@ -228,7 +249,7 @@ fn property(table: &str, key: &str) -> Value {
             json!({ "type": "string", "examples": words, "pattern": text_matching(&words.join("|")) })
         }
         ("format", ..) => json!({ "const": FORMAT }),
-        ("latency" | "fsync" | "work" | "wait", ..) => {
+        ("latency" | "latency-between-racks" | "by" | "fsync" | "work" | "wait", ..) => {
             let duration = json!({ "type": "string" });
             let mut distribution = closed(json!({ "p50": duration, "p99": duration, "max": duration }));
             distribution["type"] = json!(["object", "string"]);
@@ -240,9 +261,10 @@ fn property(table: &str, key: &str) -> Value {
         ("records", ..) => json!({ "type": ["integer", "string"] }),
         ("keys", ..) => json!({ "pattern": reference }),
         ("tags" | "include" | "topics", ..) => json!({ "type": "array", "items": { "type": "string" } }),
-        ("target" | "side-a" | "side-b", ..) => {
+        ("target" | "side-a" | "side-b" | "rack" | "api" | "client" | "racks" | "controller-racks", ..) => {
             json!({ "type": ["array", "string"], "items": { "type": "string" } })
         }
+        ("replicas", ..) => json!({ "type": ["array", "string"], "pattern": reference }),
         ("pick", ..) => json!({ "type": "array", "minItems": 1, "maxItems": limits::PICKS_MAX }),
         (_, "integer" | "boolean", _) => json!({ "type": [kind, "string"], "pattern": reference }),
         _ => json!({ "type": kind }),
@@ -283,7 +305,7 @@ fn range(key: &str) -> Option<(i64, i64)> {
         "keys" => (0, limits::KEYS_MAX),
         "distinct" => (1, limits::KEYS_MAX),
         "records" => (1, limits::RECORDS_MAX.into()),
-        "times" => (1, limits::TIMES_MAX),
+        "times" | "requests" => (1, limits::TIMES_MAX),
         "weight" => (1, limits::WEIGHT_MAX),
         "bits" => (1, limits::BITS_MAX),
         "factor" => (2, limits::FACTOR_MAX),

@@ -33,6 +33,7 @@ pub mod plan;
 pub mod profile;
 mod read;
 mod render;
+pub mod request_fault;
 mod schema;
 mod secrets;
 pub mod seeds;

@@ -22,7 +22,7 @@
 
 use super::distribution::Distribution;
 
-/// The network between two hosts, the same for every pair.
+/// The network between two hosts that are not in the same rack.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct NetworkModel {
     /// One-way latency of each message.
@@ -69,6 +69,12 @@ impl Profile {
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Profile> {
         PROFILES.iter().find(|profile| profile.name == name)
+    }
+
+    /// One-way latency within a rack and between racks: at most that of `lan`, and at least that of `cloud-3az`.
+    pub(crate) fn latencies_with_racks(&self) -> (Distribution, Distribution) {
+        let [own, lan, zones] = [self, &PROFILES[0], &PROFILES[1]].map(|profile| profile.network.latency);
+        (if own.max() < lan.max() { own } else { lan }, zones)
     }
 
     /// The profile of a scenario that names none: `lan`.

@@ -37,18 +37,23 @@ pub(crate) const CLUSTER: &Keys = &Keys {
         "mode",
         "profile",
         "latency",
+        "racks",
+        "controller-racks",
+        "latency-between-racks",
         "protocol",
         "disk",
         "properties-file",
         "properties",
         "config",
     ],
-    later: &["network", "racks"],
+    later: &["network"],
 };
 pub(crate) const DISK: &Keys =
     &Keys { built: &["fsync", "on-power-loss", "dirty-limit"], later: &["writeback"] };
-pub(crate) const TOPIC: &Keys =
-    &Keys { built: &["partitions", "replication", "properties-file", "properties", "config"], later: &[] };
+pub(crate) const TOPIC: &Keys = &Keys {
+    built: &["partitions", "replication", "replicas", "properties-file", "properties", "config"],
+    later: &[],
+};
 pub(crate) const PRODUCER: &Keys = &Keys {
     built: &[
         "topic",
@@ -59,6 +64,7 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "compresses-to",
         "transaction",
         "quota",
+        "rack",
         "properties-file",
         "properties",
         "config",
@@ -78,6 +84,7 @@ pub(crate) const CONSUMER: &Keys = &Keys {
         "group",
         "to",
         "quota",
+        "rack",
         "properties-file",
         "properties",
         "config",
@@ -136,8 +143,6 @@ pub(crate) const ACTIONS_LATER: &[&str] = &[
     "reorder-link",
     "duplicate-link",
     "disk-lost-write",
-    "clock-jump",
-    "clock-drift",
     "set-config",
 ];
 

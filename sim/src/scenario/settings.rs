@@ -25,14 +25,9 @@ use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
 pub(crate) use source::Written;
 
-/// Settings of the engine that decide nothing in a simulation, where nobody has an address or a rack.
-const NOT_SIMULATED: [&str; 5] = [
-    "client.rack",
-    "leader.imbalance.per.broker.percentage",
-    "max.connections.per.ip",
-    "max.connections.per.ip.overrides",
-    "replica.selector.class",
-];
+/// Settings of the engine that decide nothing in a simulation, where nobody has an address.
+const NOT_SIMULATED: [&str; 3] =
+    ["leader.imbalance.per.broker.percentage", "max.connections.per.ip", "max.connections.per.ip.overrides"];
 
 fn simulated(scope: Scope, name: &str) -> Option<&'static Key> {
     key(scope, name).filter(|key| !NOT_SIMULATED.contains(&key.name))

@@ -47,6 +47,18 @@ pub enum Target {
     Link(Box<Target>, Box<Target>),
     /// The disk of a target. Only for actions on disks.
     Disk(Box<Target>),
+    /// `controller N`, active or not: its node id, or its place among the controllers, from 1.
+    OneController(i32),
+    /// Every broker, controller and client in a rack.
+    Rack(String),
+    /// The most machines of a set that are less than half of it, drawn each time the fault fires.
+    Minority(Box<Target>),
+    /// The fewest that are more than half.
+    Majority(Box<Target>),
+    /// The machines of the first set that are not in the second.
+    Except(Box<Target>, Box<Target>),
+    /// A topic. Only for `alter-config` and `add-partitions`.
+    Topic(String),
 }
 
 /// One or more targets. Empty for actions that name their targets otherwise (`partition`, `slow-link`, `stall-connections`).
@@ -71,8 +83,12 @@ const BUILT: &[&str] = &[
     "rest",
     "link",
     "disk",
+    "rack",
+    "minority",
+    "majority",
+    "topic",
 ];
-const NOT_BUILT: &[&str] = &["rack", "one", "minority", "majority"];
+const NOT_BUILT: &[&str] = &["one"];
 
 impl fmt::Display for Target {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -93,6 +109,12 @@ impl fmt::Display for Target {
             Target::Rest => formatter.write_str("rest"),
             Target::Link(a, b) => write!(formatter, "link({a}, {b})"),
             Target::Disk(host) => write!(formatter, "disk({host})"),
+            Target::OneController(number) => write!(formatter, "controller {number}"),
+            Target::Rack(name) => write!(formatter, "rack {name}"),
+            Target::Minority(set) => write!(formatter, "minority({set})"),
+            Target::Majority(set) => write!(formatter, "majority({set})"),
+            Target::Except(set, others) => write!(formatter, "{set} except {others}"),
+            Target::Topic(name) => write!(formatter, "topic {name}"),
         }
     }
 }
@@ -124,22 +146,29 @@ impl Target {
             | Target::Leader(_)
             | Target::AnyFollower(_)
             | Target::Controller
+            | Target::OneController(_)
             | Target::Coordinator(_)
             | Target::TransactionCoordinator(_)
             | Target::Any(_) => true,
-            Target::Disk(host) => host.is_one(),
+            Target::Disk(set) | Target::Except(set, _) => set.is_one(),
             _ => false,
+        }
+    }
+
+    /// The set that its machines are chosen from: `all-brokers` of `any(all-brokers except broker 1)`.
+    pub(crate) fn base(&self) -> &Target {
+        match self {
+            Target::Any(set) | Target::Minority(set) | Target::Majority(set) | Target::Except(set, _) => {
+                set.base()
+            }
+            target => target,
         }
     }
 
     /// Whether it is about clients.
     #[must_use]
     pub fn is_client(&self) -> bool {
-        match self {
-            Target::Producer(_) | Target::Consumer(_) => true,
-            Target::Any(set) => set.is_client(),
-            _ => false,
-        }
+        matches!(self.base(), Target::Producer(_) | Target::Consumer(_))
     }
 
     /// Reads one target.
@@ -152,7 +181,6 @@ impl Target {
         let target = target(&mut tokens)?;
         match tokens.peek() {
             None => Ok(target),
-            Some(Token::Word("except")) => Err(not_built("except", tokens.here())),
             Some(Token::Symbol(",")) => Err(tokens
                 .unexpected(codes::BAD_TARGET, "the end of the target")
                 .help("several targets are a list: [\"broker 1\", \"broker 2\"]")),
@@ -171,15 +199,57 @@ fn not_built(form: &str, at: std::ops::Range<usize>) -> TextProblem {
     .help(format!("implemented: {}", list(BUILT.iter().copied())))
 }
 
+/// A target, without the machines of each set that follows an `except`.
 fn target(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
+    let start = tokens.here().start;
+    let mut target = single(tokens)?;
+    while tokens.peek() == Some(Token::Word("except")) {
+        let set = of_machines(target, start..tokens.taken_to())?;
+        tokens.word(codes::BAD_TARGET, "except")?;
+        let (from, others) = (tokens.here().start, single(tokens)?);
+        target = Target::Except(Box::new(set), Box::new(of_machines(others, from..tokens.taken_to())?));
+    }
+    Ok(target)
+}
+
+fn of_machines(set: Target, at: std::ops::Range<usize>) -> Result<Target, TextProblem> {
+    match set {
+        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Topic(_) => Err(TextProblem::new(
+            codes::BAD_TARGET,
+            at,
+            format!("`{set}` is not a set of machines"),
+        )
+        .label("not a set of machines")
+        .help("write it like `all-brokers except leader(orders/0)` or `disk(all-brokers except broker 1)`")),
+        set => Ok(set),
+    }
+}
+
+fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
     let code = codes::BAD_TARGET;
     let (word, at) = tokens.word(code, "a target like `leader(orders/0)`")?;
     match word {
-        "controller" => Ok(Target::Controller),
+        "controller" => match tokens.peek() {
+            Some(Token::Word(next)) if next != "except" => {
+                id(tokens, "controller").map(Target::OneController)
+            }
+            _ => Ok(Target::Controller),
+        },
+        "rack" => tokens.word(code, "the name of a rack").map(|(name, _)| Target::Rack(name.to_owned())),
+        "topic" => tokens.word(code, "the name of a topic").map(|(name, _)| Target::Topic(name.to_owned())),
+        "minority" | "majority" => {
+            let set =
+                if tokens.peek() == Some(Token::Symbol("(")) { set(tokens)? } else { Target::AllBrokers };
+            Ok(if word == "minority" {
+                Target::Minority(Box::new(set))
+            } else {
+                Target::Majority(Box::new(set))
+            })
+        }
         "all-controllers" => Ok(Target::AllControllers),
         "all-brokers" => Ok(Target::AllBrokers),
         "rest" => Ok(Target::Rest),
-        "broker" => broker(tokens),
+        "broker" => id(tokens, "broker").map(|id| Target::Broker(NodeId(id))),
         "producer" => {
             tokens.word(code, "the name of a producer").map(|(name, _)| Target::Producer(name.to_owned()))
         }
@@ -199,7 +269,7 @@ fn target(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
             tokens.expect(code, ")")?;
             Ok(Target::TransactionCoordinator(name.to_owned()))
         }
-        "any" => any(tokens),
+        "any" => set(tokens).map(|set| Target::Any(Box::new(set))),
         "link" => {
             tokens.expect(code, "(")?;
             let a = target(tokens)?;
@@ -214,7 +284,10 @@ fn target(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
             tokens.expect(code, ")")?;
             match host {
                 _ if host.is_client()
-                    || matches!(host, Target::Link(..) | Target::Disk(_) | Target::Rest) =>
+                    || matches!(
+                        host,
+                        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Topic(_)
+                    ) =>
                 {
                     let at = start..start + host.to_string().len();
                     Err(TextProblem::new(code, at, format!("`{host}` has no simulated disk"))
@@ -254,35 +327,30 @@ fn numbered(word: &str) -> Option<&str> {
     (!number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())).then_some(number)
 }
 
-/// `any(SET)`: sets are targets of machines.
-fn any(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
+/// The `(SET)` of `any`, `minority` and `majority`: sets are targets of machines.
+fn set(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
     let code = codes::BAD_TARGET;
     tokens.expect(code, "(")?;
     let (start, set) = (tokens.here().start, target(tokens)?);
-    if tokens.peek() == Some(Token::Word("except")) {
-        return Err(not_built("except", tokens.here()));
-    }
     let end = tokens.taken_to();
     tokens.expect(code, ")")?;
     match set {
-        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Any(_) => Err(TextProblem::new(
-            code,
-            start..end,
-            format!("`{set}` is not a set of machines to choose from"),
-        )
-        .label("not a set of machines")
-        .help("write it like `any(consumer billing)` or `any(all-brokers)`")),
-        set => Ok(Target::Any(Box::new(set))),
+        Target::Link(..) | Target::Disk(_) | Target::Rest | Target::Any(_) | Target::Topic(_) => Err(
+            TextProblem::new(code, start..end, format!("`{set}` is not a set of machines to choose from"))
+                .label("not a set of machines")
+                .help("write it like `any(consumer billing)` or `any(all-brokers)`"),
+        ),
+        set => Ok(set),
     }
 }
 
-fn broker(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
-    let (number, at) = tokens.word(codes::BAD_TARGET, "a broker id")?;
+fn id(tokens: &mut Tokens<'_>, role: &str) -> Result<i32, TextProblem> {
+    let (number, at) = tokens.word(codes::BAD_TARGET, &format!("a {role} id"))?;
     match number.parse::<i32>() {
-        Ok(id) if id >= 0 => Ok(Target::Broker(NodeId(id))),
-        _ => Err(TextProblem::new(codes::BAD_TARGET, at, format!("`{number}` is not a broker id"))
+        Ok(id) if id >= 0 => Ok(id),
+        _ => Err(TextProblem::new(codes::BAD_TARGET, at, format!("`{number}` is not a {role} id"))
             .label("expected a whole number")
-            .help("brokers are numbered from 1: `broker 2`")),
+            .help(format!("{role}s are numbered from 1: `{role} 2`"))),
     }
 }
 
@@ -303,6 +371,10 @@ mod tests {
             "any(consumer billing)",
             "coordinator(billing)",
             "rest",
+            "controller 2",
+            "rack eu-west-1a",
+            "majority(all-controllers)",
+            "disk(any(all-brokers except controller except rack north))",
         ] {
             assert_eq!(Target::parse(text).map(|target| target.to_string()).as_deref(), Ok(text));
         }
@@ -316,7 +388,7 @@ mod tests {
 
     #[test]
     fn a_target_that_is_not_built_is_named() {
-        let problem = Target::parse("minority").expect_err("not built");
+        let problem = Target::parse("one").expect_err("not built");
         assert_eq!(problem.code.id, "T006");
     }
 

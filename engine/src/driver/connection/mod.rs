@@ -4,6 +4,7 @@
 //! request overlap with later ones (`open`). Answers go out in the order of the requests, and a slow request holds back only
 //! its own connection. A frame that is too long, malformed or of an unknown API closes the connection and touches nothing else.
 
+mod intercepted;
 mod open;
 
 use std::convert::Infallible;
@@ -21,6 +22,7 @@ use self::open::Open;
 pub(super) use self::open::OpenRequests;
 use super::alarm::Alarm;
 use super::gate::Gate;
+use super::intercept::Interceptor;
 use super::mailbox::Mailbox;
 use super::node::Mail;
 use super::platform::{Clock, Network, receive, send_all};
@@ -70,6 +72,7 @@ pub(super) struct Connection<N: Network, C: Clock> {
     pub(super) alarm: Alarm<C>,
     pub(super) open: OpenRequests,
     pub(super) gate: Rc<Gate>,
+    pub(super) interceptor: Option<Rc<dyn Interceptor>>,
 }
 
 impl<N: Network, C: Clock> Connection<N, C> {
@@ -116,6 +119,14 @@ impl<N: Network, C: Clock> Connection<N, C> {
                     };
                     // Views of its records alone keep the frame from here on.
                     drop(frame);
+                    if let Some(how) =
+                        self.interceptor.as_ref().and_then(|it| it.intercept(&context, &request))
+                    {
+                        let mail = Mail::Input { input: Input::Request { context, request }, bytes };
+                        // On the heap: the rare case would make the state of every connection large.
+                        Box::pin(self.serve_intercepted(how, (header, entries), mail, reply)).await?;
+                        continue;
+                    }
                     let overlaps = !self.gate.is_shut() && self.open.may_overlap(header, &request, bytes);
                     if !overlaps && !self.open.is_empty() {
                         self.answer_until(OpenRequests::is_empty, reply).await?;
@@ -285,6 +296,7 @@ mod tests {
             alarm: Alarm::new(platform.clone()),
             open: OpenRequests::new(|_| false),
             gate: Rc::default(),
+            interceptor: None,
         };
         platform.spawn("connection", connection.serve());
         let clock = platform.clone();

@@ -67,6 +67,10 @@ impl OpenRequests {
         }
     }
 
+    pub(super) fn first_response(&mut self) -> Option<&mut Response> {
+        self.open.front_mut()?.response.as_mut()
+    }
+
     /// Takes the oldest request, if it is answered.
     pub(super) fn take_done(&mut self) -> Option<Open> {
         self.open.pop_front_if(|open| open.is_done)

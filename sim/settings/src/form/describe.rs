@@ -17,6 +17,8 @@ const ALL_BROKERS: &str = "in the cluster";
 enum Line<'t> {
     /// `Topic: orders  PartitionCount: 3  ReplicationFactor: 3  Configs: a=1,b=2`
     Topic { name: &'t str, partitions: &'t str, replicas: &'t str, settings: &'t str },
+    /// `Topic: orders  Partition: 0  Leader: 1  Replicas: 1,2,3  Isr: 1,2,3`
+    Partition { topic: &'t str, index: &'t str, replicas: &'t str },
     /// `Dynamic configs for topic orders are:`. Older releases put the settings on the same line.
     Header { scope: Scope, name: &'t str, settings: &'t str },
     /// `a=1 sensitive=false synonyms={...}`
@@ -28,6 +30,13 @@ impl<'t> Line<'t> {
         let line = line.trim();
         let field =
             |label: &str| Some(line.split_once(label)?.1.split_whitespace().next().unwrap_or_default());
+        if line.starts_with("Topic:") && line.contains("Partition:") {
+            return Some(Line::Partition {
+                topic: field("Topic:")?,
+                index: field("Partition:")?,
+                replicas: field("Replicas:")?,
+            });
+        }
         if line.starts_with("Topic:") {
             let (name, partitions, replicas) =
                 (field("Topic:")?, field("PartitionCount:")?, field("ReplicationFactor:")?);
@@ -59,7 +68,7 @@ impl<'t> Line<'t> {
 }
 
 pub(crate) fn is_form(text: &str) -> bool {
-    content(text).any(|(_, line)| Line::of(line).is_some())
+    content(text).any(|(_, line)| Line::of(line).is_some_and(|line| !matches!(line, Line::Partition { .. })))
 }
 
 /// The settings in `a=1,b=2,3`, where the value of `b` is a list.
@@ -91,6 +100,15 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
                 (None, listed(settings, line))
             }
             Some(Line::Setting { name, value }) => (None, vec![Entry::new(name, value, line)]),
+            Some(Line::Partition { topic, index, replicas }) => {
+                let ids: Option<Vec<i32>> = replicas.split(',').map(|id| id.parse().ok()).collect();
+                if let Some((topic, ids)) = found.get_mut(&(Scope::Topic, topic)).zip(ids)
+                    && index.parse() == Ok(topic.placement.len())
+                {
+                    topic.placement.push(ids);
+                }
+                continue;
+            }
             None => continue,
         };
         let one = found.entry(current).or_insert_with(|| Topic {

@@ -103,6 +103,7 @@ fn topics(values: &Node) -> Vec<Topic> {
         Some(Topic {
             name: node.text_at("name")?.to_owned(),
             line: node.line,
+            placement: Vec::new(),
             partitions: or_common("partitions", "provisioning/numPartitions", "partitions"),
             // The chart's own default is one replica.
             replicas: or_common("replicationFactor", "provisioning/replicationFactor", "replication.factor")

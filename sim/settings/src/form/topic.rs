@@ -9,6 +9,7 @@ pub(super) struct Topic {
     pub(super) line: usize,
     pub(super) partitions: Option<Entry>,
     pub(super) replicas: Option<Entry>,
+    pub(super) placement: Vec<Vec<i32>>,
     pub(super) entries: Vec<Entry>,
 }
 
@@ -20,6 +21,7 @@ pub(super) fn read(reader: &mut Reader<'_>, mut topics: Vec<Topic>) {
     let topic = topics.swap_remove(chosen);
     reader.is_understood = true;
     (reader.reading.partitions, reader.reading.replicas) = (topic.partitions, topic.replicas);
+    reader.reading.placement = topic.placement;
     reader.reading.topic = Some(topic.name);
     topic.entries.into_iter().for_each(|entry| reader.add(entry));
 }

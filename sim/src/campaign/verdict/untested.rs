@@ -43,7 +43,12 @@ pub fn silent_faults<'a>(
                 reason: match &fault.trigger {
                     _ if fired => {
                         let seeds = format::plural(seeds, "run");
-                        format!("it fired but affected no disk operation in any of {seeds}")
+                        let what = fault
+                            .strikes
+                            .iter()
+                            .find_map(|strike| strike.action.counts())
+                            .unwrap_or("operation");
+                        format!("it fired but affected no {what} in any of {seeds}")
                     }
                     Trigger::When(condition) => {
                         format!("`{condition}` was true in none of {}", format::plural(seeds, "run"))

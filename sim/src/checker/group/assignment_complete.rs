@@ -179,7 +179,12 @@ fn incomplete(
         let due = second_round_due(run, group, assigned, partition);
         let end = until.unwrap_or(run.end);
         let later = due.and_then(|due| due_without_coordinator(run, group, (assigned.at, due), end));
-        if Some(end) <= due.max(later) {
+        // A fault may keep the group's leader from refreshing its metadata.
+        let healed = run.faults.iter().filter_map(|fault| fault.ended).max();
+        let noticed = group
+            .knows_of(partition)
+            .map(|known| known.max(healed.unwrap_or(known)).after(group.patience(run.plan)));
+        if Some(end) <= due.max(later).max(noticed) {
             continue;
         }
         let how_long = match until {

@@ -239,6 +239,8 @@ impl Passed {
         let jumps = || group.resets_of(partition).map(|(_, reset)| (reset.at, reset.to));
         let (first, placed) = match group.table.config.auto_offset_reset {
             OffsetReset::Earliest => (Some(Offset::ZERO), None),
+            // The group was there before the partition's first record.
+            _ if group.knows_of(partition).is_some() => (Some(Offset::ZERO), None),
             OffsetReset::Latest | OffsetReset::None => {
                 let began = kept_waiting(group).or_else(|| never_placed(group, partition));
                 let positions = || jumps().chain(deliveries().map(|one| (one.at, one.offset))).chain(began);

@@ -232,7 +232,10 @@ pub(super) fn calm(group: &Group<'_>, run: &FinishedRun<'_>, from: Instant, unti
         let hit = group.lives.iter().filter(|life| slows_work && as_target(life, fault).is_some());
         hit.filter_map(|life| busy_until(life, ended)).fold(ended, Instant::max)
     });
-    until.since(healed.fold(from, Instant::max))
+    let is_added =
+        |name: &&TopicPartition| run.view.added_partitions.get(*name).is_some_and(|at| *at < until);
+    let known = group.partitions.iter().filter(is_added).filter_map(|name| group.knows_of(name));
+    until.since(healed.chain(known).fold(from, Instant::max))
 }
 
 /// What a fault calls a member, if it hit it.

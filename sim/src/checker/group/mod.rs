@@ -136,7 +136,12 @@ impl Group<'_> {
             GroupProtocol::Classic => Duration::ZERO,
             GroupProtocol::Consumer => broker.group.consumer_session_timeout,
         };
-        member.max_poll_interval + session + broker.broker_session_timeout + SLACK
+        member.max_poll_interval + session + broker.broker_session_timeout + plan.leeway.wait + SLACK
+    }
+
+    /// By when the group must know of a partition that was added during the run: its members refresh their metadata from time to time.
+    fn knows_of(&self, partition: &TopicPartition) -> Option<Instant> {
+        Some(self.cluster.added_partitions.get(partition)?.after(self.table.config.metadata_max_age))
     }
 
     /// How long a member waits for the answer to its JoinGroup; with KIP-848 there is none, only heartbeats.
@@ -145,7 +150,7 @@ impl Group<'_> {
         let classic =
             config.membership.as_ref().filter(|member| member.group_protocol == GroupProtocol::Classic);
         let rebalance = classic.map(|member| member.max_poll_interval + JOIN_GROUP_TIMEOUT_LAPSE);
-        config.request_timeout.max(rebalance.unwrap_or_default())
+        config.request_timeout.max(rebalance.unwrap_or_default()) + self.plan.leeway.wait
     }
 }
 
@@ -182,7 +187,12 @@ pub(crate) fn groups<'a>(
     plan.consumers.iter().filter_map(move |table| {
         let group = table.group.as_ref()?;
         let partitions = table.topics.iter().flat_map(|topic| {
-            let count = counts.get(topic).copied().unwrap_or(0);
+            let added = view
+                .added_partitions
+                .keys()
+                .filter(|name| name.topic == *topic)
+                .map(|name| name.partition.0 + 1);
+            let count = added.fold(counts.get(topic).copied().unwrap_or(0), i32::max);
             (0..count).map(|index| TopicPartition::new(topic.as_str(), index))
         });
         Some(Group {

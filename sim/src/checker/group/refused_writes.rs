@@ -41,7 +41,9 @@ impl FinishedRun<'_> {
         let was_idle = |name: &str, at: Instant| {
             let life = group.lives.iter().rfind(|life| life.name == name && life.began <= at);
             let first = life.and_then(|life| Some(life.deliveries.first()?.processed?.since(life.began)));
-            first.is_some_and(|idle| idle >= self.plan.cluster.config.transaction.id_expiration)
+            first.is_some_and(|idle| {
+                idle + self.plan.leeway.clock >= self.plan.cluster.config.transaction.id_expiration
+            })
         };
         within.find_map(|(info, send)| match &send.outcome {
             SendOutcome::Failed(why) if why.contains("INVALID_PRODUCER_ID_MAPPING") => {

@@ -141,7 +141,14 @@ fn began_at_the_end(
         .commits_accepted(&one.partition)
         .any(|commit| commit.at < jump.at && commit.offset < jump.to)
     {
-        let why = "A group without a committed offset starts at the end of the log, so records written before its first commit can be skipped.";
+        let why = match run.view.added_partitions.contains_key(&one.partition) {
+            true => {
+                "A group has no committed offset in a new partition and starts at its end, so it skips what producers wrote there before the group noticed the partition."
+            }
+            false => {
+                "A group without a committed offset starts at the end of the log, so records written before its first commit can be skipped."
+            }
+        };
         return Some(Excuse::new(table.offset_reset(), why).into());
     }
     // That the offset is gone is one half of it: with earliest the group would have read the record again.

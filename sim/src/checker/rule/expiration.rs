@@ -80,7 +80,9 @@ impl FinishedRun<'_> {
     ) -> Option<Excuse> {
         let config = &self.plan.cluster.config;
         let expiration = config.producer_id_expiration;
-        if self.end.since(Instant::START) < expiration.max(config.producer_id_expiration_check_interval) {
+        if self.end.since(Instant::START) + self.plan.leeway.clock
+            < expiration.max(config.producer_id_expiration_check_interval)
+        {
             return None;
         }
         let (appends, sent) = (&self.partition(partition)?.appends, self.history.send(record)?.invoked);
@@ -102,7 +104,7 @@ impl FinishedRun<'_> {
                 None => self.history.send(*last)?.invoked,
             };
             // Timestamps are whole milliseconds.
-            Some(next.at.since(stamped) + Duration::from_millis(1) > expiration)
+            Some(next.at.since(stamped) + self.plan.leeway.clock + Duration::from_millis(1) > expiration)
         };
         let mut neighbours = places.iter().zip(places.keys().skip(1));
         neighbours.any(|pair| is_silence(pair) == Some(true)).then(|| {

@@ -35,7 +35,12 @@ impl FinishedRun<'_> {
             return None;
         }
         let kept = u64::try_from(log.retention_millis).ok().map(Duration::from_millis);
-        if let Some(kept) = kept.filter(|kept| deletion.at.since(send.invoked) >= *kept) {
+        let age = deletion.at.since(send.invoked);
+        if kept.is_some_and(|kept| age < kept && kept <= age + self.plan.leeway.clock) {
+            let sentence = "Retention compares a record's timestamp with the broker's wall clock. A wrong clock on the producer or the broker makes records expire early.";
+            return Some(Excuse::new(format!("retention.ms={}", log.retention_millis), sentence));
+        }
+        if let Some(kept) = kept.filter(|kept| age >= *kept) {
             let was_old = log.timestamp_type == TimestampType::CreateTime
                 && self.written(wanted, offset, send).is_some_and(|it| it.at.since(send.invoked) >= kept);
             let sentence = match was_old {

@@ -218,6 +218,13 @@ impl GroupView {
         self.committed.get(name).copied().or(self.from_start.then_some(Offset::ZERO))
     }
 
+    /// A topic has a new partition.
+    pub(super) fn add_partition(&mut self, name: &TopicPartition) {
+        if self.topics.contains(&name.topic) {
+            self.partitions.push(name.clone());
+        }
+    }
+
     /// The readable end of a partition has moved.
     pub(super) fn end_moved(&mut self, name: &TopicPartition, from: Offset, to: Offset) {
         if let Some(position) = self.position(name) {

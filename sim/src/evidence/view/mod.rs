@@ -8,6 +8,7 @@
 //! The **ghost** is what no broker can know: the true high watermark of a partition, that is the furthest a
 //! legitimate leader (the controller's, in its epoch) has ever committed, and the batches below it.
 
+mod altered;
 mod change;
 mod group;
 mod happening;
@@ -81,6 +82,8 @@ impl Rot {
 /// The cluster as seen from outside.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterView {
+    /// The partitions that were added during the run, and when.
+    pub added_partitions: BTreeMap<TopicPartition, Instant>,
     /// The partitions of the scenario.
     pub partitions: BTreeMap<TopicPartition, PartitionView>,
     /// Who leads each partition of the brokers' own topics (`__consumer_offsets`), as the controller has it. Little

@@ -29,6 +29,8 @@ pub struct Committed {
 pub struct PartitionView {
     /// `min.insync.replicas` of its topic.
     pub min_insync_replicas: usize,
+    /// If that has changed, it is the lowest value so far and this is the highest.
+    pub highest_min_insync_replicas: usize,
     /// What the controller has committed.
     pub committed: Option<Committed>,
     /// Its replicas.
@@ -152,6 +154,7 @@ impl PartitionView {
     pub fn new(min_insync_replicas: usize) -> PartitionView {
         PartitionView {
             min_insync_replicas,
+            highest_min_insync_replicas: min_insync_replicas,
             committed: None,
             replicas: BTreeMap::new(),
             true_high_watermark: Offset::ZERO,

@@ -148,7 +148,13 @@ impl ClusterView {
             self.coordinator_moves.push(at);
         }
         let Some((name, node)) = partition_of(event).zip(node) else { return };
-        let Some(partition) = self.partitions.get_mut(name) else { return };
+        let Some(partition) = self.partitions.get_mut(name) else {
+            self.add_partition(at, name);
+            if self.partitions.contains_key(name) {
+                self.take_event(at, Some(node), event);
+            }
+            return;
+        };
         match event {
             Event::LeaderElected { leader, epoch, isr, .. } => {
                 partition.committed = Some(Committed { leader: *leader, epoch: *epoch, isr: isr.clone() });

@@ -172,7 +172,10 @@ fn of_fault(plan: &Plan, run: &RunOutcome, fault: &FaultRecord) -> Vec<Candidate
     let mut told = vec![Candidate { at, weight: begins, text }];
     if let Some(ended) = fault.ended.filter(|ended| *ended > at) {
         let struck = fault.struck.map_or_else(String::new, |struck| {
-            format!(" It affected {}.", format::plural(struck, "disk operation"))
+            format!(
+                " It affected {}.",
+                format::plural(struck, planned.and_then(|(_, it)| it.action.counts()).unwrap_or("operation"))
+            )
         });
         let text = format!("Fault {} ends after {}.{struck}", fault.label(), seconds(at, ended));
         told.push(Candidate { at: ended, weight: ends, text });

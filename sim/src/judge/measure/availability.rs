@@ -355,7 +355,9 @@ pub(super) fn measure(
 ) -> Found {
     let mut partitions: BTreeMap<TopicPartition, Observed> = BTreeMap::new();
     for topic in plan.topics.iter().filter(|topic| plan.writers().any(|one| *one.topic == topic.name)) {
-        let names = (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index));
+        let added = run.view.added_partitions.keys().filter(|name| name.topic == topic.name).cloned();
+        let names =
+            (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index)).chain(added);
         partitions.extend(names.map(|name| (name, Observed::default())));
     }
     let mut clients: BTreeMap<&str, Observed> = BTreeMap::new();

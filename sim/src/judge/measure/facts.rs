@@ -121,6 +121,7 @@ impl Facts for RunFacts<'_> {
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
             Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
             Quantity::Lost => self.measured.lost.map(Value::Count),
+            Quantity::CrossRackBytes => self.run.between_racks.map(|traffic| Value::Count(traffic.total())),
             Quantity::LostBy(fault) => self.measured.lost_by_fault.get(fault).copied().map(Value::Count),
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),
             Quantity::Percentile(_, metric) | Quantity::Max(MaxOf::Metric(metric)) => {

@@ -210,6 +210,8 @@ pub struct Measured {
     pub lost_window: Option<Duration>,
     /// How many of the lost records each fault lost, by its name. Every fault that fired is there, unless `lost` is `None`.
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// What crossed racks, if there are some.
+    pub between_racks: Option<crate::evidence::traffic::RackTraffic>,
 }
 
 impl Measured {
@@ -336,6 +338,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         groups: group::measure(plan, run, end),
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
+        between_racks: run.between_racks,
         lost_by_fault: losses.map(|losses| loss::by_fault(plan, run, losses)).unwrap_or_default(),
     };
     if let Some((partition, span)) = measured.longest_outage() {

@@ -9,6 +9,7 @@ use crate::evidence::view::{Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
 use crate::scenario::plan::Action;
+use crate::scenario::request_fault::{RequestFault, RequestFaultKind};
 
 /// The brokers among its targets.
 pub(super) fn brokers(fault: &FaultRecord) -> Vec<NodeId> {
@@ -47,6 +48,9 @@ pub(super) fn barrier<'a>(
 ) -> Option<&'a Sides> {
     match &fault.planned(plan)?.1.action {
         Action::SlowLink { latency, .. } if latency.at(0.5) < at_least => None,
+        Action::Requests(RequestFault { kind: RequestFaultKind::Delay(by), .. }) if by.at(0.5) < at_least => {
+            None
+        }
         _ => sides(run, fault),
     }
 }

@@ -117,21 +117,21 @@ fn sum_up(excuses: &[Option<Excuse>]) -> Verdict {
 
 /// A fault of disks that changed no operation tests nothing, and it is what the scenario wanted to test. Of one that fires many
 /// times it is enough that one of them did.
-fn disk_fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
+fn fault_without_effect(plan: &Plan, run: &RunOutcome) -> Option<String> {
     let fired = || run.faults.iter().filter(|fault| fault.began.is_some());
     let struck = fired().filter(|fault| fault.struck != Some(0));
     let effective: BTreeSet<_> = struck.map(|fault| (&fault.name, fault.strike)).collect();
     let idle = fired().filter(|fault| !effective.contains(&(&fault.name, fault.strike)));
     let mut idle = idle.filter_map(|fault| Some((fault, fault.planned(plan)?)));
     let (fault, (_, strike)) = idle.find(|(_, (planned, _))| !planned.optional)?;
-    Some(format!("fault {} ({}) affected no disk operation", fault.name, strike.action.name()))
+    Some(format!("fault {} ({}) affected no {}", fault.name, strike.action.name(), strike.action.counts()?))
 }
 
 fn clean(finished: &FinishedRun<'_>, run: &RunOutcome, finding: &Finding) -> Verdict {
     if let Some(why) = &run.abandoned {
         return Verdict::NotTested { reason: format!("the run ended early: {why}") };
     }
-    if let Some(reason) = disk_fault_without_effect(finished.plan, run) {
+    if let Some(reason) = fault_without_effect(finished.plan, run) {
         return Verdict::NotTested { reason };
     }
     if let Some(reason) = &finding.undecided {

@@ -95,6 +95,15 @@ impl Log {
         }
     }
 
+    /// A lower minimum makes the present ISR count.
+    pub(super) fn take_settings(&mut self, plan: &Plan) {
+        let (min_isr, isr) = (LogSettings::of(plan, &self.name.topic).min_isr.1, self.decided.isr.clone());
+        if std::mem::replace(&mut self.min_isr, min_isr) != min_isr {
+            // Nobody leaves the ISR, so the time is not used.
+            self.take_isr(Instant::START, &isr);
+        }
+    }
+
     fn replica_count(&self) -> usize {
         self.replication.unwrap_or(self.members.len()).max(1)
     }

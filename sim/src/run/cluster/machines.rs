@@ -1,10 +1,11 @@
 //! Builds the simulation of a plan: its hosts, and the network between them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::NodeId;
 
 use super::{OPERATOR, host_name, models};
+use crate::evidence::traffic::RackTraffic;
 use crate::runtime::{HostId, LineSink, RuntimeSettings, Simulation};
 use crate::scenario::Plan;
 use crate::scenario::plan::Network;
@@ -18,7 +19,11 @@ pub(super) struct Machines {
 
 impl Machines {
     pub(super) fn new(plan: &Plan, seed: u64, clients: &[String], trace: Option<LineSink>) -> Machines {
-        let network = models::network(&plan.cluster.network);
+        let mut network = models::network(&plan.cluster.network);
+        let between_racks = network.latency;
+        if let Some(racks) = &plan.cluster.racks {
+            network.latency = models::latency(racks.latency);
+        }
         let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
         simulation.record_trace(trace);
         if plan.run.network == Network::Turmoil {
@@ -38,6 +43,15 @@ impl Machines {
             names.map(|name| (name.to_owned(), simulation.add_host(name, models::client_host()))).collect();
         let mut machines = Machines { simulation, nodes, clients };
         machines.set_client_buffers(plan);
+        if let Some(racks) = &plan.cluster.racks {
+            let placed = racks_of(plan, (&machines.nodes, &machines.clients));
+            let hosts_in = |name: &str| {
+                placed.iter().filter(|(_, rack)| **rack == name).map(|(host, _)| *host).collect()
+            };
+            machines
+                .simulation
+                .set_zones(&racks.names().into_iter().map(hosts_in).collect::<Vec<_>>(), between_racks);
+        }
         machines
     }
 
@@ -56,6 +70,43 @@ impl Machines {
             }
         }
     }
+}
+
+/// The hosts of brokers and controllers, and of clients.
+type Hosts<'a> = (&'a BTreeMap<NodeId, HostId>, &'a BTreeMap<String, HostId>);
+
+fn racks_of<'p>(plan: &'p Plan, (nodes, clients): Hosts<'_>) -> BTreeMap<HostId, &'p str> {
+    let of_nodes = nodes.iter().filter_map(|(node, host)| Some((*host, plan.cluster.rack_of(*node)?)));
+    let of_clients =
+        plan.clients_in_racks().into_iter().filter_map(|(name, rack)| Some((*clients.get(&name)?, rack)));
+    of_nodes.chain(of_clients).collect()
+}
+
+pub(super) fn traffic_between_racks(
+    plan: &Plan,
+    simulation: &Simulation,
+    hosts @ (_, clients): Hosts<'_>,
+) -> Option<RackTraffic> {
+    plan.cluster.racks.as_ref()?;
+    let racks = racks_of(plan, hosts);
+    let hosts_of = |names: Vec<String>| {
+        names.iter().filter_map(|name| clients.get(name).copied()).collect::<BTreeSet<_>>()
+    };
+    let producers = hosts_of(plan.producers.iter().flat_map(|table| table.hosts()).collect());
+    let consumers = hosts_of(plan.consumers.iter().flat_map(|table| table.hosts()).collect());
+    let mut traffic = RackTraffic::default();
+    for link in simulation.traffic() {
+        if racks.get(&link.from).zip(racks.get(&link.to)).is_some_and(|(from, to)| from != to) {
+            let is_of =
+                |clients: &BTreeSet<HostId>| clients.contains(&link.from) || clients.contains(&link.to);
+            match (is_of(&producers), is_of(&consumers)) {
+                (true, _) => traffic.producers += link.bytes,
+                (_, true) => traffic.consumers += link.bytes,
+                _ => traffic.replication += link.bytes,
+            }
+        }
+    }
+    Some(traffic)
 }
 
 #[cfg(test)]

@@ -4,12 +4,16 @@
 //! act on it through [`World`]; workloads run on its client hosts. It knows neither scenario phases nor checkers'
 //! verdicts.
 
+mod changes;
 mod damage;
 mod halts;
 mod logs;
 mod machines;
 mod models;
 mod recorder;
+mod refusal;
+mod requests;
+mod speeds;
 mod witness;
 mod world;
 
@@ -20,7 +24,7 @@ use std::rc::Rc;
 
 use tribunal_engine::broker::BrokerSettings;
 use tribunal_engine::controller::ControllerSettings;
-use tribunal_engine::driver::{BootError, ShutdownSignal, start_broker, start_controller};
+use tribunal_engine::driver::{BootError, Platform as _, ShutdownSignal, start_broker, start_controller};
 use tribunal_engine::id::{DirectoryId, Endpoint, IncarnationId, NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::rng::Rng;
@@ -30,14 +34,19 @@ pub use crate::scenario::plan::OPERATOR;
 use halts::{HaltingPlatform, Halts};
 use machines::Machines;
 pub use recorder::Recorder;
+pub(super) use requests::ActiveRequestFault;
+use requests::{AtBroker, RequestFaults};
+pub(super) use speeds::Speed;
+use speeds::Speeds;
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
 use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use crate::scenario::Plan;
-use crate::scenario::plan::{ConsumerPlan, FIRST_CONTROLLER};
+use crate::scenario::plan::{Action, ConsumerPlan, FIRST_CONTROLLER};
 
 use crate::evidence::fault::Hits;
+use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{Happening, What};
 use crate::run::workload::Members;
 
@@ -84,6 +93,10 @@ pub struct Cluster {
     late_clients: BTreeSet<String>,
     /// Clients whose process has ended and whose hosts still count as up.
     ended: Rc<RefCell<Vec<String>>>,
+    /// The plan with the weakest settings so far, once a fault has changed some.
+    weakened: Option<Plan>,
+    speeds: Speeds,
+    requests: Rc<RequestFaults>,
 }
 
 impl Cluster {
@@ -117,6 +130,9 @@ impl Cluster {
             members: Members::default(),
             late_clients: plan.consumers.iter().flat_map(ConsumerPlan::late_hosts).collect(),
             ended: Rc::default(),
+            weakened: None,
+            speeds: Speeds::default(),
+            requests: Rc::default(),
         }
     }
 
@@ -280,6 +296,11 @@ impl Cluster {
         self.nodes.iter().filter(|(_, host)| hosts.contains(host)).map(|(node, _)| *node).collect()
     }
 
+    /// The bytes that have crossed from one rack to another, if there are racks.
+    pub(in crate::run) fn traffic_between_racks(&self) -> Option<RackTraffic> {
+        machines::traffic_between_racks(&self.plan, &self.simulation, (&self.nodes, &self.clients))
+    }
+
     fn client(&self, name: &str) -> HostId {
         *self.clients.get(name).unwrap_or_else(|| panic!("no client host {name}"))
     }
@@ -314,7 +335,12 @@ impl Cluster {
         let platform = self.simulation.platform(host);
         let (recorder, told) = (self.recorder.clone(), self.told.clone());
         let (end, halt) = (self.tells(&self.stopped, node), self.tells(&self.halted, node));
-        let observer = Rc::new(Witness::new(recorder, self.handle(), host, node, told, halt.clone()));
+        let mut strikes = self.plan.faults.iter().flat_map(|fault| &fault.strikes);
+        let interceptor = strikes.any(|strike| matches!(strike.action, Action::Requests(_))).then(|| {
+            Rc::new(AtBroker { faults: self.requests.clone(), broker: node, clock: platform.clock().clone() })
+        });
+        let observer =
+            Rc::new(Witness::new(recorder, self.handle(), host, node, told, halt.clone()).with(interceptor));
         self.note(Some(node), What::Started);
         let (broker_stops, controller_stops) = (ShutdownSignal::new(), ShutdownSignal::new());
         let (is_broker, is_controller) = self.roles(node);
@@ -393,7 +419,7 @@ impl Cluster {
             node,
             cluster_id: CLUSTER_ID.to_owned(),
             endpoint: endpoint(node),
-            rack: None,
+            rack: self.plan.cluster.rack_of(node).map(str::to_owned),
             incarnation: IncarnationId(incarnation),
             voters: self.voters(),
             config: self.plan.cluster.config.clone(),

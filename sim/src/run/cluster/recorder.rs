@@ -13,6 +13,7 @@ use crate::evidence::fault::Hits;
 use crate::evidence::view::{ClusterView, Happening, Rot, What, is_internal};
 use crate::ledger::Listener;
 use crate::scenario::Plan;
+use crate::scenario::plan::Alteration;
 
 /// The record of a run. Shared by everybody who has something to say.
 pub struct Recorder {
@@ -84,6 +85,12 @@ impl Recorder {
     pub(super) fn take_start(&self, at: Instant, log: &TopicPartition, broker: NodeId, start: Offset) {
         self.view.borrow_mut().take_start(at, log, broker, start);
         self.tell(|listener| listener.take_start(at, log, broker, start));
+    }
+
+    /// Notes that settings change, and the weakest ones so far.
+    pub(super) fn take_alteration(&self, weakened: &Plan, alteration: &Alteration) {
+        self.view.borrow_mut().take_alteration(weakened, alteration);
+        self.tell(|listener| listener.take_settings(weakened));
     }
 
     /// Notes whom a fault hit.

@@ -5,13 +5,14 @@ use std::rc::Rc;
 
 use tribunal_engine::broker::Broker;
 use tribunal_engine::controller::Controller;
-use tribunal_engine::driver::Observer;
+use tribunal_engine::driver::{Interceptor, Observer};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 
 use super::Recorder;
+use super::requests::AtBroker;
 use crate::evidence::view::{Happening, What};
 use crate::runtime::{HostId, SimHandle};
 
@@ -31,6 +32,8 @@ pub(super) struct Witness {
     recovered: RefCell<Vec<TopicPartition>>,
     /// Ends the process.
     halt: Rc<dyn Fn()>,
+    /// There if the scenario has faults by request.
+    interceptor: Option<Rc<AtBroker>>,
 }
 
 impl Witness {
@@ -52,7 +55,12 @@ impl Witness {
             serves: Cell::new(false),
             recovered: RefCell::default(),
             halt,
+            interceptor: None,
         }
+    }
+
+    pub(super) fn with(self, interceptor: Option<Rc<AtBroker>>) -> Witness {
+        Witness { interceptor, ..self }
     }
 
     fn hear(&self, event: &Event) {
@@ -94,7 +102,17 @@ impl Observer<Broker> for Witness {
         self.hear(event);
     }
 
+    fn interceptor(&self) -> Option<Rc<dyn Interceptor>> {
+        self.interceptor.clone().map(|interceptor| interceptor as Rc<dyn Interceptor>)
+    }
+
     fn stepped(&self, _now: Now, broker: &Broker) {
+        if let Some(interceptor) = &self.interceptor {
+            let (mut ids, topics) = (interceptor.faults.topic_ids.borrow_mut(), broker.image().topics());
+            if ids.len() < topics.len() {
+                ids.extend(topics.iter().map(|(name, topic)| (name.to_string(), topic.id)));
+            }
+        }
         while let Some(log) = self.recovered.borrow_mut().pop() {
             if let Some(replica) = broker.replicas().get(&log) {
                 self.recorder.take_start(self.handle.now(), &log, self.node, replica.log().start_offset());

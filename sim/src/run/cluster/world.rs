@@ -62,6 +62,10 @@ pub trait World {
     fn brokers(&self) -> Vec<NodeId>;
     /// Every controller, active or not; in combined mode they are brokers as well.
     fn controllers(&self) -> Vec<NodeId>;
+    /// Every machine in a rack.
+    fn rack(&self, _name: &str) -> Vec<Host> {
+        Vec::new()
+    }
     /// The process dies; its machine lives.
     fn crash(&mut self, host: &Host);
     /// The process is asked to stop in good order; it may take its time. A member of a group leaves it, unless it is
@@ -116,7 +120,7 @@ fn is_log(name: &str, wanted: &Option<String>) -> bool {
 }
 
 impl Cluster {
-    fn host_id(&self, host: &Host) -> HostId {
+    pub(super) fn host_id(&self, host: &Host) -> HostId {
         match host {
             Host::Node(node) => self.nodes[node],
             Host::Client(name) => self.client(name),
@@ -165,6 +169,12 @@ impl World for Cluster {
 
     fn controllers(&self) -> Vec<NodeId> {
         self.plan.cluster.controller_ids().collect()
+    }
+
+    fn rack(&self, name: &str) -> Vec<Host> {
+        let nodes = self.nodes.keys().filter(|node| self.plan.cluster.rack_of(**node) == Some(name));
+        let clients = self.plan.clients_in_racks().into_iter().filter(|(_, rack)| *rack == name);
+        nodes.copied().map(Host::Node).chain(clients.map(|(host, _)| Host::Client(host))).collect()
     }
 
     fn crash(&mut self, host: &Host) {

@@ -1,11 +1,13 @@
 //! What each action does, and what is taken back when its fault ends.
 
+use std::rc::Rc;
+
 use tribunal_engine::rng::Rng;
 
 use super::holds::Holds;
-use super::target::{resolve, resolve_one, rest};
+use super::target::{resolve, resolve_apart, resolve_one, rest};
 use crate::evidence::fault::Sides;
-use crate::run::cluster::{Cluster, DiskFault, Host, NetworkFault, World as _};
+use crate::run::cluster::{ActiveRequestFault, Cluster, DiskFault, Host, NetworkFault, Speed, World as _};
 use crate::run::workload::{self, Progress, SlowWork};
 use crate::scenario::plan::{Action, Strike};
 use crate::scenario::target::Target;
@@ -17,6 +19,9 @@ pub(super) enum Undo {
     Network(NetworkFault, Sides),
     Disks(DiskFault),
     Work(Vec<(Host, SlowWork)>),
+    Speed(Speed),
+    /// The sides are the clients and the brokers.
+    Requests(Rc<ActiveRequestFault>, Sides),
     /// Nothing: it ends when the operator is done.
     Operation(Progress),
 }
@@ -46,7 +51,8 @@ impl Held {
 }
 
 /// Strikes the process of a machine; `None` if the action is about something else, which [`begin`] does.
-pub(super) fn strike(action: &Action, host: &Host, cluster: &mut Cluster, holds: &mut Holds) -> Option<Held> {
+pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds: &mut Holds) -> Option<Held> {
+    let action = &strike.action;
     let held = match action {
         Action::Crash | Action::PowerLoss | Action::LoseFiles(_) => Held::Down,
         Action::Restart => Held::Stopping,
@@ -59,8 +65,15 @@ pub(super) fn strike(action: &Action, host: &Host, cluster: &mut Cluster, holds:
         | Action::Add
         | Action::SlowWork { .. }
         | Action::Reassign { .. }
-        | Action::MoveLeader(_) => return None,
+        | Action::MoveLeader(_)
+        | Action::AlterConfig(_)
+        | Action::AddPartitions { .. }
+        | Action::Requests(_)
+        | Action::ClockJump { .. }
+        | Action::ClockDrift { .. }
+        | Action::SlowCpu { .. } => return None,
     };
+    cluster.reconfigure(host, &strike.config);
     match held {
         Held::Paused => holds.pause(host, cluster),
         Held::Leaving => cluster.stop(host),
@@ -91,7 +104,33 @@ pub(super) fn begin(
     };
     // A client that does not run cannot be hit, and is not started because of it.
     hits.retain(|host| matches!(host, Host::Node(_)) || strike.action == Action::Add || cluster.is_up(host));
+    hits.retain(|host| can_be_hit(&strike.action, host));
+    let mut change_speed = |speed: Speed| {
+        hits.iter().for_each(|host| cluster.set_speed(host, speed, true));
+        Undo::Speed(speed)
+    };
     let undo = match &strike.action {
+        Action::ClockJump { millis } => change_speed(Speed::Jump(*millis)),
+        Action::ClockDrift { ppm } => change_speed(Speed::Drift(*ppm)),
+        Action::SlowCpu { factor } => change_speed(Speed::Slowdown(*factor)),
+        Action::Requests(fault) => {
+            let (mut clients, named) = (cluster.senders(fault), resolve(&fault.clients, cluster, rng));
+            clients.retain(|client| fault.clients.0.is_empty() || named.contains(client));
+            hits.retain(|host| matches!(host, Host::Node(node) if cluster.brokers().contains(node)));
+            if clients.is_empty() || hits.is_empty() {
+                return nobody();
+            }
+            let sides = sides(&clients, &hits, false);
+            hits = [clients, hits].concat();
+            Undo::Requests(cluster.intercept(fault, &hits, Rng::from_seed(rng.next_u64())), sides)
+        }
+        Action::AlterConfig(alteration) => {
+            cluster.expect_alteration(alteration);
+            Undo::Operation(workload::alter_config(cluster, alteration))
+        }
+        Action::AddPartitions { topic, partitions } => {
+            Undo::Operation(workload::add_partitions(cluster, topic, *partitions))
+        }
         Action::Disk(_) if hits.is_empty() => Undo::Nothing,
         Action::Disk(fault) => Undo::Disks(cluster.break_disks(&hits, fault)),
         Action::SlowWork { factor } => {
@@ -100,7 +139,7 @@ pub(super) fn begin(
         Action::Partition { side_a, side_b, cut } => {
             let a = resolve(side_a, cluster, rng);
             let is_rest = side_b.0.contains(&Target::Rest);
-            let b = if is_rest { rest(&a, cluster) } else { resolve(side_b, cluster, rng) };
+            let b = if is_rest { rest(&a, cluster) } else { resolve_apart(side_b, &a, cluster, rng) };
             if a.is_empty() || b.is_empty() {
                 return nobody();
             }
@@ -137,14 +176,20 @@ pub(super) fn begin(
             }
             Undo::Operation(workload::elect_preferred(cluster, partition))
         }
-        action => {
-            let held = hits.iter().map(|host| self::strike(action, host, cluster, holds));
+        _ => {
+            let held = hits.iter().map(|host| self::strike(strike, host, cluster, holds));
             held.last().map_or(Undo::Nothing, |held| {
                 Undo::Process(held.expect("what has no arm here is done to a process"))
             })
         }
     };
     (hits, undo)
+}
+
+/// A rack has clients, too, but those have neither a disk nor a processor.
+pub(super) fn can_be_hit(action: &Action, host: &Host) -> bool {
+    matches!(host, Host::Node(_))
+        || !matches!(action, Action::Disk(_) | Action::LoseFiles(_) | Action::SlowCpu { .. })
 }
 
 fn sides(a: &[Host], b: &[Host], b_is_the_cluster: bool) -> Sides {

@@ -12,7 +12,7 @@ use crate::evidence::view::{Happening, What};
 use crate::run::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World};
 use crate::run::workload::Progress;
-use crate::scenario::plan::{FaultPlan, Strike};
+use crate::scenario::plan::{Action, FaultPlan, Strike};
 
 /// How long the end of load waits for a process that is stopping.
 const STOP_MAX: Duration = Duration::from_secs(60);
@@ -53,12 +53,14 @@ impl Firing {
         let (hits, state) = match strike.stagger {
             None => at_once(&strike, rng, cluster, holds),
             Some(stagger) => {
-                let hits = resolve_in_turn(&strike.targets, cluster, rng);
+                let mut hits = resolve_in_turn(&strike.targets, cluster, rng);
+                hits.retain(|host| effect::can_be_hit(&strike.action, host));
                 let turns = Turns::new(&strike, stagger, &hits, now, rng);
                 (hits, State::InTurn(turns))
             }
         };
-        if hits.is_empty() {
+        let targets: Vec<String> = hits.iter().map(Host::in_words).chain(strike.action.subject()).collect();
+        if targets.is_empty() {
             return None;
         }
         let record = FaultRecord {
@@ -67,7 +69,7 @@ impl Firing {
             strike: index,
             began: Some(now),
             ended: None,
-            targets: hits.iter().map(Host::in_words).collect(),
+            targets,
             struck: struck(&strike),
         };
         cluster.note_fault(What::FaultBegan {
@@ -75,7 +77,7 @@ impl Firing {
             action: strike.action.name().to_owned(),
             targets: record.targets.join(", "),
         });
-        if let State::Active { undo: Undo::Network(_, sides), .. } = &state {
+        if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
         Some(Firing { strike, state, record })
@@ -84,6 +86,9 @@ impl Firing {
     /// When to look again at the latest; `poll` for what tells of itself only when it is asked.
     pub(super) fn next_look(&self, poll: Instant) -> Option<Instant> {
         match &self.state {
+            State::Active { until, undo: Undo::Requests(fault, _), .. } if fault.is_limited() => {
+                Some(until.map_or(poll, |until| until.min(poll)))
+            }
             State::Active { until, .. } => *until,
             State::Operating { .. } => Some(poll),
             State::InTurn(turns) => turns.next_look(),
@@ -105,7 +110,9 @@ impl Firing {
             turns.look(cluster, holds);
             self.maybe_all_had_their_turn(cluster);
         }
-        if matches!(self.state, State::Active { until: Some(until), .. } if until <= cluster.now()) {
+        if matches!(self.state, State::Active { until: Some(until), .. } if until <= cluster.now())
+            || matches!(&self.state, State::Active { undo: Undo::Requests(fault, _), .. } if fault.is_done())
+        {
             self.end(cluster, holds);
         }
         self.record.ended != before
@@ -149,6 +156,10 @@ impl Firing {
     fn maybe_operated(&mut self, cluster: &mut Cluster, holds: &mut Holds) {
         let State::Operating { progress, hits } = &mut self.state else { return };
         if progress.is_done() {
+            if let Action::AlterConfig(alteration) = &self.strike.action {
+                self.record.struck =
+                    Some(if progress.was_refused() { 0 } else { alteration.config.len() as u64 });
+            }
             let hits = std::mem::take(hits);
             self.state = State::Active { until: None, hits, undo: Undo::Nothing };
             self.end(cluster, holds);
@@ -214,6 +225,8 @@ impl Firing {
             Undo::Process(held) => hits.iter().for_each(|host| held.release(host, cluster, holds)),
             Undo::Nothing | Undo::Operation(_) => {}
             Undo::Network(network, _) => cluster.heal(network),
+            Undo::Speed(speed) => hits.iter().for_each(|host| cluster.set_speed(host, speed, false)),
+            Undo::Requests(fault, _) => self.record.struck = Some(cluster.stop_intercepting(&fault)),
             Undo::Work(slow) => {
                 slow.into_iter().for_each(|(host, slow)| cluster.work_as_planned(&host, slow));
             }

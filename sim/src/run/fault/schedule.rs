@@ -12,7 +12,7 @@ use crate::run::FaultRecord;
 use crate::run::cluster::Cluster;
 use crate::run::workload::Load;
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, FaultPlan, Moment, Strike, Trigger};
+use crate::scenario::plan::{FaultPlan, Moment, Strike, Trigger};
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.
 const POLL: Duration = Duration::from_millis(10);
@@ -238,7 +238,7 @@ impl Armed {
     }
 }
 
-/// What a strike has changed before it strikes: only faults of disks count.
+/// What a strike has changed before it strikes: only some actions count.
 pub(super) fn struck(strike: &Strike) -> Option<u64> {
-    matches!(strike.action, Action::Disk(_)).then_some(0)
+    strike.action.counts().map(|_| 0)
 }

@@ -10,10 +10,21 @@ use crate::scenario::target::{Target, TargetExpr};
 /// The machines of a list of targets; empty if none of them exists at present (a partition without a leader). Several
 /// `any(...)` of one list draw different machines, as long as there are any.
 pub(super) fn resolve(targets: &TargetExpr, world: &impl World, rng: &mut Rng) -> Vec<Host> {
+    resolve_apart(targets, &[], world, rng)
+}
+
+/// The same, where a minority or a majority has as few of `others` as it can: the two sides of a partition.
+pub(super) fn resolve_apart(
+    targets: &TargetExpr,
+    others: &[Host],
+    world: &impl World,
+    rng: &mut Rng,
+) -> Vec<Host> {
     let mut hosts: Vec<Host> = Vec::new();
     for target in &targets.0 {
         let found = match target {
             Target::Any(set) => any(set, &hosts, world, rng),
+            Target::Minority(_) | Target::Majority(_) => part(target, others, world, rng),
             target => resolve_one(target, world, rng),
         };
         hosts.extend(found);
@@ -79,6 +90,23 @@ pub(super) fn resolve_one(target: &Target, world: &impl World, rng: &mut Rng) ->
         }
         Target::Any(set) => any(set, &[], world, rng),
         Target::Rest => rest(&[], world),
+        Target::OneController(number) => {
+            let controllers = (1..).zip(world.controllers());
+            nodes(
+                controllers
+                    .filter(|(place, id)| place == number || id.0 == *number)
+                    .map(|(_, id)| id)
+                    .collect(),
+            )
+        }
+        Target::Rack(name) => world.rack(name),
+        Target::Minority(_) | Target::Majority(_) => part(target, &[], world, rng),
+        Target::Except(set, others) => {
+            let (mut set, others) = (resolve_one(set, world, rng), resolve_one(others, world, rng));
+            set.retain(|host| !others.contains(host));
+            set
+        }
+        Target::Topic(_) => Vec::new(),
         Target::Disk(host) => resolve_one(host, world, rng),
         Target::Link(one, other) => {
             let mut hosts = resolve_one(one, world, rng);
@@ -97,6 +125,20 @@ fn any(set: &Target, taken: &[Host], world: &impl World, rng: &mut Rng) -> Vec<H
     }
     let drawn = usize::try_from(rng.below(set.len() as u64)).unwrap_or(0);
     vec![set.swap_remove(drawn)]
+}
+
+/// Draws a minority or a majority, from `others` only if the rest of the set is too small.
+fn part(target: &Target, others: &[Host], world: &impl World, rng: &mut Rng) -> Vec<Host> {
+    let (Target::Minority(set) | Target::Majority(set)) = target else { return Vec::new() };
+    let mut set = resolve_one(set, world, rng);
+    let count = if matches!(target, Target::Majority(_)) {
+        set.len() / 2 + 1
+    } else {
+        set.len().saturating_sub(1) / 2
+    };
+    set.sort_by_cached_key(|host| (others.contains(host), rng.next_u64()));
+    set.truncate(count);
+    set
 }
 
 fn clients(world: &impl World, wanted: impl Fn(&str) -> bool) -> Vec<Host> {

@@ -7,12 +7,12 @@ use super::effect::{self, Held};
 use super::holds::Holds;
 use crate::evidence::fault;
 use crate::run::cluster::{Cluster, Host, World};
-use crate::scenario::plan::{Action, Strike};
+use crate::scenario::plan::Strike;
 use crate::scenario::units::DurationRange;
 
 /// The machines in the order in which they are struck.
 pub(super) struct Turns {
-    action: Action,
+    strike: Strike,
     turns: Vec<Turn>,
 }
 
@@ -53,7 +53,7 @@ impl Turns {
             let lasts = strike.duration.map(|range| range.at(rng.unit()));
             Turn { host: host.clone(), lasts, state: State::Waiting(at), struck_at: None, released_at: None }
         });
-        Turns { turns: turns.collect(), action: strike.action.clone() }
+        Turns { turns: turns.collect(), strike: strike.clone() }
     }
 
     /// When the next machine is struck or let go; the end of a process draws attention by itself.
@@ -71,7 +71,7 @@ impl Turns {
         let now = cluster.now();
         for turn in &mut self.turns {
             match turn.state {
-                State::Waiting(at) if at <= now => turn.strike(&self.action, cluster, holds),
+                State::Waiting(at) if at <= now => turn.strike(&self.strike, cluster, holds),
                 State::Stopping if !World::is_up(cluster, &turn.host) => {
                     let until = now.after(turn.lasts.unwrap_or_default());
                     turn.state = State::Struck(Held::Stopping, Some(until));
@@ -121,14 +121,14 @@ impl Turns {
 }
 
 impl Turn {
-    fn strike(&mut self, action: &Action, cluster: &mut Cluster, holds: &mut Holds) {
+    fn strike(&mut self, strike: &Strike, cluster: &mut Cluster, holds: &mut Holds) {
         // A client that has ended meanwhile cannot be hit, and is not started because of it.
         if matches!(self.host, Host::Client(_)) && !World::is_up(cluster, &self.host) {
             self.state = State::Over;
             return;
         }
         self.struck_at = Some(cluster.now());
-        self.state = match effect::strike(action, &self.host, cluster, holds) {
+        self.state = match effect::strike(strike, &self.host, cluster, holds) {
             Some(Held::Stopping) => State::Stopping,
             Some(held) => State::Struck(held, self.lasts.map(|lasts| cluster.now().after(lasts))),
             None => State::Over,

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent};
+use tribunal_engine::config::ConsumerConfig;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Duration;
 
 use super::operator::PROBES;
 use super::producer::most_records;
-use super::{Load, room_for};
+use super::{Load, Members, room_for};
 use crate::evidence::history::{Read, Reset};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
@@ -30,13 +31,16 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
     let (load, kind, bootstrap) = (load.clone(), kind.clone(), cluster.bootstrap());
     let stream = cluster.rng().fork(&format!("consumer/{}", kind.name));
     let name = kind.name.clone();
+    let (members, rack) =
+        (cluster.members().clone(), plan.cluster.rack_of_client(&name, 0).map(str::to_owned));
     let boots = std::cell::Cell::new(0u64);
     let process = move |platform: SimPlatform| {
         boots.set(boots.get() + 1);
         let stream = stream.fork(&format!("client/{}", boots.get()));
         // A consumer that starts again is another reader: it remembers no position.
         let reader = load.add_reader(&kind.name, partitions.clone());
-        let consumer = Consumer::start(platform, bootstrap.clone(), &kind.name, kind.config.clone(), stream);
+        let config = config_of(&kind, &kind.name, rack.as_deref(), &members);
+        let consumer = Consumer::start(platform, bootstrap.clone(), &kind.name, config, stream);
         consumer.assign(partitions.clone());
         let (load, indexes) = (load.clone(), partitions.iter().cloned().zip(0..).collect());
         let work: std::pin::Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {
@@ -50,6 +54,21 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
         work
     };
     cluster.run_client(&name, Rc::new(process));
+}
+
+/// The settings of the consumer on a host. `client.rack` is the rack that it is in, unless it is set.
+pub(super) fn config_of(
+    kind: &ConsumerPlan,
+    host: &str,
+    rack: Option<&str>,
+    members: &Members,
+) -> ConsumerConfig {
+    let mut properties = members.settings(host).unwrap_or_else(|| kind.properties.clone());
+    properties.extend(kind.instance_id(host).map(|instance| ("group.instance.id".to_owned(), instance)));
+    if let Some(rack) = rack {
+        properties.entry("client.rack".to_owned()).or_insert_with(|| rack.to_owned());
+    }
+    ConsumerConfig::from_properties(&properties).expect("the settings of the table are valid")
 }
 
 fn note_records(load: &Load, reader: usize, indexes: &Indexes, records: &[ConsumedRecord]) {

@@ -11,6 +11,8 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
+use tribunal_engine::config::Properties;
+
 /// What is asked of every member of a run. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct Members(Rc<RefCell<State>>);
@@ -25,6 +27,8 @@ struct State {
 struct Member {
     slow: BTreeMap<SlowWork, u32>,
     leaves: bool,
+    /// All its settings, once a fault has changed some.
+    settings: Option<Properties>,
     waiting: Vec<Waker>,
 }
 
@@ -83,6 +87,16 @@ impl Members {
         member.borrow_mut().leaves = true;
         let waiting = std::mem::take(&mut member.borrow_mut().waiting);
         waiting.into_iter().for_each(Waker::wake);
+    }
+
+    /// The client's later processes have these settings.
+    pub(in crate::run) fn reconfigure(&self, host: &str, settings: Properties) {
+        self.of(host).borrow_mut().settings = Some(settings);
+    }
+
+    /// The settings of a client, unless they are those of its table.
+    pub(in crate::run) fn settings(&self, host: &str) -> Option<Properties> {
+        self.0.borrow().members.get(host)?.borrow().settings.clone()
     }
 
     /// A process of the member starts: what its last one was asked for is over. Slow work is the machine's and stays.

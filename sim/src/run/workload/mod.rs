@@ -23,8 +23,8 @@ use tribunal_engine::time::Instant;
 
 pub use members::{Members, SlowWork};
 pub use operator::{
-    Progress, committed_offsets, create_topics, elect_preferred, new_topics, probe, read_committed,
-    read_everything, reassign, set_quotas,
+    Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
+    probe, read_committed, read_everything, reassign, set_quotas,
 };
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
@@ -232,8 +232,20 @@ impl Load {
     }
 
     fn partitions_of(plan: &Plan, topics: &[TopicName]) -> Vec<TopicPartition> {
-        let counts: BTreeMap<_, _> =
-            plan.topics.iter().map(|topic| (&topic.name, topic.partitions)).collect();
+        Load::counted_partitions_of(plan, topics, |topic| topic.partitions)
+    }
+
+    /// The same with those that faults may add.
+    fn all_partitions_of(plan: &Plan, topics: &[TopicName]) -> Vec<TopicPartition> {
+        Load::counted_partitions_of(plan, topics, |topic| plan.most_partitions(topic))
+    }
+
+    fn counted_partitions_of(
+        plan: &Plan,
+        topics: &[TopicName],
+        count: impl Fn(&TopicPlan) -> i32,
+    ) -> Vec<TopicPartition> {
+        let counts: BTreeMap<_, _> = plan.topics.iter().map(|topic| (&topic.name, count(topic))).collect();
         let of = |topic: &TopicName| {
             let count = counts.get(topic).copied().unwrap_or(0);
             (0..count)

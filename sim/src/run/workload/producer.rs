@@ -15,6 +15,7 @@ use tribunal_engine::client::{
 use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::id::{Endpoint, PartitionIndex};
+use tribunal_engine::message::Acks;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant, Now};
 
@@ -28,6 +29,7 @@ use crate::scenario::Plan;
 use crate::scenario::plan::{ProducerPlan, TransactionPlan, config_of_writer};
 
 /// What a client does, the same after each of its boots.
+#[derive(Clone)]
 struct Client {
     load: Load,
     /// Tells when it is to stop.
@@ -75,10 +77,33 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Prod
         backlog: BACKLOG_MAX.min(plan.settle_max() / 2),
         name: name.clone(),
     });
-    cluster.run_client(&name, Rc::new(move |platform| Box::pin(client.clone().run(platform))));
+    let client = std::cell::RefCell::new(client);
+    let process = move |platform| -> std::pin::Pin<Box<dyn Future<Output = ()>>> {
+        client.replace_with(|before| before.with_its_settings(number));
+        Box::pin(client.borrow().clone().run(platform))
+    };
+    cluster.run_client(&name, Rc::new(process));
 }
 
 impl Client {
+    /// The client with the settings that a fault has given it.
+    fn with_its_settings(self: &Rc<Self>, number: u32) -> Rc<Client> {
+        let Some(properties) = self.members.settings(&self.name) else { return Rc::clone(self) };
+        let table =
+            ProducerConfig::from_properties(&properties).expect("the settings of the fault are valid");
+        let config = config_of_writer(&table, number, self.kind.transaction.is_some_and(|one| one.shares_id));
+        // Its records are judged by the weakest `acks` that it has had.
+        let acks = &mut self.load.history.borrow_mut().producers[self.index as usize].acks;
+        if *acks == Acks::All || config.acks == Acks::None {
+            *acks = config.acks;
+        }
+        Rc::new(Client {
+            config,
+            kind: ProducerPlan { properties, config: table, ..self.kind.clone() },
+            ..Client::clone(self)
+        })
+    }
+
     async fn run(self: Rc<Self>, platform: SimPlatform) {
         self.boots.set(self.boots.get() + 1);
         if self.boots.get() > 1 {

@@ -61,6 +61,8 @@ pub enum Quantity {
     Failed,
     /// Acknowledged records that this fault lost.
     LostBy(String),
+    /// Bytes that crossed from one rack to another.
+    CrossRackBytes,
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -238,6 +240,14 @@ pub(super) const TABLE: &[Row] = &[
         Count,
         false,
         "number of those records that this fault lost, over all its repetitions. See Lost records in docs/measures.md"
+    ),
+    row!(
+        "cross-rack-bytes",
+        CrossRackBytes,
+        Nothing,
+        Count,
+        false,
+        "number of bytes that brokers, controllers and clients sent from one rack to another"
     ),
     row!(
         "lost-window",

@@ -107,7 +107,9 @@ impl Plan {
                     return None;
                 }
                 for topic in &mut self.topics {
-                    topic.replication = topic.replication.max(replicas);
+                    if topic.replication < replicas {
+                        (topic.replication, topic.replicas) = (replicas, Vec::new());
+                    }
                 }
             }
             Change::Brokers(brokers) => {
@@ -120,7 +122,9 @@ impl Plan {
                 let table = self.consumers.get_mut(table)?;
                 table.group.as_mut()?.members = count.into();
                 for topic in self.topics.iter_mut().filter(|topic| table.topics.contains(&topic.name)) {
-                    topic.partitions = topic.partitions.max(count.into());
+                    if topic.partitions < count.into() {
+                        (topic.partitions, topic.replicas) = (count.into(), Vec::new());
+                    }
                 }
             }
             Change::Commit(Commit::InTransaction) => {
@@ -154,7 +158,7 @@ impl Plan {
         Some(())
     }
 
-    fn read_topics(&mut self) -> Option<()> {
+    pub(super) fn read_topics(&mut self) -> Option<()> {
         let defaults = self.cluster.config.topic_defaults;
         for topic in &mut self.topics {
             topic.config = TopicConfig::from_properties(&topic.properties, defaults).ok()?;

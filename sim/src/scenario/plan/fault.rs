@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use tribunal_engine::config::Properties;
 use tribunal_engine::id::NodeId;
 
 pub use crate::scenario::action::{Action, Cut};
@@ -42,6 +43,8 @@ pub struct Strike {
     pub duration: Option<DurationRange>,
     /// So much later it strikes each machine than the one before; `None`: all at once.
     pub stagger: Option<DurationRange>,
+    /// The settings that change for the clients that it restarts.
+    pub config: Properties,
 }
 
 impl Strike {

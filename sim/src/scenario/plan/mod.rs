@@ -3,11 +3,13 @@
 //! A [`Scenario`] has one [`Plan`] for each variant of its matrix (a single one without a matrix). A plan is
 //! complete: every name resolves, every default is filled in, nothing has to be checked again.
 
+mod altered;
 mod change;
 mod fault;
 mod librdkafka;
 mod load;
 mod network;
+mod racks;
 mod recovery;
 mod tight_limits;
 
@@ -22,6 +24,8 @@ use tribunal_engine::variant::ProtocolVariant;
 use super::expect::Expectation;
 use super::profile::{CpuModel, DiskModel, NetworkModel, Profile};
 use super::seeds::SeedSet;
+pub use altered::{Alteration, Altered, Leeway};
+pub(crate) use altered::{UNCHANGEABLE, restarted_with};
 pub use change::Change;
 pub(crate) use fault::late_brokers;
 pub use fault::{Action, Cut, FaultPlan, Moment, Strike, Trigger};
@@ -31,6 +35,7 @@ pub use load::{
 };
 pub(crate) use network::socket_buffer;
 pub use network::{Network, TURMOIL_HOSTS_MAX};
+pub use racks::Racks;
 pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
@@ -118,6 +123,8 @@ pub struct Plan {
     pub protocol_name: &'static str,
     /// Every Kafka setting in force, with its origin.
     pub settings: Vec<Setting>,
+    /// What the judge allows for, because faults change timeouts and clocks.
+    pub leeway: Leeway,
 }
 
 impl Plan {
@@ -179,7 +186,9 @@ pub struct ClusterPlan {
     pub mode: Mode,
     /// The profile the models below start from.
     pub profile: &'static Profile,
-    /// The network between any two hosts.
+    /// Its racks, if it has some.
+    pub racks: Option<Racks>,
+    /// The network between any two hosts that are not in the same rack.
     pub network: NetworkModel,
     /// What work costs on a broker.
     pub cpu: CpuModel,
@@ -224,6 +233,15 @@ impl ClusterPlan {
         (first..first + i32::from(self.controllers)).map(NodeId)
     }
 
+    /// The controller that `controller N` names: by its node id, or by its place from 1.
+    #[must_use]
+    pub fn controller(&self, number: i32) -> Option<NodeId> {
+        (1..)
+            .zip(self.controller_ids())
+            .find(|(place, id)| *place == number || id.0 == number)
+            .map(|(_, id)| id)
+    }
+
     /// Ids of the brokers, ascending.
     pub fn broker_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=i32::from(self.brokers)).map(NodeId)
@@ -262,6 +280,8 @@ pub struct TopicPlan {
     pub partitions: i32,
     /// Replicas of each partition.
     pub replication: i16,
+    /// The replicas of each partition, the preferred leader first. Empty if the controller places them.
+    pub replicas: Vec<Vec<NodeId>>,
     /// Its own settings as given.
     pub properties: Properties,
     /// The settings in force: its own over the cluster's.

@@ -41,7 +41,7 @@ impl Plan {
         let backoffs = self.writers().map(|writer| writer.config.reconnect_backoff);
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();
         let backoff = backoff.unwrap_or_default();
-        let waits = self.time_for_pauses() + self.time_for_waits();
+        let waits = self.time_for_pauses() + self.time_for_waits() + self.leeway.wait;
         broker.broker_session_timeout + quorum + clients + backoff + travel + waits + SLACK
     }
 
@@ -121,7 +121,10 @@ impl Plan {
     pub fn transactions_end_within(&self) -> Duration {
         let timeouts = self.writers().map(|writer| writer.config.transaction_timeout);
         let broker = &self.cluster.config;
-        let aborted = timeouts.max().unwrap_or_default() + broker.transaction.abort_timed_out_interval;
+        let aborted = timeouts.max().unwrap_or_default()
+            + broker.transaction.abort_timed_out_interval
+            + self.leeway.wait
+            + self.leeway.clock;
         aborted.max(broker.request_timeout()) + broker.broker_session_timeout + SLACK
     }
 

@@ -129,32 +129,17 @@ pub(in crate::scenario) fn process(
                     .label("a client")
                     .help("name brokers: `broker 1`, `leader(orders/0)`, `all-brokers`")
             }
-            target if target.is_client() && !names.is_members(target) && !writes(target) => TextProblem::new(
-                codes::NOT_BUILT,
-                0..0,
-                format!(
-                    "the action `{}` on a consumer without a group is part of the format but not implemented \
-                     yet",
-                    action.name()
-                ),
-            )
-            .label("a client")
-            .help("brokers, controllers, producers and members of consumer groups are supported"),
+            client if client.is_client() && matches!(action, Action::SlowCpu { .. }) => {
+                TextProblem::new(codes::BAD_TARGET, 0..0, format!("`{client}` has no simulated processor"))
+                    .label("a client")
+                    .help("name brokers or controllers; `slow-work` slows the members of a group")
+            }
             _ => continue,
         };
         sink.push(node.span, problem);
         good = false;
     }
     good.then(|| (action, TargetExpr(found.into_iter().map(|(target, _)| target).collect())))
-}
-
-/// Whether the target is producers.
-fn writes(target: &Target) -> bool {
-    match target {
-        Target::Producer(_) => true,
-        Target::Any(set) => writes(set),
-        _ => false,
-    }
 }
 
 /// Messages between two sides.

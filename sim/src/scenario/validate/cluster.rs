@@ -61,7 +61,7 @@ pub(super) fn cluster(
             None
         }
     };
-    let plan =
+    let mut plan =
         brokers.and_then(|brokers| u16::try_from(brokers).ok()).zip(config).map(|(brokers, config)| {
             ClusterPlan {
                 brokers,
@@ -76,10 +76,14 @@ pub(super) fn cluster(
                 disk: DiskModel { fsync: fsync.unwrap_or(profile.disk.fsync), ..profile.disk },
                 on_power_loss,
                 dirty_limit,
+                racks: None,
                 properties: given.properties.clone(),
                 config,
             }
         });
+    if let Some(plan) = &mut plan {
+        super::racks::of_cluster(sink, &section, latency, plan);
+    }
     (plan, protocol, settings)
 }
 

@@ -103,15 +103,6 @@ fn disks(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>, action: 
     let mut hosts = Some(Vec::new());
     for (target, node) in found {
         let problem = match target {
-            Target::Disk(host) if *host == Target::Controller => TextProblem::new(
-                codes::NOT_BUILT,
-                0..0,
-                format!(
-                    "the action `{action}` on the controller is part of the format but not implemented yet"
-                ),
-            )
-            .label("the controller")
-            .help("only broker disks are supported: `disk(broker 1)`"),
             Target::Disk(host) => {
                 hosts = hosts.map(|hosts: Vec<Target>| [hosts, vec![*host]].concat());
                 continue;

@@ -13,7 +13,7 @@ use super::super::target::Target;
 use super::super::units::{self, show};
 use super::load::Load;
 use super::refer::Names;
-use super::{after, check_name, operate, strike, trigger};
+use super::{after, alter, check_name, operate, strike, trigger};
 
 /// Everything a fault is read with.
 pub(super) struct Context<'a> {
@@ -32,8 +32,8 @@ pub(super) fn faults(
     load: &Load,
     run: Option<&RunSettings>,
 ) -> Vec<FaultPlan> {
-    let names = Names::of(cluster.as_ref(), load);
     let entries = top.objects(sink, "fault");
+    let names = Names::of(cluster.as_ref(), load, alter::grown(&entries));
     let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();
     let context = Context { names: &names, run, cluster: cluster.as_ref(), load, faults: &all };
     let (mut faults, mut heads) = (Vec::new(), Vec::new());
@@ -162,7 +162,11 @@ fn hasty_restart(sink: &mut Sink<'_>, section: &Section<'_>, strikes: &[Strike],
     let away = cluster.config.broker_heartbeat_interval + cluster.config.broker_session_timeout;
     let is_hasty = |strike: &Strike| {
         let is_of_brokers = |target: &Target| {
-            !target.is_client() && !matches!(target, Target::Controller | Target::AllControllers)
+            !target.is_client()
+                && !matches!(
+                    target.base(),
+                    Target::Controller | Target::AllControllers | Target::OneController(_)
+                )
         };
         let stopped = strike.duration.map(|lasts| lasts.max).unwrap_or_default();
         strike.action == Action::Restart

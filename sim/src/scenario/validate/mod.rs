@@ -5,6 +5,7 @@
 
 pub(super) mod action;
 mod after;
+pub(super) mod alter;
 mod cluster;
 pub(super) mod disk;
 mod fault;
@@ -13,8 +14,11 @@ mod hosts;
 mod keys;
 mod lint;
 mod load;
+pub(super) mod machine;
 pub(super) mod operate;
+mod racks;
 mod refer;
+pub(super) mod request;
 mod run;
 mod strike;
 mod topic;
@@ -30,7 +34,7 @@ use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
 use super::matrix::Matrix;
-use super::plan::{Axis, FORMAT, Plan, RunSettings, Scenario};
+use super::plan::{Axis, FORMAT, Leeway, Plan, RunSettings, Scenario};
 use super::read::Section;
 use super::schema;
 use super::tree::{Entry, Kind, Node, Table};
@@ -123,8 +127,11 @@ fn plan(
     let file = matrix.materialize(sink, root, values);
     let top = Section { path: "", table: &file, head: Span { start: 0, end: 0 } };
     let mut marks = Marks::new();
-    let (cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
+    let (mut cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
     let mut load = load::load(sink, &top, &cluster, &mut marks, &mut settings);
+    if let Some(cluster) = &mut cluster {
+        racks::of_clients(sink, &top, &load, cluster);
+    }
     let faults = fault::faults(sink, &top, &cluster, &load, run);
     let duration = run.map(|run| run.duration).unwrap_or_default();
     for consumer in &mut load.consumers {
@@ -164,7 +171,9 @@ fn plan(
         protocol: protocol.1,
         protocol_name: protocol.0,
         settings,
+        leeway: Leeway::default(),
     };
+    plan.leeway = plan.leeway_for_faults();
     transaction::protocol(sink, &top, &mut plan, &marks);
     Some((plan, marks))
 }

@@ -109,7 +109,7 @@ pub(in crate::scenario) fn move_leader(
     Some((Action::MoveLeader(partition), TargetExpr::default()))
 }
 
-fn no_duration(sink: &mut Sink<'_>, section: &Section<'_>, action: &str, help: &str) {
+pub(super) fn no_duration(sink: &mut Sink<'_>, section: &Section<'_>, action: &str, help: &str) {
     let Some(entry) = section.entry("for") else { return };
     let message = format!("`for` does not apply to the action `{action}`");
     let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("it has no duration");
@@ -129,6 +129,16 @@ fn replicas(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Op
         section.missing(sink, "replicas", "replicas = [4, 2, 3]");
         return None;
     };
+    brokers_of(sink, section, node, names.brokers())
+}
+
+/// The replicas of one partition.
+pub(super) fn brokers_of(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    node: &Node,
+    brokers: Option<u16>,
+) -> Option<Vec<NodeId>> {
     let Some(nodes) = node.array() else {
         sink.wrong_type(
             node,
@@ -145,7 +155,7 @@ fn replicas(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Op
     let mut replicas = Vec::new();
     let mut good = true;
     for node in nodes {
-        match replica(node, names, &replicas) {
+        match replica(node, brokers, &replicas) {
             Ok(id) => replicas.push(id),
             Err(problem) => {
                 sink.push(node.span, problem);
@@ -156,7 +166,7 @@ fn replicas(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Op
     good.then_some(replicas)
 }
 
-fn replica(node: &Node, names: &Names<'_>, before: &[NodeId]) -> Result<NodeId, TextProblem> {
+fn replica(node: &Node, brokers: Option<u16>, before: &[NodeId]) -> Result<NodeId, TextProblem> {
     let bad = |message: String, label: &str| {
         TextProblem::new(codes::BAD_TARGET, 0..0, message).label(label.to_owned())
     };
@@ -167,7 +177,7 @@ fn replica(node: &Node, names: &Names<'_>, before: &[NodeId]) -> Result<NodeId, 
     let Some(id) = id else {
         return Err(bad("a replica is a broker's id, a whole number".to_owned(), "not a broker id"));
     };
-    if let Some(brokers) = names.brokers().filter(|brokers| id.0 < 1 || id.0 > i32::from(*brokers)) {
+    if let Some(brokers) = brokers.filter(|brokers| id.0 < 1 || id.0 > i32::from(*brokers)) {
         let problem = bad(format!("there is no broker {id}"), "no such broker");
         return Err(problem.help(format!("the cluster has brokers 1 to {brokers}")));
     }
@@ -195,8 +205,22 @@ pub(super) fn enough_brokers_at_first(
     let (Some(brokers), Some(fault)) = (names.brokers(), add) else { return };
     let late = late_brokers(faults).len();
     let first = i32::from(brokers) - i32::try_from(late).unwrap_or(i32::MAX);
-    let topic = names.topics().iter().find(|topic| i32::from(topic.replication) > first);
     let head = heads.iter().find(|(name, _)| *name == fault.name);
+    let late_replica = names.topics().iter().find_map(|topic| {
+        Some((
+            &topic.name,
+            topic.replicas.iter().flatten().find(|broker| late_brokers(faults).contains(broker))?,
+        ))
+    });
+    if let Some(((topic, broker), (_, span))) = late_replica.zip(head) {
+        let message = format!("topic `{topic}` has a replica on broker {broker}, which is added only later");
+        let problem = TextProblem::new(codes::BAD_FAULT, 0..0, message).label("adds brokers later");
+        return sink.push(
+            *span,
+            problem.help("list other brokers in `replicas`, and move the partition with `reassign`"),
+        );
+    }
+    let topic = names.topics().iter().find(|topic| i32::from(topic.replication) > first);
     let (Some(topic), Some((_, span))) = (topic, head) else { return };
     let (name, replication) = (&topic.name, topic.replication);
     let there = first.max(0);

@@ -1,5 +1,7 @@
 //! Names that targets and expressions mention: whether they exist, in this cluster, with so many partitions.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::id::TopicPartition;
 
 use super::super::codes;
@@ -7,7 +9,7 @@ use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::expect::Expectation;
 use super::super::expr::{MaxOf, Metric, Quantity, Window};
 use super::super::lexer::Tokens;
-use super::super::plan::{ClusterPlan, ConsumerPlan, Plan, Strike, TopicPlan};
+use super::super::plan::{ClusterPlan, ConsumerPlan, Plan, ProducerPlan, Strike, TopicPlan};
 use super::super::read::Section;
 use super::super::target::Target;
 use super::super::tree::Node;
@@ -17,7 +19,11 @@ use super::load::Load;
 /// The names of one variant.
 #[derive(Debug)]
 pub(in crate::scenario) struct Names<'p> {
-    brokers: Option<u16>,
+    cluster: Option<&'p ClusterPlan>,
+    /// The number of partitions that faults give a topic at most.
+    grown: BTreeMap<String, i32>,
+    /// The clients' tables that could be read.
+    clients: (&'p [ProducerPlan], &'p [ConsumerPlan]),
     topics: &'p [TopicPlan],
     topic_names: Vec<&'p str>,
     producers: Vec<&'p str>,
@@ -33,10 +39,12 @@ fn without_group(consumers: &[ConsumerPlan]) -> Vec<&str> {
 }
 
 impl<'p> Names<'p> {
-    pub(super) fn of(cluster: Option<&ClusterPlan>, load: &'p Load) -> Self {
+    pub(super) fn of(cluster: Option<&'p ClusterPlan>, load: &'p Load, grown: BTreeMap<String, i32>) -> Self {
         let texts = |names: &'p [String]| names.iter().map(String::as_str).collect();
         Names {
-            brokers: cluster.map(|cluster| cluster.brokers),
+            cluster,
+            grown,
+            clients: (&load.producers, &load.consumers),
             topics: &load.topics,
             topic_names: texts(&load.topic_names),
             producers: texts(&load.producer_names),
@@ -47,7 +55,13 @@ impl<'p> Names<'p> {
 
     fn of_plan(plan: &'p Plan) -> Self {
         Names {
-            brokers: Some(plan.cluster.brokers),
+            cluster: Some(&plan.cluster),
+            grown: plan
+                .topics
+                .iter()
+                .map(|topic| (topic.name.to_string(), plan.most_partitions(topic)))
+                .collect(),
+            clients: (&plan.producers, &plan.consumers),
             topics: &plan.topics,
             topic_names: plan.topics.iter().map(|topic| topic.name.as_str()).collect(),
             producers: plan.producers.iter().map(|producer| producer.name.as_str()).collect(),
@@ -59,7 +73,7 @@ impl<'p> Names<'p> {
     /// Notes a target that can never exist.
     pub(super) fn check_target(&self, sink: &mut Sink<'_>, node: &Node, target: &Target) -> bool {
         match target {
-            Target::Broker(id) => match self.brokers {
+            Target::Broker(id) => match self.brokers() {
                 Some(brokers) if id.0 < 1 || id.0 > i32::from(brokers) => {
                     let problem = impossible(
                         node,
@@ -82,13 +96,42 @@ impl<'p> Names<'p> {
             }
             Target::Producer(name) => self.check_name(sink, node, "producer", name, &self.producers),
             Target::Consumer(name) => self.check_name(sink, node, "consumer", name, &self.consumers),
-            Target::Link(a, b) => self.check_target(sink, node, a) & self.check_target(sink, node, b),
+            Target::OneController(number) => self.check_controller(sink, node, *number),
+            Target::Rack(name) => self.cluster.is_none_or(|cluster| {
+                self.check_name(
+                    sink,
+                    node,
+                    "rack",
+                    name,
+                    &cluster.racks.as_ref().map(|racks| racks.names()).unwrap_or_default(),
+                )
+            }),
+            Target::Minority(set) => {
+                self.check_target(sink, node, set) && self.check_minority(sink, node, set)
+            }
+            Target::Topic(_) => {
+                let problem = TextProblem::new(
+                    codes::BAD_TARGET,
+                    place(node, &target.to_string()),
+                    format!("`{target}` is not a machine"),
+                );
+                sink.text(
+                    node,
+                    problem
+                        .label("a topic")
+                        .help("a topic is the target of `alter-config` and `add-partitions`"),
+                );
+                false
+            }
+            Target::Link(a, b) | Target::Except(a, b) => {
+                self.check_target(sink, node, a) & self.check_target(sink, node, b)
+            }
             Target::Coordinator(name) => self.check_group(sink, node, name),
             Target::TransactionCoordinator(name) => {
                 let writers: Vec<&str> = self.producers.iter().chain(&self.consumers).copied().collect();
                 self.check_name(sink, node, "producer", name, &writers)
             }
-            Target::Any(set) => self.check_target(sink, node, set),
+            Target::Any(set) | Target::Majority(set) => self.check_target(sink, node, set),
             Target::Disk(host) => self.check_target(sink, node, host),
             Target::Controller | Target::AllControllers | Target::AllBrokers | Target::Rest => true,
         }
@@ -115,11 +158,7 @@ impl<'p> Names<'p> {
 
     /// Whether the target is members of a group.
     pub(super) fn is_members(&self, target: &Target) -> bool {
-        match target {
-            Target::Consumer(name) => self.is_group(name),
-            Target::Any(set) => self.is_members(set),
-            _ => false,
-        }
+        matches!(target.base(), Target::Consumer(name) if self.is_group(name))
     }
 
     /// The partition that the key `partition` names.
@@ -131,7 +170,10 @@ impl<'p> Names<'p> {
             Some(_) => Err(tokens.unexpected(codes::BAD_TARGET, "the end of the partition")),
         });
         match read {
-            Ok(partition) => self.check_partition(sink, node, &partition).then_some(partition),
+            // The operator cannot wait for a partition that a fault may add.
+            Ok(partition) => {
+                self.check_partition_of(sink, node, &partition, |topic| topic.partitions).then_some(partition)
+            }
             Err(problem) => {
                 sink.text(node, problem);
                 None
@@ -146,7 +188,48 @@ impl<'p> Names<'p> {
 
     /// So many brokers the cluster has.
     pub(super) fn brokers(&self) -> Option<u16> {
-        self.brokers
+        self.cluster.map(|cluster| cluster.brokers)
+    }
+
+    pub(super) fn cluster(&self) -> Option<&ClusterPlan> {
+        self.cluster
+    }
+
+    pub(super) fn producers(&self) -> &[ProducerPlan] {
+        self.clients.0
+    }
+
+    pub(super) fn consumers(&self) -> &[ConsumerPlan] {
+        self.clients.1
+    }
+
+    /// The topic of this name; notes a name that is none.
+    pub(super) fn topic(&self, sink: &mut Sink<'_>, node: &Node, name: &str) -> Option<&TopicPlan> {
+        self.check_name(sink, node, "topic", name, &self.topic_names);
+        self.topics.iter().find(|topic| topic.name.as_str() == name)
+    }
+
+    fn check_controller(&self, sink: &mut Sink<'_>, node: &Node, number: i32) -> bool {
+        let Some(cluster) = self.cluster.filter(|cluster| cluster.controller(number).is_none()) else {
+            return true;
+        };
+        let written = format!("controller {number}");
+        let problem = impossible(node, &written, format!("there is no {written}"), "no such controller");
+        let ids: Vec<String> = cluster.controller_ids().map(|id| id.to_string()).collect();
+        sink.text(node, problem.help(format!("count them from 1, or use a node id: {}", ids.join(", "))));
+        false
+    }
+
+    fn check_minority(&self, sink: &mut Sink<'_>, node: &Node, set: &Target) -> bool {
+        let size = self.cluster.and_then(|cluster| match set {
+            Target::AllBrokers => Some(cluster.brokers),
+            Target::AllControllers => Some(cluster.controllers),
+            _ => None,
+        });
+        let Some(size) = size.filter(|size| *size < 3) else { return true };
+        let problem = impossible(node, "minority", format!("a minority of {size} is empty"), "never exists");
+        sink.text(node, problem.help(format!("a minority needs at least 3 machines in `{set}`")));
+        false
     }
 
     pub(super) fn check_partition(
@@ -155,19 +238,32 @@ impl<'p> Names<'p> {
         node: &Node,
         partition: &TopicPartition,
     ) -> bool {
+        let most = |topic: &TopicPlan| {
+            self.grown.get(topic.name.as_str()).copied().unwrap_or(0).max(topic.partitions)
+        };
+        self.check_partition_of(sink, node, partition, most)
+    }
+
+    fn check_partition_of(
+        &self,
+        sink: &mut Sink<'_>,
+        node: &Node,
+        partition: &TopicPartition,
+        count: impl Fn(&TopicPlan) -> i32,
+    ) -> bool {
         let name = partition.topic.as_str();
         if !self.check_name(sink, node, "topic", name, &self.topic_names) {
             return false;
         }
         let topic = self.topics.iter().find(|topic| topic.name == partition.topic);
-        let Some(topic) = topic.filter(|topic| partition.partition.0 >= topic.partitions) else {
+        let Some(topic) = topic.filter(|topic| partition.partition.0 >= count(topic)) else {
             return true;
         };
         let message = format!("there is no partition {partition}");
         let problem = impossible(node, &partition.to_string(), message, "no such partition");
         sink.text(
             node,
-            problem.help(match topic.partitions {
+            problem.help(match count(topic) {
                 1 => format!("`{name}` has one partition, {name}/0"),
                 many => format!("`{name}` has partitions 0 to {}", many - 1),
             }),
@@ -238,10 +334,7 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
         plan.consumers.iter().any(|table| is(table) && table.output.is_none())
     };
     let only_hits_readers = |strike: &Strike| {
-        let mut targets = strike.targets.0.iter().map(|target| match target {
-            Target::Any(of) => of,
-            target => target,
-        });
+        let mut targets = strike.targets.0.iter().map(Target::base);
         !strike.targets.0.is_empty() && targets.all(only_reads)
     };
     if plan.faults.iter().any(|one| one.name == fault && one.strikes.iter().all(only_hits_readers)) {

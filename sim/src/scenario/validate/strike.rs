@@ -1,13 +1,15 @@
 //! What a fault does when it fires: one action, or one of several drawn by weight (`pick`).
 
+use tribunal_engine::config::Properties;
+
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
 use super::super::limits::{PICKS_MAX, WEIGHT_MAX};
-use super::super::plan::Strike;
+use super::super::plan::{Action, Strike};
 use super::super::read::Section;
 use super::super::schema;
-use super::action;
 use super::refer::Names;
+use super::{action, alter};
 
 pub(super) fn strikes(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Option<Vec<Strike>> {
     let Some(node) = section.node("pick") else {
@@ -77,5 +79,10 @@ fn strike(sink: &mut Sink<'_>, section: &Section<'_>, names: &Names<'_>) -> Opti
         let help = "name several: `all-brokers`, `consumer GROUP`, [\"broker 1\", \"broker 2\"]; or leave `stagger` out";
         sink.push(entry.key_span, problem.help(help));
     }
-    Some(Strike { weight: u32::try_from(weight?).ok()?, action, targets, duration, stagger })
+    let config = if action == Action::Restart {
+        alter::of_restart(sink, section, names, &targets)
+    } else {
+        Properties::new()
+    };
+    Some(Strike { weight: u32::try_from(weight?).ok()?, action, targets, duration, stagger, config })
 }

@@ -1,7 +1,7 @@
 //! `[topic.X]`.
 
 use tribunal_engine::config::{Scope, TopicConfig, broker_key_of, key};
-use tribunal_engine::id::TopicName;
+use tribunal_engine::id::{NodeId, TopicName};
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
@@ -30,23 +30,48 @@ pub(super) fn topic(
         );
     }
     let given = Given::read(sink, section, Scope::Topic);
-    let described =
-        |key: &str, found: &Option<Written>| found.clone().filter(|_| section.entry(key).is_none());
+    let listed = listed_replicas(sink, section, cluster)?;
+    let described = |key: &str, found: &Option<Written>| {
+        found.clone().filter(|_| section.entry(key).is_none() && listed.is_empty())
+    };
     let (of_partitions, of_replicas) =
         (described("partitions", &given.partitions), described("replication", &given.replicas));
     let partitions = match (section.entry("partitions"), &of_partitions) {
         (Some(_), _) => section.integer(sink, "partitions", 1, PARTITIONS_MAX),
         (None, Some(found)) => count(sink, found, PARTITIONS_MAX),
+        (None, None) if !listed.is_empty() => i64::try_from(listed.len()).ok(),
         (None, None) => Some(cluster.map_or(1, |cluster| i64::from(cluster.config.num_partitions))),
     };
     let replication = match (section.entry("replication"), &of_replicas) {
         (Some(_), _) => section.integer(sink, "replication", 1, i64::from(i16::MAX)),
         (None, Some(found)) => count(sink, found, i64::from(i16::MAX)),
+        (None, None) if !listed.is_empty() => i64::try_from(listed[0].len()).ok(),
         (None, None) => {
             Some(cluster.map_or(1, |cluster| i64::from(cluster.config.default_replication_factor)))
         }
     };
-    let copies = section.node("replication").or(of_replicas.as_ref().map(|found| &found.entry.node));
+    for (key, stated, count) in [
+        ("partitions", partitions, listed.len()),
+        ("replication", replication, listed.first().map_or(0, Vec::len)),
+    ] {
+        if let Some((node, stated)) = section
+            .node(key)
+            .zip(stated)
+            .filter(|(_, stated)| count > 0 && usize::try_from(*stated) != Ok(count))
+        {
+            let message = format!("`{}` is {stated}, but in `replicas` it is {count}", section.path_of(key));
+            sink.push(
+                node.span,
+                TextProblem::new(codes::BAD_RANGE, 0..0, message)
+                    .label("differs")
+                    .help(format!("remove `{key}`")),
+            );
+        }
+    }
+    let copies = section
+        .node("replication")
+        .or(section.node("replicas"))
+        .or(of_replicas.as_ref().map(|found| &found.entry.node));
     if let Some((replicas, cluster)) = replication.zip(cluster)
         && replicas > i64::from(cluster.brokers)
     {
@@ -102,9 +127,59 @@ pub(super) fn topic(
         name: TopicName::new(name),
         partitions: i32::try_from(partitions?).ok()?,
         replication: i16::try_from(replication?).ok()?,
+        replicas: listed,
         properties: given.properties,
         config: config?,
     })
+}
+
+/// `replicas = [[1, 2, 3], [2, 3, 1]]`; empty without the key.
+fn listed_replicas(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    cluster: Option<&ClusterPlan>,
+) -> Option<Vec<Vec<NodeId>>> {
+    let Some(node) = section.node("replicas") else { return Some(Vec::new()) };
+    let Some(partitions) = node.array() else {
+        let problem = TextProblem::new(
+            codes::WRONG_TYPE,
+            0..0,
+            format!("`{}` takes a list of brokers for each partition", section.path_of("replicas")),
+        );
+        sink.push(
+            node.span,
+            problem
+                .label("expected [[1, 2, 3], [2, 3, 1]]")
+                .help("for the number of replicas, write `replication`"),
+        );
+        return None;
+    };
+    if !(1..=PARTITIONS_MAX as usize).contains(&partitions.len()) {
+        let message = format!("`{}` lists {} partitions", section.path_of("replicas"), partitions.len());
+        sink.push(
+            node.span,
+            TextProblem::new(codes::BAD_RANGE, 0..0, message)
+                .label(format!("expected 1 to {PARTITIONS_MAX}")),
+        );
+        return None;
+    }
+    let brokers = cluster.map(|cluster| cluster.brokers);
+    let listed: Vec<Vec<NodeId>> = partitions
+        .iter()
+        .map(|one| super::operate::brokers_of(sink, section, one, brokers))
+        .collect::<Option<_>>()?;
+    if let Some((node, _)) =
+        partitions.iter().zip(&listed).find(|(_, replicas)| replicas.len() != listed[0].len())
+    {
+        let problem = TextProblem::new(
+            codes::BAD_RANGE,
+            0..0,
+            "all partitions of a new topic need the same number of replicas",
+        );
+        sink.push(node.span, problem.label(format!("the first has {}", listed[0].len())));
+        return None;
+    }
+    Some(listed)
 }
 
 /// A number of partitions or replicas in a settings file.

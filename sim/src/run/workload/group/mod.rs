@@ -30,6 +30,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use self::diary::Diary;
 use self::listener::Listener;
 use self::pipeline::{Answers, Ended, Output};
+use super::consumer::config_of;
 use super::transactions::RESTART;
 use super::{Busy, Load, Members};
 use crate::run::cluster::Cluster;
@@ -64,16 +65,17 @@ struct Member {
 pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &ConsumerPlan) {
     let Some(group) = &kind.group else { return };
     for (number, host) in kind.hosts().into_iter().enumerate() {
+        let rack = plan.cluster.rack_of_client(&kind.name, number).map(str::to_owned);
         let member = Member {
             load: load.clone(),
             members: cluster.members().clone(),
             bootstrap: cluster.bootstrap(),
             host: host.clone(),
-            config: config_of(kind, &host),
+            config: config_of(kind, &host, rack.as_deref(), cluster.members()),
             kind: kind.clone(),
             group: group.clone(),
             variant: plan.protocol,
-            partitions: Load::partitions_of(plan, &kind.topics),
+            partitions: Load::all_partitions_of(plan, &kind.topics),
             output: Output::new(load, kind, &host, number),
             has_markers: plan.has_transactions(),
         };
@@ -87,7 +89,8 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
             let guard = member.output.as_ref().map(|output| output.begin(boots.get() > 1));
             let is_late = boots.get() == 1 && !spread.is_zero();
             let late = is_late.then(|| stream.fork("start").duration(Duration::ZERO, spread));
-            let life = live(member.clone(), platform.clone(), stream);
+            let config = config_of(&member.kind, &member.host, rack.as_deref(), &member.members);
+            let life = live(Member { config, ..member.clone() }, platform.clone(), stream);
             let work: Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {
                 let _guard = guard;
                 if let Some(late) = late {
@@ -110,15 +113,6 @@ fn start_spread(plan: &Plan, config: &ConsumerConfig) -> Duration {
         Some(GroupProtocol::Consumer) => plan.cluster.config.group.consumer_heartbeat_interval,
         Some(GroupProtocol::Classic) | None => Duration::ZERO,
     }
-}
-
-/// The settings of the member on a host.
-fn config_of(kind: &ConsumerPlan, host: &str) -> ConsumerConfig {
-    let mut properties = kind.properties.clone();
-    if let Some(instance) = kind.instance_id(host) {
-        properties.insert("group.instance.id".to_owned(), instance);
-    }
-    ConsumerConfig::from_properties(&properties).expect("the settings of the table are valid")
 }
 
 /// One boot of a member, until it is asked to leave or the group has no place for it.

@@ -1,18 +1,20 @@
 //! The scenario's own clients: they create the topics, move partitions and leaders as faults say, probe the cluster
 //! after the faults, and read everything at the end.
 
+mod alter;
 mod final_read;
 mod probe;
 mod task;
 
 use tribunal_engine::client::Outcome;
 use tribunal_engine::driver::{Clock, Platform};
-use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::id::{NodeId, PartitionIndex, TopicPartition};
 use tribunal_engine::message::{
     AlterPartitionReassignmentsResponse, AlteredQuota, ElectLeadersRequest, NewTopic, QuotaChange,
     QuotaChanges, QuotaSubject, Reassignment,
 };
 
+pub use alter::{add_partitions, alter_config};
 pub use final_read::{committed_offsets, read_committed, read_everything};
 pub(super) use probe::PROBES;
 pub use probe::probe;
@@ -29,9 +31,9 @@ use crate::scenario::plan::TopicPlan;
 pub fn new_topics(plan: &Plan) -> Vec<NewTopic> {
     let new = |topic: &TopicPlan| NewTopic {
         name: topic.name.as_str().to_owned(),
-        partitions: topic.partitions,
-        replication_factor: topic.replication,
-        assignments: Vec::new(),
+        partitions: if topic.replicas.is_empty() { topic.partitions } else { -1 },
+        replication_factor: if topic.replicas.is_empty() { topic.replication } else { -1 },
+        assignments: (0..).map(PartitionIndex).zip(topic.replicas.iter().cloned()).collect(),
         configs: topic.properties.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect(),
     };
     plan.topics.iter().map(new).collect()

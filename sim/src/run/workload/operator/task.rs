@@ -22,6 +22,7 @@ pub struct Progress(Rc<State>);
 #[derive(Default)]
 struct State {
     is_done: Cell<bool>,
+    was_refused: Cell<bool>,
     /// The least that it had left to do, and since when.
     least_left: Cell<Option<(u64, Instant)>>,
 }
@@ -36,6 +37,15 @@ impl Progress {
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.0.is_done.get()
+    }
+
+    /// Whether the cluster has refused it for good.
+    pub(in crate::run) fn was_refused(&self) -> bool {
+        self.0.was_refused.get()
+    }
+
+    pub(super) fn is_refused(&self) {
+        self.0.was_refused.set(true);
     }
 
     /// When it last had less to do than ever before, if it tells that.

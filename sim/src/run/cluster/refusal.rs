@@ -1,0 +1,81 @@
+//! The response that refuses a client's request with an error.
+
+use tribunal_engine::driver::Interception;
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::{ProducerId, TopicId, TopicName, TopicPartition};
+use tribunal_engine::message::{
+    AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddedPartitions, EndTxnResponse, FetchedPartition,
+    InitProducerIdResponse, PartitionsToAdd, ProduceResponse, ProducedPartition, Request, Response,
+    TransactionOutcome, refusal,
+};
+use tribunal_engine::offset::Offset;
+
+/// A read is refused only for `topic`, if there is one. Any other request is refused as a whole.
+pub(super) fn of(
+    request: &Request,
+    error: ErrorCode,
+    topic: Option<(TopicName, Option<TopicId>)>,
+) -> Interception {
+    let (producer_id, producer_epoch) = (ProducerId::NONE, -1);
+    let response = match request {
+        // Within a fetch session only the broker knows which partitions are meant.
+        Request::Fetch(_) | Request::ListOffsets(_) => {
+            return Interception::Amend(Box::new(move |response| {
+                refuse_reads(response, error, topic.as_ref())
+            }));
+        }
+        // Kafka tells a producer that waits for no response by closing the connection.
+        Request::Produce(produce) if produce.acks == 0 => None,
+        Request::Produce(produce) => {
+            let partitions = produce
+                .partitions
+                .iter()
+                .map(|part| ProducedPartition { error, ..ProducedPartition::new(part.partition.clone()) });
+            Some(ProduceResponse::new(partitions.collect()).into())
+        }
+        Request::InitProducerId(_) => {
+            Some(InitProducerIdResponse { error, producer_id, producer_epoch }.into())
+        }
+        Request::EndTxn(_) => Some(EndTxnResponse { error, producer_id, producer_epoch }.into()),
+        Request::AddOffsetsToTxn(_) => Some(AddOffsetsToTxnResponse { error }.into()),
+        Request::AddPartitionsToTxn(add) => {
+            let refused =
+                |partition: &TopicPartition| TransactionOutcome { partition: partition.clone(), error };
+            let transactions =
+                add.transactions.iter().map(|PartitionsToAdd { transactional_id, partitions, .. }| {
+                    AddedPartitions {
+                        transactional_id: transactional_id.clone(),
+                        partitions: partitions.iter().map(refused).collect(),
+                    }
+                });
+            Some(
+                AddPartitionsToTxnResponse { error: ErrorCode::None, transactions: transactions.collect() }
+                    .into(),
+            )
+        }
+        other => refusal(other, error, error.name()),
+    };
+    Interception::Respond(response.map(Box::new))
+}
+
+fn refuse_reads(response: &mut Response, error: ErrorCode, topic: Option<&(TopicName, Option<TopicId>)>) {
+    let is_meant = |name: Option<&TopicName>, id| {
+        topic.is_none_or(|wanted| name == Some(&wanted.0) || wanted.1 == Some(id))
+    };
+    match response {
+        Response::Fetch(fetch) => {
+            let topics = fetch.topics.iter_mut().filter(|topic| is_meant(topic.name.as_ref(), topic.id));
+            for part in topics.flat_map(|topic| &mut topic.partitions) {
+                *part = FetchedPartition { error, ..FetchedPartition::new(part.partition) };
+            }
+        }
+        Response::ListOffsets(list) => {
+            for part in
+                list.partitions.iter_mut().filter(|part| is_meant(Some(&part.partition.topic), TopicId::ZERO))
+            {
+                (part.error, part.offset) = (error, Offset::NONE);
+            }
+        }
+        _ => {}
+    }
+}
