@@ -143,6 +143,7 @@ part_kafka() {
         quietly engine/tests/kafka/run.sh "$tribunal" data transactions
     else
         engine/tests/kafka/run.sh "$tribunal"
+        quietly engine/tests/kafka/live.sh "$tribunal"
     fi
 }
 

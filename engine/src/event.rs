@@ -285,6 +285,11 @@ pub enum Event {
     RecoveredEpoch { partition: TopicPartition, epoch: LeaderEpoch, end: Offset },
     /// A follower without records begins anew at an earlier offset: its leader's log ends before the place where it stood.
     EmptyLogWentBack { partition: TopicPartition, from: Offset, to: Offset },
+    /// A group with members has changed its protocol: to the classic one, or else to KIP-848. Its members stay, and `epoch` is
+    /// both the generation and the group epoch. Reported when the conversion is committed. A new coordinator repeats it before
+    /// [`Event::GroupLoaded`] for a KIP-848 group with classic members, and for a converted classic group that must still
+    /// rebalance.
+    GroupConverted { group: String, epoch: i32, classic: bool },
     // New events go here: the place of each is part of the hash of a run.
 }
 

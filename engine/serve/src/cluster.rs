@@ -32,6 +32,9 @@ const LOOPBACK: &str = "127.0.0.1";
 /// `controller.quorum.fetch.timeout.ms`, as ever.
 const ELECTION_TIMEOUT_MS: &str = "50";
 
+/// Maximum length of a rack's name, in bytes.
+const RACK_BYTES_MAX: usize = 255;
+
 /// Where the cluster keeps its data.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Data {
@@ -49,6 +52,8 @@ pub struct ClusterPlan {
     controllers: Option<u16>,
     first_port: u16,
     config: BrokerConfig,
+    /// Brokers are assigned to these in turn. Empty if they have no racks.
+    racks: Vec<String>,
 }
 
 impl ClusterPlan {
@@ -96,12 +101,34 @@ impl ClusterPlan {
             );
         }
         match settings::broker_config(&properties) {
-            Ok(config) if problems.is_empty() => Ok(ClusterPlan { brokers, controllers, first_port, config }),
+            Ok(config) if problems.is_empty() => {
+                Ok(ClusterPlan { brokers, controllers, first_port, config, racks: Vec::new() })
+            }
             outcome => {
                 problems.extend(outcome.err().unwrap_or_default());
                 Err(problems)
             }
         }
+    }
+
+    /// Assigns the brokers to these racks in turn, starting with broker 1 and the first rack. A rack may be named twice.
+    ///
+    /// # Errors
+    /// A name that is empty or too long; more racks than brokers.
+    pub fn with_racks(self, racks: &[String]) -> Result<ClusterPlan, Vec<Problem>> {
+        let racks: Vec<String> = racks.iter().map(|rack| rack.trim().to_owned()).collect();
+        let refuse = |message: String, help: &str| {
+            Err(vec![Problem::new(&Origin::Flag("--racks".to_owned()), message).help(help.to_owned())])
+        };
+        if racks.iter().any(|rack| rack.is_empty() || rack.len() > RACK_BYTES_MAX) {
+            let message = format!("the name of a rack must have 1 to {RACK_BYTES_MAX} bytes");
+            return refuse(message, "separate the names with commas, as in --racks a,b,c");
+        }
+        if racks.len() > usize::from(self.brokers) {
+            let message = format!("{} racks are named, but --brokers is {}", racks.len(), self.brokers);
+            return refuse(message, "use more brokers, or fewer racks");
+        }
+        Ok(ClusterPlan { racks, ..self })
     }
 
     /// Opens directories and ports. Nothing is started, and nothing that was there is changed.
@@ -133,6 +160,7 @@ impl ClusterPlan {
             .map(NodeId)
             .zip(controllers.as_slice().iter().map(|(endpoint, _)| endpoint.clone()))
             .collect();
+        let mut racks = self.racks.iter().cycle();
         for (id, (endpoint, listener)) in (1..=self.brokers).zip(endpoints) {
             let node = NodeId(i32::from(id));
             let identity = Identity { cluster_id: cluster_id.clone(), node };
@@ -150,6 +178,7 @@ impl ClusterPlan {
             let roles = if id <= count { "broker,controller" } else { "broker" };
             let mut role = self.broker(node, &cluster_id, endpoint.clone(), &voters, &mut rng);
             if let Role::Broker { settings: of_broker, .. } = &mut role {
+                of_broker.rack = racks.next().cloned();
                 let passed_over = &of_broker.config.of_process;
                 of_broker.config.of_process =
                     settings::of_process(passed_over, &broker_folder(&root, id), &endpoint, &endpoint, roles);

@@ -179,6 +179,9 @@ fn problem(properties: &ServerProperties, error: &ConfigError) -> Problem {
     let message = if is_known { format!("`{name}` cannot be used here") } else { error.to_string() };
     let problem = Problem::new(&origin, message);
     match error {
+        ConfigError::Unknown { .. } if name == "broker.rack" => problem.help(
+            "this is a per-node setting; use --racks a,b,c, or put it in a file for `tribunal serve --node ID --config FILE`",
+        ),
         ConfigError::Unknown { .. } if PROCESS_KEYS.contains(&name.as_str()) => problem.help(
             "this is a per-node setting; put it in a file for `tribunal serve --node ID --config FILE`",
         ),

@@ -39,6 +39,44 @@ pub struct GroupConfig {
     pub consumer_max_size: usize,
     /// `group.consumer.assignors`.
     pub consumer_assignors: ServerAssignors,
+    /// `group.consumer.migration.policy`.
+    pub consumer_migration_policy: MigrationPolicy,
+}
+
+/// In which directions a group with members may change its protocol. An empty group always may.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MigrationPolicy {
+    /// In both.
+    Bidirectional,
+    /// From the classic protocol to KIP-848.
+    Upgrade,
+    /// From KIP-848 to the classic protocol.
+    Downgrade,
+    /// In neither, and classic members cannot join a KIP-848 group.
+    Disabled,
+}
+
+impl MigrationPolicy {
+    /// Whether a classic group is converted when a KIP-848 member joins.
+    #[must_use]
+    pub fn allows_upgrade(self) -> bool {
+        matches!(self, MigrationPolicy::Bidirectional | MigrationPolicy::Upgrade)
+    }
+
+    /// Whether a KIP-848 group is converted when only classic members remain.
+    #[must_use]
+    pub fn allows_downgrade(self) -> bool {
+        matches!(self, MigrationPolicy::Bidirectional | MigrationPolicy::Downgrade)
+    }
+
+    fn read(word: &str) -> MigrationPolicy {
+        match word {
+            "upgrade" => MigrationPolicy::Upgrade,
+            "downgrade" => MigrationPolicy::Downgrade,
+            "disabled" => MigrationPolicy::Disabled,
+            _ => MigrationPolicy::Bidirectional,
+        }
+    }
 }
 
 const UNIFORM_CLASS: &str = "org.apache.kafka.coordinator.group.assignor.UniformAssignor";
@@ -118,6 +156,7 @@ impl GroupConfig {
             consumer_assignment_interval: lookup.millis("group.consumer.assignment.interval.ms"),
             consumer_max_size: lookup.count("group.consumer.max.size"),
             consumer_assignors: ServerAssignors::read(&lookup.word("group.consumer.assignors")),
+            consumer_migration_policy: MigrationPolicy::read(&lookup.word("group.consumer.migration.policy")),
         }
     }
 }
@@ -312,6 +351,14 @@ pub(super) const KEYS: &[Key] = &[
         Kind::Word(&["uniform", "range", UNIFORM_CLASS, RANGE_CLASS]),
         "uniform,range",
         "The server-side assignors. The first is used if members do not request one.",
+    ),
+    key(
+        Broker,
+        "group.consumer.migration.policy",
+        Kind::Word(&["bidirectional", "upgrade", "downgrade", "disabled"]),
+        "bidirectional",
+        "Whether a group with members can change its protocol: from classic to consumer (`upgrade`), back (`downgrade`), \
+         both ways or not at all.",
     ),
     key(Broker, "group.max.size", integer(1, INT_MAX), "2147483647", "Maximum number of members in a group."),
 ];

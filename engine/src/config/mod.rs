@@ -29,7 +29,7 @@ use std::fmt;
 
 pub use addresses::AddressLimits;
 pub use described::Layers;
-pub use group::{GroupConfig, ServerAssignor, ServerAssignors};
+pub use group::{GroupConfig, MigrationPolicy, ServerAssignor, ServerAssignors};
 pub use key::{Key, Kind, Scope};
 pub use keys::KEYS;
 pub use log::{CleanupPolicy, LogConfig, TimestampType};

@@ -79,8 +79,11 @@ impl Controller {
         replication: usize,
     ) -> Result<Vec<Vec<NodeId>>, Refusal> {
         let fenced = self.image.brokers().iter().filter(|(_, known)| known.fenced);
-        let fenced = fenced.map(|(broker, _)| *broker).collect();
-        let places = Places { active: self.image.active_brokers().collect(), fenced };
+        let fenced: Vec<NodeId> = fenced.map(|(broker, _)| *broker).collect();
+        let active: Vec<NodeId> = self.image.active_brokers().collect();
+        let rack = |broker: &NodeId| Some((*broker, self.image.brokers().get(broker)?.rack.clone()?));
+        let racks = active.iter().chain(&fenced).filter_map(rack).collect();
+        let places = Places { active, fenced, racks };
         if partitions > super::PARTITIONS_MAX {
             let problem = format!("more than {} partitions in one request", super::PARTITIONS_MAX);
             return Err((ErrorCode::PolicyViolation, problem));

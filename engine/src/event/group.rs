@@ -111,6 +111,10 @@ impl Event {
                 write!(f, "group-owns {group:?} {member:?} epoch={epoch} {}", All(partitions))?;
                 if revoking.is_empty() { Ok(()) } else { write!(f, " revoking={}", All(revoking)) }
             }
+            Event::GroupConverted { group, epoch, classic } => {
+                let protocol = if *classic { "classic" } else { "consumer" };
+                write!(f, "group-converted {group:?} epoch={epoch} to={protocol}")
+            }
             Event::GroupStable { group, epoch } => write!(f, "group-stable {group:?} epoch={epoch}"),
             Event::OffsetCommitted { group, partition, offset, member, epoch, current_epoch, fenced } => {
                 write!(f, "offset-committed {group:?} {partition} {offset} by={member:?} epoch={epoch}")?;

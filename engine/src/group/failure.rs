@@ -1,5 +1,6 @@
 //! Errors of logs in the words of a coordinator, and answers that turn out to be wrong.
 
+use super::classic::{join_refused, sync_refused};
 use crate::error::ErrorCode;
 use crate::message::{ConsumerGroupHeartbeatResponse, Response};
 
@@ -49,7 +50,9 @@ pub(super) fn failed(mut response: Response, error: ErrorCode) -> Response {
         }
         // That the group rebalances is not told either.
         Response::Heartbeat(heartbeat) => heartbeat.error = error,
-        Response::JoinGroup(join) => fail(&mut join.error),
+        Response::JoinGroup(join) if join.error.is_error() => {}
+        Response::JoinGroup(join) => *join = join_refused("", error),
+        Response::SyncGroup(sync) => *sync = sync_refused(error),
         Response::LeaveGroup(leave) => {
             fail(&mut leave.error);
             leave.members.clear();

@@ -15,11 +15,12 @@
 //!
 //! Deliberately absent: logs, disks, connections, requests about more than one group. `broker::groups` has those.
 //! The two protocols stand beside each other, [`classic`] and [`consumer`] (KIP-848), over the same records and
-//! offsets; a group speaks one of them at a time.
+//! offsets. A group is of one kind at a time, but a KIP-848 group can also have classic members.
 
 mod admin;
 mod classic;
 mod consumer;
+mod event_order;
 mod failure;
 mod offsets;
 mod pending;
@@ -36,7 +37,8 @@ pub use admin::DEAD;
 pub use classic::{ClassicGroup, GroupState};
 pub(crate) use consumer::pattern::compile as compile_pattern;
 pub use consumer::{
-    Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Place, SubscribedTopic, Topics,
+    Assignment, ClassicMetadata, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Place,
+    SubscribedTopic, Topics,
 };
 pub use failure::coordinator_error;
 pub use record::{CommittedOffset, ConsumerRecord, GroupMetadata, MemberMetadata, Record, RecordError};
@@ -116,6 +118,11 @@ enum Continuation {
     Replaced {
         group: String,
         replacement: Box<Replacement>,
+    },
+    /// The events so far of a group that has become a classic group are reported.
+    Reported {
+        group: String,
+        number: u64,
     },
 }
 

@@ -369,7 +369,11 @@ impl ConsumerGroup {
     ) -> Committer {
         let OffsetCommitRequest { generation: epoch, member_id, group_instance_id, .. } = request;
         let valid = match self.validate_member(member_id, *epoch) {
-            Err(ErrorCode::StaleMemberEpoch) if self.has_kept_partitions(request) => Ok(()),
+            Err(ErrorCode::StaleMemberEpoch | ErrorCode::IllegalGeneration)
+                if self.has_kept_partitions(request) =>
+            {
+                Ok(())
+            }
             valid => valid,
         };
         let is_nobody = *epoch < 0 && member_id.is_empty() && group_instance_id.is_none();
@@ -382,7 +386,7 @@ impl ConsumerGroup {
             Err(ErrorCode::StaleMemberEpoch) if is_part && caller.api_version < STALE_IN_TRANSACTION => {
                 Err(ErrorCode::IllegalGeneration)
             }
-            valid if is_part => valid,
+            valid if is_part || self.classic_member(member_id).is_some() => valid,
             // Older versions have no word for a stale epoch.
             Ok(()) | Err(ErrorCode::StaleMemberEpoch) if caller.api_version < GROUP_ID_NOT_FOUND => {
                 Err(ErrorCode::UnsupportedVersion)

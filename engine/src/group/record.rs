@@ -71,7 +71,7 @@ pub struct GroupMetadata {
     pub generation: i32,
     /// The protocol of the generation; `None` if the group is empty.
     pub protocol: Option<String>,
-    /// Member id of the leader; `None` if the group is empty.
+    /// Member id of the leader; `None` if the group is empty, or was converted from KIP-848 and must still rebalance.
     pub leader: Option<String>,
     /// When the group came into its state, or NONE.
     pub state_since: Timestamp,
@@ -227,6 +227,11 @@ impl CommittedOffset {
 }
 
 impl GroupMetadata {
+    /// Whether it has members, but no leader has assigned their partitions.
+    pub(super) fn must_rebalance(&self) -> bool {
+        self.leader.is_none() && !self.members.is_empty()
+    }
+
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         out.put_i16(GROUP_VALUE);

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::classic::{self, ClassicGroup, join_refused, sync_refused};
-use super::consumer::{ConsumerGroup, MemberState, Timers};
+use super::consumer::{ConsumerGroup, MemberState, Successor, Timers, Topics};
+use super::event_order::EventOrder;
 use super::failure::{coordinator_error, failed};
 use super::record::{ConsumerRecord, Record};
 use super::stored::Stored;
@@ -40,6 +41,9 @@ pub struct Shard {
     pub(super) groups: BTreeMap<String, ClassicGroup>,
     /// The deadlines of the groups of KIP-848, all else of which is stored.
     pub(super) consumers: BTreeMap<String, Timers>,
+    /// Classic groups that replace KIP-848 groups as soon as their records are appended.
+    pub(super) successors: BTreeMap<String, Successor>,
+    pub(super) event_order: EventOrder,
     /// When which group has something to do; each group at most once.
     timers: BTreeSet<(Instant, String)>,
     armed: BTreeMap<String, Instant>,
@@ -62,6 +66,8 @@ impl Shard {
             stored: Stored::new(variant.epoch_on_reassign),
             groups: BTreeMap::new(),
             consumers: BTreeMap::new(),
+            successors: BTreeMap::new(),
+            event_order: EventOrder::default(),
             timers: BTreeSet::new(),
             armed: BTreeMap::new(),
             next_check: None,
@@ -92,12 +98,13 @@ impl Shard {
             Record::Group { group, value: None } => {
                 self.groups.remove(group);
             }
+            Record::Group { group, value: Some(metadata) } => self.install_successor(group, metadata),
             Record::Offset { group, value: Some(_), .. } if self.consumer_group(group).is_none() => {
                 self.groups.entry(group.clone()).or_insert_with(|| ClassicGroup::empty(group));
             }
             Record::Offset { group, value: None, .. } => self.forget_unborn(group),
             Record::Consumer { group, record } => self.replayed_consumer(group, record),
-            _ => {}
+            Record::Offset { .. } => {}
         }
     }
 
@@ -158,7 +165,7 @@ impl Shard {
 
     /// What a coordinator that has read the log tells of each group.
     pub fn loaded(&self) -> impl Iterator<Item = Event> {
-        self.stored.groups().iter().map(|(name, group)| group.loaded(name))
+        self.stored.groups().iter().flat_map(|(name, group)| group.loaded(name))
     }
 
     /// What is stored.
@@ -173,8 +180,22 @@ impl Shard {
         &self.groups
     }
 
-    /// A member joins.
+    /// A member joins. A KIP-848 group assigns it only topics that the group knows already; see [`Shard::join_with_topics`].
     pub fn join(&mut self, now: Now, caller: &Caller, request: &JoinGroupRequest, out: &mut Outcome) {
+        let known =
+            self.consumer_group(&request.group_id).map(|group| group.topics.clone()).unwrap_or_default();
+        self.join_with_topics(now, caller, request, &known, out);
+    }
+
+    /// A member of the classic protocol joins a group of either kind.
+    pub fn join_with_topics(
+        &mut self,
+        now: Now,
+        caller: &Caller,
+        request: &JoinGroupRequest,
+        topics: &dyn Topics,
+        out: &mut Outcome,
+    ) {
         let name = request.group_id.as_str();
         if name.is_empty() {
             let response = join_refused(&request.member_id, ErrorCode::InvalidGroupId);
@@ -186,13 +207,13 @@ impl Shard {
         }
         if let Some(group) = self.consumer_group(name) {
             if !group.members.is_empty() {
-                let response = join_refused(&request.member_id, ErrorCode::InconsistentGroupProtocol);
-                return out.answers.push((caller.ticket, response.into()));
+                return self.join_consumers(now, caller, request, topics, out);
             }
             if request.member_id.is_empty() {
                 // An empty group of KIP-848 makes room, and the member comes back when it is gone.
                 let response = join_refused("", ErrorCode::CoordinatorLoadInProgress);
-                return Shard::answer_when_stored(out, group.tombstones(name), caller.ticket, response);
+                Shard::answer_when_stored(out, group.tombstones(name), caller.ticket, response);
+                return self.event_order.begin(name, out);
             }
         }
         if request.member_id.is_empty() {
@@ -214,6 +235,9 @@ impl Shard {
             let refused = sync_refused(ErrorCode::InconsistentGroupProtocol);
             return out.answers.push((caller.ticket, refused.into()));
         }
+        if self.consumer_group(&name).is_some() {
+            return self.sync_with_consumers(now, caller, &request, out);
+        }
         let known = self.with_living_group(now, &name, out, |group, turn| group.sync(turn, caller, request));
         if known.is_none() {
             let error = if name.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId };
@@ -226,6 +250,7 @@ impl Shard {
     pub fn heartbeat(&mut self, now: Now, caller: &Caller, request: &HeartbeatRequest, out: &mut Outcome) {
         let name = &request.group_id;
         let known = self.with_living_group(now, name, out, |group, turn| group.heartbeat(turn, request));
+        let known = known.or_else(|| self.heartbeat_among_consumers(now, request));
         let unknown = if name.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId };
         let response = HeartbeatResponse { error: known.unwrap_or(unknown) };
         if matches!(response.error, ErrorCode::None | ErrorCode::RebalanceInProgress) {
@@ -239,7 +264,7 @@ impl Shard {
     pub fn leave(&mut self, now: Now, caller: &Caller, request: &LeaveGroupRequest, out: &mut Outcome) {
         let name = &request.group_id;
         if self.consumer_group(name).is_some() {
-            return self.remove_consumers(caller, request, out);
+            return self.remove_consumers(now, caller, request, out);
         }
         if let Some(response) = self.with_group(now, name, out, |group, turn| group.leave(turn, request)) {
             return Shard::answer_when_stored(out, Vec::new(), caller.ticket, response);
@@ -279,7 +304,9 @@ impl Shard {
         act: impl FnOnce(&mut ClassicGroup, &mut Turn<'_>) -> T,
     ) -> Option<T> {
         let group = self.groups.get_mut(name)?;
+        let (notes, writes) = (out.notes.len(), out.writes.len());
         let result = act(group, &mut Turn { now, config: &self.config, variant: self.variant, out });
+        self.event_order.keep(name, out, notes, writes);
         self.settle(name);
         Some(result)
     }
@@ -352,6 +379,7 @@ impl Shard {
             Continuation::Replaced { group, replacement } => {
                 self.with_group(now, &group, out, |group, turn| group.replaced(turn, *replacement));
             }
+            Continuation::Reported { group, number } => self.reported(&group, number, ErrorCode::None, out),
         }
     }
 
@@ -370,6 +398,14 @@ impl Shard {
                     group.not_replaced(turn, *replacement, error);
                 });
             }
+            Continuation::Reported { group, number } => self.reported(&group, number, error, out),
+        }
+    }
+
+    fn reported(&mut self, group: &str, number: u64, result: ErrorCode, out: &mut Outcome) {
+        if self.event_order.ended(group, number, result, out) {
+            // One is left only if the log has rejected its records.
+            self.successors.remove(group);
         }
     }
 
@@ -426,6 +462,11 @@ impl Shard {
 fn resumed(now: Now, config: &GroupConfig, group: &ConsumerGroup) -> Timers {
     let mut timers = Timers::default();
     for (id, member) in &group.members {
+        if let Some(classic) = &member.classic {
+            // Its next heartbeat starts the deadline to join again.
+            timers.keep_session(id, now.mono.after(classic.session_timeout));
+            continue;
+        }
         timers.keep_session(id, now.mono.after(config.consumer_session_timeout));
         let current = group.current.get(id);
         if let Some(current) = current.filter(|current| current.state == MemberState::UnrevokedPartitions) {

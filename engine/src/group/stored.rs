@@ -33,7 +33,7 @@ pub struct StoredGroup {
 
 impl StoredGroup {
     /// What a coordinator that takes the group up tells of it.
-    pub(super) fn loaded(&self, name: &str) -> Event {
+    pub(super) fn loaded(&self, name: &str) -> impl Iterator<Item = Event> + use<> {
         let (epoch, members) = match (&self.consumer, &self.metadata) {
             (Some(group), _) => {
                 let members =
@@ -48,8 +48,16 @@ impl StoredGroup {
             }
             (None, None) => (0, Vec::new()),
         };
-        let stable = self.consumer.as_ref().is_none_or(ConsumerGroup::is_settled);
-        Event::GroupLoaded { group: name.to_owned(), epoch, members, stable }
+        let must_rebalance = self.metadata.as_ref().is_some_and(GroupMetadata::must_rebalance);
+        let stable = self.consumer.as_ref().map_or(!must_rebalance, ConsumerGroup::is_settled);
+        // The coordinator that converted the group may not have lived to report it.
+        let has_classic =
+            |group: &ConsumerGroup| group.members.values().any(|member| member.classic.is_some());
+        let is_migrating = self.consumer.as_ref().map_or(must_rebalance, has_classic);
+        let classic = self.consumer.is_none();
+        let converted =
+            is_migrating.then(|| Event::GroupConverted { group: name.to_owned(), epoch, classic });
+        converted.into_iter().chain([Event::GroupLoaded { group: name.to_owned(), epoch, members, stable }])
     }
 
     fn is_forgotten(&self) -> bool {

@@ -7,6 +7,9 @@
 //!
 //! Of KIP-848, where members name themselves: `beat N GROUP MEMBER EPOCH [owned=0,1|owned=] [instance=I]`; one of epoch 0
 //! subscribes to `orders`; `commit-as N GROUP MEMBER EPOCH OFFSET`.
+//!
+//! For a group of both protocols, whose coordinator reads what classic members send: `subscribe N GROUP MEMBER [OWNED ...]`
+//! joins with a subscription to `orders`, and an assignment `orders:0,1` has Kafka's bytes.
 
 use bytes::Bytes;
 use tribunal_engine::epoch::LeaderEpoch;
@@ -23,6 +26,10 @@ use uuid::Uuid;
 
 use crate::dialogue::{obey, start};
 
+/// The start of a list with the one topic `orders`.
+const ORDERS: &[u8] = b"\0\0\0\x01\0\x06orders";
+const NO_USER_DATA: &[u8] = &[0xff; 4];
+
 /// Whom a command asks, and what.
 pub(crate) fn request(words: &[&str]) -> Option<(i32, Request)> {
     let node = |text: &str| text.parse().expect("a broker");
@@ -33,6 +40,11 @@ pub(crate) fn request(words: &[&str]) -> Option<(i32, Request)> {
             (node(at), FindCoordinatorRequest { key_type: FindCoordinatorRequest::GROUP, keys }.into())
         }
         ["join", at, group, member] => (node(at), join(group, member).into()),
+        ["subscribe", at, group, member, owned @ ..] => {
+            let metadata = [&[0, 1], ORDERS, NO_USER_DATA, &of_orders(owned.iter().copied())].concat();
+            let protocols = vec![("range".to_owned(), metadata.into())];
+            (node(at), JoinGroupRequest { protocols, ..join(group, member) }.into())
+        }
         ["join-as", at, group, member, instance] => {
             let group_instance_id = Some((*instance).to_owned());
             (node(at), JoinGroupRequest { group_instance_id, ..join(group, member) }.into())
@@ -40,7 +52,7 @@ pub(crate) fn request(words: &[&str]) -> Option<(i32, Request)> {
         ["sync", at, group, member, generation, assignments @ ..] => {
             let assignments = assignments.iter().map(|one| {
                 let (member, assignment) = one.split_once('=').expect("MEMBER=ASSIGNMENT");
-                (member_id(member), Bytes::copy_from_slice(assignment.as_bytes()))
+                (member_id(member), assignment_bytes(assignment))
             });
             let request = SyncGroupRequest {
                 group_id: (*group).to_owned(),
@@ -137,6 +149,30 @@ fn join(group: &str, member: &str) -> JoinGroupRequest {
     }
 }
 
+/// Partitions of `orders`, as a subscription or an assignment lists them.
+fn of_orders<'a>(indexes: impl Iterator<Item = &'a str>) -> Vec<u8> {
+    let indexes: Vec<[u8; 4]> =
+        indexes.map(|index| index.parse::<i32>().expect("a partition").to_be_bytes()).collect();
+    let count = i32::try_from(indexes.len()).expect("a few partitions");
+    [ORDERS, &count.to_be_bytes(), indexes.as_flattened()].concat()
+}
+
+fn assignment_bytes(text: &str) -> Bytes {
+    match text.strip_prefix("orders:") {
+        Some(indexes) => [&[0, 1], &of_orders(indexes.split(','))[..], NO_USER_DATA].concat().into(),
+        None => Bytes::copy_from_slice(text.as_bytes()),
+    }
+}
+
+fn assignment_text(bytes: &[u8]) -> String {
+    let indexes =
+        bytes.get(2..).and_then(|rest| rest.strip_prefix(ORDERS)?.strip_suffix(NO_USER_DATA)?.get(4..));
+    let Some(indexes) = indexes else { return String::from_utf8_lossy(bytes).into_owned() };
+    let indexes: Vec<String> =
+        indexes.as_chunks().0.iter().map(|index| i32::from_be_bytes(*index).to_string()).collect();
+    format!("orders:{}", indexes.join(","))
+}
+
 fn member_id(member: &str) -> String {
     if matches!(member, "new" | "none") {
         return String::new();
@@ -177,7 +213,7 @@ pub(crate) fn describe(response: &Response) -> Option<String> {
             )
         }
         Response::SyncGroup(synced) => {
-            format!("synced {} {:?}", synced.error, String::from_utf8_lossy(&synced.assignment))
+            format!("synced {} {:?}", synced.error, assignment_text(&synced.assignment))
         }
         Response::Heartbeat(heartbeat) => format!("heartbeat {}", heartbeat.error),
         Response::ConsumerGroupHeartbeat(heard) => {

@@ -88,6 +88,8 @@ pub(crate) struct MiniCluster {
     variant: ProtocolVariant,
     /// What happened since it was last taken.
     pub(crate) transcript: String,
+    /// Whether each broker that starts from now on is in a rack of its own, `rack-N`.
+    pub(crate) has_racks: bool,
     /// The values of `orders/0` that were acknowledged with acks=all.
     pub(crate) acknowledged: Vec<String>,
 }
@@ -130,6 +132,7 @@ impl MiniCluster {
             .collect(),
             variant,
             transcript: String::new(),
+            has_racks: false,
             acknowledged: Vec::new(),
         }
     }
@@ -166,7 +169,7 @@ impl MiniCluster {
                 node: NodeId(id),
                 cluster_id: "mini".to_owned(),
                 endpoint: endpoint(id),
-                rack: Some(format!("rack-{id}")),
+                rack: self.has_racks.then(|| format!("rack-{id}")),
                 incarnation: IncarnationId(uuid::Uuid::from_u128(
                     (u128::from(id.unsigned_abs()) << 64) | host.boot,
                 )),

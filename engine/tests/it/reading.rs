@@ -26,6 +26,7 @@ fn cluster(properties: &[(&str, &str)], assignments: &[&[i32]]) -> MiniCluster {
 
 fn cluster_of(variant: ProtocolVariant, properties: &[(&str, &str)], assignments: &[&[i32]]) -> MiniCluster {
     let mut cluster = MiniCluster::new(3, 1, properties, variant);
+    cluster.has_racks = true;
     for id in [CONTROLLER, 1, 2, 3] {
         cluster.start(id);
     }

@@ -25,6 +25,7 @@ Examples:
   tribunal serve --port 0                            use free ports; the ready line lists them
   tribunal serve --data ./cluster                    keep the data across restarts
   tribunal serve --config min.insync.replicas=2      set a Kafka broker setting (see `tribunal explain`)
+  tribunal serve --brokers 6 --racks a,b,c           two brokers in each of three racks
   tribunal serve --judge                             use the defaults that Kafka client test suites expect
   tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
 
@@ -48,6 +49,9 @@ pub(super) struct Arguments {
     /// fewer than 3 brokers)
     #[arg(long, value_name = "N", value_parser = ["1", "3", "5"], conflicts_with = "node")]
     controllers: Option<String>,
+    /// Racks, separated by commas. Brokers are assigned to them in turn (broker.rack)
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', conflicts_with = "node")]
+    racks: Vec<String>,
     /// Port of the first broker; the others follow, then the controllers. 0: any free ports
     #[arg(long, value_name = "PORT", default_value_t = 9092, conflicts_with = "node")]
     port: u16,
@@ -122,6 +126,7 @@ fn open(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<O
             let data = arguments.data.clone().map_or(Data::Temporary, Data::Kept);
             let controllers = arguments.controllers.as_ref().and_then(|count| count.parse().ok());
             ClusterPlan::new(arguments.brokers, controllers, arguments.port, properties, arguments.judge)
+                .and_then(|plan| plan.with_racks(&arguments.racks))
                 .map(|plan| Planned::Cluster(Box::new(plan), data))
         }
     };

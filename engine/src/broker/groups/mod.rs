@@ -428,7 +428,7 @@ fn decide(
     out: &mut Outcome,
 ) {
     match request {
-        Request::JoinGroup(request) => shard.join(now, caller, &request, out),
+        Request::JoinGroup(request) => shard.join_with_topics(now, caller, &request, topics, out),
         Request::SyncGroup(request) => shard.sync(now, caller, request, out),
         Request::Heartbeat(request) => shard.heartbeat(now, caller, &request, out),
         Request::LeaveGroup(request) => shard.leave(now, caller, &request, out),

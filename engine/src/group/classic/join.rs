@@ -9,7 +9,7 @@ use crate::message::{JoinGroupRequest, JoinGroupResponse, JoinedMember};
 use crate::time::Instant;
 
 /// The first version in which a member must have its id before it is let in (KIP-394).
-const MEMBER_ID_REQUIRED: i16 = 4;
+pub(in crate::group) const MEMBER_ID_REQUIRED: i16 = 4;
 /// Most member ids of one group that were given away and are not used yet.
 const PENDING_JOINS_MAX: usize = 100_000;
 /// Most bytes of a client id in the member ids made of it: ids must fit a string of the wire.

@@ -52,7 +52,11 @@ impl Member {
         }
     }
 
-    pub(super) fn of_record(now: Instant, stored: &MemberMetadata, protocol: String) -> Member {
+    pub(super) fn of_record(
+        now: Instant,
+        stored: &MemberMetadata,
+        protocols: Vec<(String, Bytes)>,
+    ) -> Member {
         Member {
             group_instance_id: stored.group_instance_id.clone(),
             told_as: None,
@@ -60,12 +64,26 @@ impl Member {
             client_host: stored.client_host.clone(),
             session_timeout: stored.session_timeout,
             rebalance_timeout: stored.rebalance_timeout,
-            protocols: vec![(protocol, stored.subscription.clone())],
+            protocols,
             assignment: stored.assignment.clone(),
             join: None,
             sync: None,
             is_new: false,
             deadline: Some(now.after(stored.session_timeout)),
+        }
+    }
+
+    /// The member as it is stored in a generation of this protocol.
+    pub(super) fn stored(&self, id: &str, protocol: &str, assignment: Bytes) -> MemberMetadata {
+        MemberMetadata {
+            member_id: id.to_owned(),
+            group_instance_id: self.group_instance_id.clone(),
+            client_id: self.client_id.clone(),
+            client_host: self.client_host.clone(),
+            rebalance_timeout: self.rebalance_timeout,
+            session_timeout: self.session_timeout,
+            subscription: self.metadata(protocol),
+            assignment,
         }
     }
 

@@ -13,6 +13,7 @@
 //! One difference: a request that a newer one of the same member replaces is answered (REBALANCE_IN_PROGRESS), where
 //! Kafka forgets it.
 
+mod conversion;
 mod join;
 mod leave;
 mod member;
@@ -24,6 +25,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+pub(super) use conversion::ConvertedMember;
+pub(super) use join::MEMBER_ID_REQUIRED;
 pub(super) use static_member::Replacement;
 
 use self::member::Member;
@@ -141,16 +144,23 @@ impl ClassicGroup {
         group.previous = GroupState::CompletingRebalance;
         group.protocol = Some(stored.protocol.clone().unwrap_or_default());
         for member in &stored.members {
-            if let Some(instance) = &member.group_instance_id {
-                group.static_members.insert(instance.clone(), member.member_id.clone());
-            }
             let protocol = group.protocol.clone().unwrap_or_default();
-            group.members.insert(member.member_id.clone(), Member::of_record(now.mono, member, protocol));
+            group.restore_member(now, member, vec![(protocol, member.subscription.clone())]);
         }
         let leader = stored.leader.clone().filter(|leader| group.members.contains_key(leader));
         group.leader = leader.or_else(|| group.members.keys().next().cloned());
         group.subscribed = group.read_subscriptions();
+        if stored.must_rebalance() {
+            group.await_members(now.mono);
+        }
         group
+    }
+
+    fn restore_member(&mut self, now: Now, stored: &MemberMetadata, protocols: Vec<(String, Bytes)>) {
+        if let Some(instance) = &stored.group_instance_id {
+            self.static_members.insert(instance.clone(), stored.member_id.clone());
+        }
+        self.members.insert(stored.member_id.clone(), Member::of_record(now.mono, stored, protocols));
     }
 
     /// Its state.
@@ -231,27 +241,21 @@ impl ClassicGroup {
 
     /// The group as it is stored, with these assignments.
     fn record(&self, assignment: impl Fn(&str, &Member) -> Bytes) -> Record {
+        Record::Group { group: self.id.clone(), value: Some(self.metadata(assignment)) }
+    }
+
+    fn metadata(&self, assignment: impl Fn(&str, &Member) -> Bytes) -> GroupMetadata {
         let protocol = self.protocol.as_deref().unwrap_or_default();
-        let member = |(id, member): (&String, &Member)| MemberMetadata {
-            member_id: id.clone(),
-            group_instance_id: member.group_instance_id.clone(),
-            client_id: member.client_id.clone(),
-            client_host: member.client_host.clone(),
-            rebalance_timeout: member.rebalance_timeout,
-            session_timeout: member.session_timeout,
-            subscription: member.metadata(protocol),
-            assignment: assignment(id, member),
-        };
+        let member = |(id, member): (&String, &Member)| member.stored(id, protocol, assignment(id, member));
         let empty = self.members.is_empty();
-        let value = GroupMetadata {
+        GroupMetadata {
             protocol_type: self.protocol_type.clone().unwrap_or_default(),
             generation: self.generation,
             protocol: self.protocol.clone().filter(|_| !empty),
             leader: self.leader.clone().filter(|_| !empty),
             state_since: self.state_since,
             members: self.members.iter().map(member).collect(),
-        };
-        Record::Group { group: self.id.clone(), value: Some(value) }
+        }
     }
 
     fn transition(&mut self, now: Now, state: GroupState) {

@@ -11,6 +11,8 @@ use crate::message::{DescribedConsumerGroup, DescribedConsumerMember};
 
 /// `member_type` of a member that speaks the consumer protocol.
 const CONSUMER_MEMBER: i8 = 1;
+/// `member_type` of a member that speaks the classic protocol.
+const CLASSIC_MEMBER: i8 = 0;
 
 impl Shard {
     /// What is known of a group of KIP-848.
@@ -48,7 +50,7 @@ impl ConsumerGroup {
                 subscribed_topic_regex: Some(member.pattern.clone().unwrap_or_default()),
                 assignment: current.map(|current| current.assigned.named(named)).unwrap_or_default(),
                 target_assignment: self.targets.get(id).map(|it| it.named(named)).unwrap_or_default(),
-                member_type: CONSUMER_MEMBER,
+                member_type: if member.classic.is_some() { CLASSIC_MEMBER } else { CONSUMER_MEMBER },
             });
         }
         DescribedConsumerGroup {
@@ -67,12 +69,14 @@ impl ConsumerGroup {
     /// Whether a member is at the epoch it says: then it may commit and fetch offsets. Some commits may say an earlier one.
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, or STALE_MEMBER_EPOCH if the member is at another epoch.
+    /// UNKNOWN_MEMBER_ID, or STALE_MEMBER_EPOCH if the member is at another epoch (ILLEGAL_GENERATION for a classic member).
     pub(in crate::group) fn validate_member(&self, member: &str, epoch: i32) -> Result<(), ErrorCode> {
-        if !self.members.contains_key(member) {
-            return Err(ErrorCode::UnknownMemberId);
+        match self.members.get(member) {
+            None => Err(ErrorCode::UnknownMemberId),
+            Some(_) if self.member_epoch(member) == epoch => Ok(()),
+            Some(known) if known.classic.is_some() => Err(ErrorCode::IllegalGeneration),
+            Some(_) => Err(ErrorCode::StaleMemberEpoch),
         }
-        if self.member_epoch(member) == epoch { Ok(()) } else { Err(ErrorCode::StaleMemberEpoch) }
     }
 
     /// The epoch a member is at; 0 if it is none.
@@ -80,9 +84,13 @@ impl ConsumerGroup {
         self.current.get(member).map_or(0, |current| current.epoch)
     }
 
-    /// The records that forget the group, which has no members.
+    /// The records that forget the group, in the order in which Kafka can replay them.
     pub(in crate::group) fn tombstones(&self, name: &str) -> Vec<Record> {
-        let mut records = vec![ConsumerRecord::TargetEpoch(None)];
+        let mut records: Vec<_> =
+            self.current.keys().map(|id| ConsumerRecord::Current(id.clone(), None)).collect();
+        records.extend(self.targets.keys().map(|id| ConsumerRecord::Target(id.clone(), None)));
+        records.push(ConsumerRecord::TargetEpoch(None));
+        records.extend(self.members.keys().map(|id| ConsumerRecord::Member(id.clone(), None)));
         if !self.topics.is_empty() {
             records.push(ConsumerRecord::Topics(None));
         }

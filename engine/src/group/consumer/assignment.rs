@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Topics;
 use crate::id::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use crate::message::{NamedTopicPartitions, TopicIdPartitions};
 
@@ -53,6 +54,11 @@ impl Assignment {
             topic.partitions.iter().map(move |partition| (id, *partition)).collect::<Vec<_>>()
         };
         topics.iter().flat_map(partitions).collect()
+    }
+
+    /// What a classic member names; topics that do not exist are left out.
+    pub(super) fn of_names(partitions: &[TopicPartition], topics: &dyn Topics) -> Assignment {
+        partitions.iter().filter_map(|one| Some((topics.topic(&one.topic)?.id, one.partition))).collect()
     }
 
     pub(in crate::group) fn to_wire(&self) -> Vec<TopicIdPartitions> {

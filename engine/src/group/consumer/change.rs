@@ -13,6 +13,7 @@ use crate::group::record::{ConsumerRecord, Record};
 use crate::id::{TopicId, TopicName};
 
 /// A change of a group.
+#[derive(Clone)]
 pub(super) struct Change<'a> {
     name: &'a str,
     /// The group with the records so far.
@@ -41,6 +42,27 @@ impl<'a> Change<'a> {
         self.notes.push(Event::GroupMemberLeft { group, member, why });
     }
 
+    /// Stores what a member says of itself. Returns why the group must rebalance, if it must.
+    pub(super) fn update_member(
+        &mut self,
+        id: &str,
+        member: ConsumerMember,
+        is_new: bool,
+    ) -> Option<RebalanceReason> {
+        let known = self.group.members.get(id);
+        let resubscribes =
+            known.map_or(!member.subscribed.is_empty(), |old| old.subscribed != member.subscribed);
+        let is_news = known != Some(&member);
+        if is_new {
+            self.note_joined(id, member.instance_id.clone(), self.group.target_epoch);
+        }
+        if is_news {
+            self.record(ConsumerRecord::Member(id.to_owned(), Some(member)));
+        }
+        let why = if is_new { RebalanceReason::MemberJoined } else { RebalanceReason::MemberChanged };
+        resubscribes.then_some(why)
+    }
+
     /// Forgets a member.
     pub(super) fn remove_member(&mut self, member: &str) {
         if self.group.current.contains_key(member) {
@@ -52,12 +74,8 @@ impl<'a> Change<'a> {
         self.record(ConsumerRecord::Member(member.to_owned(), None));
     }
 
-    /// Takes members out; the next heartbeat of another brings about what follows.
-    pub(super) fn take_out(&mut self, members: &[(String, LeaveReason)]) {
-        for (member, why) in members {
-            self.remove_member(member);
-            self.note_left(member, *why);
-        }
+    /// Bumps the group epoch after members were removed. The next heartbeat of another member computes the target.
+    pub(super) fn bump_after_removal(&mut self) {
         let wanted = |(name, _): &(&TopicName, &SubscribedTopic)| self.group.subscribers.contains_key(*name);
         let topics: BTreeMap<TopicName, SubscribedTopic> =
             self.group.topics.iter().filter(wanted).map(|(name, topic)| (name.clone(), *topic)).collect();

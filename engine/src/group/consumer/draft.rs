@@ -10,6 +10,7 @@ use crate::group::record::ConsumerRecord;
 use crate::id::TopicName;
 
 /// What is stored of each member, under the changes.
+#[derive(Clone)]
 pub(super) struct ByMember<'a, T> {
     stored: &'a BTreeMap<String, T>,
     /// `None` takes the stored value away.
@@ -41,6 +42,7 @@ impl<'a, T: Clone> ByMember<'a, T> {
 }
 
 /// The fields are those of [`ConsumerGroup`].
+#[derive(Clone)]
 pub(super) struct Draft<'a> {
     /// The group without the records.
     pub(super) stored: &'a ConsumerGroup,

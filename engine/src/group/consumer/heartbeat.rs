@@ -1,13 +1,15 @@
 //! ConsumerGroupHeartbeat: a member joins, is alive, says what it owns, or leaves.
 
 use super::change::{Change, preferred};
+use super::downgrade::Decided;
 use super::identity::{Refusal, identify, validate};
-use super::{Assignment, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, Topics};
+use super::upgrade::NewGroup;
+use super::{Assignment, ConsumerMember, CurrentAssignment, MemberState, Topics};
 use crate::error::ErrorCode;
 use crate::event::RebalanceReason;
-use crate::group::record::{ConsumerRecord, Record};
+use crate::group::record::Record;
 use crate::group::shard::Shard;
-use crate::group::{Caller, Continuation, GroupState, Outcome, Then, Write};
+use crate::group::{Caller, ClassicGroup, Continuation, GroupState, Outcome};
 use crate::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use crate::time::Now;
 
@@ -22,14 +24,15 @@ impl Shard {
         out: &mut Outcome,
     ) {
         let decided = if request.member_epoch < ConsumerGroupHeartbeatRequest::JOIN {
-            validate(request, caller.api_version).and_then(|()| self.leave_consumer_group(request, topics))
+            validate(request, caller.api_version)
+                .and_then(|()| self.leave_consumer_group(now, request, topics))
         } else {
-            self.attend(now, caller, request, topics)
+            self.attend(now, caller, request, topics, out)
         };
         match decided {
-            Ok((write, response)) => {
-                let then = Then(Continuation::Answer(caller.ticket, response.into()));
-                out.writes.push(Write { then, ..write });
+            Ok((decided, response)) => {
+                let then = Continuation::Answer(caller.ticket, response.into());
+                self.write_decided(&request.group_id, decided, then, out);
             }
             Err((error, why)) => {
                 let response = ConsumerGroupHeartbeatResponse::refused(error, &why);
@@ -45,18 +48,16 @@ impl Shard {
         caller: &Caller,
         request: &ConsumerGroupHeartbeatRequest,
         topics: &dyn Topics,
-    ) -> Result<(Write, ConsumerGroupHeartbeatResponse), Refusal> {
+        out: &mut Outcome,
+    ) -> Result<(Decided, ConsumerGroupHeartbeatResponse), Refusal> {
         self.validate_consumer(request, caller.api_version)?;
         let name = request.group_id.as_str();
-        let joins = request.member_epoch == ConsumerGroupHeartbeatRequest::JOIN;
-        let unborn = ConsumerGroup::default();
-        let (group, before) = self.consumer_group_for(name, joins, &unborn)?;
+        let stored = self.consumer_group(name);
+        let new = if stored.is_some() { NewGroup::default() } else { self.new_group(now, request, topics)? };
+        let group = stored.unwrap_or(&new.group);
         let id =
             if request.member_id.is_empty() { caller.unique.to_string() } else { request.member_id.clone() };
-        // A static member that was restarted has a new id, and takes its old place.
-        let has_place = group.members.contains_key(&id)
-            || request.instance_id.as_deref().is_some_and(|instance| group.static_member(instance).is_some());
-        if group.members.len() >= self.config.consumer_max_size && !has_place {
+        if !group.has_room_for(&id, request.instance_id.as_deref(), self.config.consumer_max_size) {
             let why = "The group has reached its maximum capacity.".to_owned();
             return Err((ErrorCode::GroupMaxSizeReached, why));
         }
@@ -67,24 +68,23 @@ impl Shard {
         let prefers_another = !change.records.is_empty()
             && preferred(change.group.members.iter(), &self.config)
                 != preferred(group.members.iter(), &self.config);
-        change.attend_topics(topics, changed.or(prefers_another.then_some(RebalanceReason::MemberChanged)));
+        let is_outdated = prefers_another || new.must_rebalance;
+        change.attend_topics(topics, changed.or(is_outdated.then_some(RebalanceReason::MemberChanged)));
         let config = *self.config_of(name);
-        let last = self.consumers.get(name).and_then(|timers| timers.assigned_at);
-        // Without a first assignment a member would have no epoch.
-        if group.target_epoch <= 0
-            || last.is_none_or(|at| now.mono.since(at) >= config.consumer_assignment_interval)
-        {
-            change.assign(&self.config, topics);
-        }
-        let has_assigned = change.group.target_epoch != group.target_epoch;
+        let has_assigned = self.assign_if_due(now, name, &mut change, topics);
         let says = request.topic_partitions.as_ref().map(|owned| Assignment::of_wire(owned));
         let next = change.reconcile(&id, &current, says.as_ref(), topics);
         change.note_stable();
         let timeout =
             change.group.members.get(&id).map(|member| member.rebalance_timeout).unwrap_or_default();
-        let records: Vec<Record> = before.into_iter().chain(change.records).collect();
-        let notes = change.notes;
+        let Decided { mut records, mut notes, .. } = change.into();
+        records.splice(..0, new.records);
+        notes.splice(..0, new.notes);
 
+        if let Some(timers) = new.timers {
+            self.consumers.insert(name.to_owned(), timers);
+            self.with_group(now, name, out, ClassicGroup::interrupt);
+        }
         let timers = self.consumers.entry(name.to_owned()).or_default();
         if has_assigned {
             timers.assigned_at = Some(now.mono);
@@ -103,7 +103,26 @@ impl Shard {
             heartbeat_interval: config.consumer_heartbeat_interval,
             assignment: tells_assignment(request, &current, &next).then(|| next.assigned.to_wire()),
         };
-        Ok((Write { records, producer: None, then: Then(Continuation::Nothing), notes }, response))
+        Ok((Decided { records, notes, successor: None }, response))
+    }
+
+    /// Computes a target assignment if one is needed and the last one is old enough. Returns whether it did.
+    pub(super) fn assign_if_due(
+        &self,
+        now: Now,
+        name: &str,
+        change: &mut Change<'_>,
+        topics: &dyn Topics,
+    ) -> bool {
+        let before = change.group.target_epoch;
+        let last = self.consumers.get(name).and_then(|timers| timers.assigned_at);
+        let interval = self.config_of(name).consumer_assignment_interval;
+        // Without a first assignment a member would have no epoch. A group that is being converted has had none either.
+        let is_first = before <= 0 || self.consumer_group(name).is_none();
+        if is_first || last.is_none_or(|at| now.mono.since(at) >= interval) {
+            change.assign(&self.config, topics);
+        }
+        change.group.target_epoch != before
     }
 
     fn validate_consumer(
@@ -124,28 +143,25 @@ impl Shard {
         }
     }
 
-    /// The group, and what must be written first. An empty group of the classic protocol makes room for a new one.
-    fn consumer_group_for<'a>(
-        &'a self,
-        name: &str,
-        joins: bool,
-        unborn: &'a ConsumerGroup,
-    ) -> Result<(&'a ConsumerGroup, Option<Record>), Refusal> {
-        let stored = self.stored.group(name);
-        if let Some(group) = stored.and_then(|group| group.consumer.as_ref()) {
-            return Ok((group, None));
+    /// The group for a heartbeat that finds no KIP-848 group. An empty classic group is deleted, and another is converted.
+    fn new_group(
+        &self,
+        now: Now,
+        request: &ConsumerGroupHeartbeatRequest,
+        topics: &dyn Topics,
+    ) -> Result<NewGroup, Refusal> {
+        let name = request.group_id.as_str();
+        let classic = self.groups.get(name).filter(|group| group.state() != GroupState::Empty);
+        if request.member_epoch != ConsumerGroupHeartbeatRequest::JOIN {
+            let why = if classic.is_some() { "is not a consumer group" } else { "not found" };
+            return Err((ErrorCode::GroupIdNotFound, format!("Group {name} {why}.")));
         }
-        let not_found = |why: &str| Err((ErrorCode::GroupIdNotFound, format!("Group {name} {why}.")));
-        let classic = self.groups.get(name).is_some_and(|group| group.state() != GroupState::Empty);
-        if classic {
-            return not_found("is not a consumer group");
+        if let Some(classic) = classic {
+            return self.upgrade(now, name, classic, topics);
         }
-        if !joins {
-            return not_found("not found");
-        }
-        let classic = stored.is_some_and(|group| group.metadata.is_some());
-        let tombstone = classic.then(|| Record::Group { group: name.to_owned(), value: None });
-        Ok((unborn, tombstone))
+        let is_stored = self.stored.group(name).is_some_and(|group| group.metadata.is_some());
+        let tombstone = is_stored.then(|| Record::Group { group: name.to_owned(), value: None });
+        Ok(NewGroup { records: tombstone.into_iter().collect(), ..NewGroup::default() })
     }
 }
 
@@ -157,9 +173,8 @@ fn update(
     (request, topics): (&ConsumerGroupHeartbeatRequest, &dyn Topics),
     is_new: bool,
 ) -> Option<RebalanceReason> {
-    let known = change.group.members.get(id);
     let unknown = ConsumerMember::default();
-    let old = known.unwrap_or(&unknown);
+    let old = change.group.members.get(id).unwrap_or(&unknown);
     let (pattern, subscribed) = old.wants(request, topics);
     let member = ConsumerMember {
         instance_id: request.instance_id.clone().or_else(|| old.instance_id.clone()),
@@ -170,17 +185,9 @@ fn update(
         pattern,
         rebalance_timeout: request.rebalance_timeout.unwrap_or(old.rebalance_timeout),
         server_assignor: request.server_assignor.clone().or_else(|| old.server_assignor.clone()),
+        classic: None,
     };
-    let wants_more = member.subscribed != old.subscribed;
-    let is_news = known != Some(&member);
-    if is_new {
-        change.note_joined(id, member.instance_id.clone(), change.group.target_epoch);
-    }
-    if is_news {
-        change.record(ConsumerRecord::Member(id.to_owned(), Some(member)));
-    }
-    let why = if is_new { RebalanceReason::MemberJoined } else { RebalanceReason::MemberChanged };
-    wants_more.then_some(why)
+    change.update_member(id, member, is_new)
 }
 
 /// A member is told its assignment when it is new, when it says everything of itself, when the assignment has changed,

@@ -2,7 +2,7 @@
 
 use super::change::Change;
 use super::pattern::compile;
-use super::{Assignment, CurrentAssignment};
+use super::{Assignment, ConsumerGroup, CurrentAssignment};
 use crate::error::ErrorCode;
 use crate::event::LeaveReason;
 use crate::group::record::ConsumerRecord;
@@ -10,6 +10,24 @@ use crate::message::ConsumerGroupHeartbeatRequest as Heartbeat;
 
 /// Why somebody gets no answer but this.
 pub(super) type Refusal = (ErrorCode, String);
+
+impl ConsumerGroup {
+    /// Whether a member fits into the group. A static member that was restarted has a new id, and takes its old place.
+    pub(super) fn has_room_for(&self, member: &str, instance: Option<&str>, max_size: usize) -> bool {
+        self.members.len() < max_size
+            || self.members.contains_key(member)
+            || instance.is_some_and(|instance| self.static_member(instance).is_some())
+    }
+
+    /// Whether an instance id belongs to this member.
+    ///
+    /// # Errors
+    /// UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if it belongs to another.
+    pub(super) fn validate_instance(&self, member: &str, instance: &str) -> Result<(), ErrorCode> {
+        let owner = self.static_member(instance).ok_or(ErrorCode::UnknownMemberId)?;
+        if owner == member { Ok(()) } else { Err(ErrorCode::FencedInstanceId) }
+    }
+}
 
 /// A request that makes no sense.
 pub(super) fn validate(request: &Heartbeat, api_version: i16) -> Result<(), Refusal> {
@@ -68,7 +86,10 @@ pub(super) fn identify(
         };
     };
     let current = change.group.current.get(&owner).cloned().unwrap_or_default();
-    if joins && request.instance_id.is_some() && current.epoch == Heartbeat::LEAVE_STATIC {
+    // A static member of the classic protocol does not say when it leaves.
+    let is_released =
+        current.epoch == Heartbeat::LEAVE_STATIC || change.group.stored.classic_member(&owner).is_some();
+    if joins && request.instance_id.is_some() && is_released {
         return Ok((come_back(change, &owner, member, current), false));
     }
     if owner != member {
@@ -105,7 +126,7 @@ fn validate_epoch(current: &CurrentAssignment, request: &Heartbeat) -> Result<()
 }
 
 /// A static member is back, maybe under another id: it has what it had.
-fn come_back(
+pub(super) fn come_back(
     change: &mut Change<'_>,
     owner: &str,
     member: &str,

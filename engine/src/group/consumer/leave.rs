@@ -1,21 +1,18 @@
 //! Members leave: for good, for a while, because an operator says so, or because they are silent.
 
 use super::change::Change;
+use super::downgrade::Decided;
 use super::identity::Refusal;
 use super::{Assignment, ConsumerGroup, CurrentAssignment, MemberState, Topics};
 use crate::error::ErrorCode;
-use crate::event::LeaveReason;
+use crate::event::{LeaveReason, RebalanceReason};
 use crate::group::shard::Shard;
-use crate::group::{Caller, Continuation, Outcome, Then, Write};
+use crate::group::{Caller, Continuation, Outcome};
 use crate::message::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse,
     LeavingMember, LeftMember,
 };
 use crate::time::{Duration, Now};
-
-fn write_of(change: Change<'_>) -> Write {
-    Write { records: change.records, producer: None, then: Then(Continuation::Nothing), notes: change.notes }
-}
 
 impl Shard {
     pub(in crate::group) fn consumer_group(&self, name: &str) -> Option<&ConsumerGroup> {
@@ -24,10 +21,11 @@ impl Shard {
 
     /// A member says that it leaves.
     pub(super) fn leave_consumer_group(
-        &mut self,
+        &self,
+        now: Now,
         request: &ConsumerGroupHeartbeatRequest,
         topics: &dyn Topics,
-    ) -> Result<(Write, ConsumerGroupHeartbeatResponse), Refusal> {
+    ) -> Result<(Decided, ConsumerGroupHeartbeatResponse), Refusal> {
         let (name, id) = (request.group_id.as_str(), request.member_id.as_str());
         let Some(group) = self.consumer_group(name) else {
             return Err((ErrorCode::GroupIdNotFound, format!("Group {name} not found.")));
@@ -42,14 +40,14 @@ impl Shard {
             _ if !group.members.contains_key(id) => return Err(unknown()),
             _ => {}
         }
-        let mut change = Change::new(name, group);
-        if request.member_epoch == ConsumerGroupHeartbeatRequest::LEAVE_STATIC {
+        let decided = if request.member_epoch == ConsumerGroupHeartbeatRequest::LEAVE_STATIC {
+            let mut change = Change::new(name, group);
             let current = group.current.get(id).cloned().unwrap_or_default();
             change.own(id, &away(&current), topics);
+            change.into()
         } else {
-            change.take_out(&[(id.to_owned(), LeaveReason::Left)]);
-            change.note_stable();
-        }
+            self.take_out(now, name, group, &[(id.to_owned(), LeaveReason::Left)])
+        };
         let response = ConsumerGroupHeartbeatResponse {
             error: ErrorCode::None,
             error_message: None,
@@ -58,12 +56,36 @@ impl Shard {
             heartbeat_interval: Duration::ZERO,
             assignment: None,
         };
-        Ok((write_of(change), response))
+        Ok((decided, response))
     }
 
-    /// An operator takes members out of a consumer group.
+    /// Removes members. If only classic members remain, the group may become a classic group.
+    fn take_out(
+        &self,
+        now: Now,
+        name: &str,
+        group: &ConsumerGroup,
+        gone: &[(String, LeaveReason)],
+    ) -> Decided {
+        let mut change = Change::new(name, group);
+        if gone.is_empty() {
+            return change.into();
+        }
+        for (member, why) in gone {
+            change.remove_member(member);
+            change.note_left(member, *why);
+        }
+        self.downgrade(now, name, &change, Some(RebalanceReason::MemberLeft)).unwrap_or_else(|| {
+            change.bump_after_removal();
+            change.note_stable();
+            change.into()
+        })
+    }
+
+    /// LeaveGroup: a classic member leaves a KIP-848 group, or an operator removes members of either protocol.
     pub(in crate::group) fn remove_consumers(
         &mut self,
+        now: Now,
         caller: &Caller,
         request: &LeaveGroupRequest,
         out: &mut Outcome,
@@ -78,19 +100,15 @@ impl Shard {
             if let Ok(id) = found
                 && gone.iter().all(|(other, _)| *other != id)
             {
-                gone.push((id, LeaveReason::Removed));
+                let is_its_own = leaving.member_id == id && group.classic_member(&id).is_some();
+                gone.push((id, if is_its_own { LeaveReason::Left } else { LeaveReason::Removed }));
             }
             let LeavingMember { member_id, group_instance_id, .. } = leaving.clone();
             members.push(LeftMember { member_id, group_instance_id, error });
         }
         let response = LeaveGroupResponse { error: ErrorCode::None, members };
-        let mut change = Change::new(name, group);
-        if !gone.is_empty() {
-            change.take_out(&gone);
-            change.note_stable();
-        }
-        let then = Then(Continuation::Answer(caller.ticket, response.into()));
-        out.writes.push(Write { then, ..write_of(change) });
+        let decided = self.take_out(now, name, group, &gone);
+        self.write_decided(name, decided, Continuation::Answer(caller.ticket, response.into()), out);
     }
 
     /// Takes out who is silent, or too slow to give up what it must.
@@ -105,19 +123,21 @@ impl Shard {
             let waits = |current: &CurrentAssignment| {
                 current.state == MemberState::UnrevokedPartitions && Some(current.epoch) == epoch
             };
+            let is_classic = known.is_some_and(|group| group.classic_member(&member).is_some());
             if known.is_none() {
                 timers.forget(&member);
-            } else if why == LeaveReason::RebalanceTimedOut && !current.is_some_and(waits) {
+            } else if epoch.is_some() && (is_classic || !current.is_some_and(waits)) {
                 timers.revoke_by(&member, None);
+            } else if why == LeaveReason::RebalanceTimedOut && epoch.is_none() && !is_classic {
+                // It has changed its protocol since.
+                timers.forget_rejoin(&member);
             } else {
                 gone.push((member, why));
             }
         }
         if let Some(group) = group.filter(|_| !gone.is_empty()) {
-            let mut change = Change::new(name, group);
-            change.take_out(&gone);
-            change.note_stable();
-            out.writes.push(write_of(change));
+            let decided = self.take_out(now, name, group, &gone);
+            self.write_decided(name, decided, Continuation::Nothing, out);
         }
     }
 }

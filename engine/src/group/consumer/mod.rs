@@ -8,12 +8,19 @@
 //! and is answered when they are committed. Only deadlines ([`timers`]) are this boot's own. The rules are those of
 //! Kafka's `GroupMetadataManager`, the steps those of its `CurrentAssignmentBuilder`.
 //!
-//! Not here: racks in assignors, and groups with members of both protocols: a group that is empty may change its protocol, one that is not may not.
+//! A group can also have members of the classic protocol ([`classic_join`], [`classic_member`]). That lets an application change
+//! its protocol one consumer at a time: a classic group is converted when the first KIP-848 member joins ([`upgrade`]), and
+//! converted back when the last one leaves ([`downgrade`]).
+//!
+//! The assignors do not consider racks.
 
 mod admin;
 mod assignment;
 pub(super) mod assignor;
 mod change;
+mod classic_join;
+mod classic_member;
+mod downgrade;
 mod draft;
 mod heartbeat;
 mod identity;
@@ -22,11 +29,17 @@ pub(super) mod pattern;
 mod reconcile;
 mod stored;
 mod timers;
+mod upgrade;
 
 pub use assignment::{Assignment, Place};
-pub use stored::{ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic};
+pub use stored::{
+    ClassicMetadata, ConsumerGroup, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic,
+};
 
+pub(super) use downgrade::Successor;
 pub(super) use timers::Timers;
+
+use std::collections::BTreeMap;
 
 use crate::id::{TopicId, TopicName};
 
@@ -40,4 +53,19 @@ pub trait Topics {
 
     /// The names of all topics.
     fn names(&self) -> Vec<TopicName>;
+}
+
+/// The topics that a group has stored.
+impl Topics for BTreeMap<TopicName, SubscribedTopic> {
+    fn topic(&self, name: &TopicName) -> Option<SubscribedTopic> {
+        self.get(name).copied()
+    }
+
+    fn name(&self, id: TopicId) -> Option<TopicName> {
+        self.iter().find(|(_, topic)| topic.id == id).map(|(name, _)| name.clone())
+    }
+
+    fn names(&self) -> Vec<TopicName> {
+        self.keys().cloned().collect()
+    }
 }

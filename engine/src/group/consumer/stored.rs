@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
+
 use super::{Assignment, Place};
 use crate::group::record::ConsumerRecord;
 use crate::id::{TopicId, TopicName};
@@ -36,6 +38,24 @@ pub struct ConsumerMember {
     pub rebalance_timeout: Duration,
     /// The assignor it would like.
     pub server_assignor: Option<String>,
+    /// Present if it uses the classic protocol.
+    pub classic: Option<ClassicMetadata>,
+}
+
+/// What is stored of a member that uses the classic protocol in a KIP-848 group (Kafka's `ClassicMemberMetadata`).
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClassicMetadata {
+    /// Its `session.timeout.ms`.
+    pub session_timeout: Duration,
+    /// The protocols of its last JoinGroup in order of preference, each with its subscription.
+    pub protocols: Vec<(String, Bytes)>,
+}
+
+impl ClassicMetadata {
+    /// Whether the member supports a protocol.
+    pub(super) fn supports(&self, protocol: &str) -> bool {
+        self.protocols.iter().any(|(name, _)| name == protocol)
+    }
 }
 
 /// How far a member has come towards its target (Kafka's `MemberState`).
@@ -223,6 +243,11 @@ impl ConsumerGroup {
     /// The topics that members subscribe to, and how many do.
     pub(super) fn subscribers(&self) -> &BTreeMap<TopicName, usize> {
         &self.subscribers
+    }
+
+    /// The classic metadata of a member, if it uses that protocol.
+    pub(in crate::group) fn classic_member(&self, member: &str) -> Option<&ClassicMetadata> {
+        self.members.get(member)?.classic.as_ref()
     }
 
     /// The member of an instance id.

@@ -17,6 +17,17 @@ struct Deadlines {
     session: Instant,
     /// When partitions must be given up, and the epoch in which they are owned.
     revocation: Option<(Instant, i32)>,
+    /// When a classic member that was told of a rebalance must have sent JoinGroup.
+    join: Option<Instant>,
+    /// When a classic member that has joined must have sent SyncGroup.
+    sync: Option<Instant>,
+}
+
+impl Deadlines {
+    fn all(&mut self) -> impl Iterator<Item = &mut Instant> {
+        let revocation = self.revocation.as_mut().map(|(at, _)| at);
+        [Some(&mut self.session), revocation, self.join.as_mut(), self.sync.as_mut()].into_iter().flatten()
+    }
 }
 
 /// The deadlines of a group.
@@ -50,7 +61,7 @@ impl Timers {
         match self.members.get_mut(member) {
             Some(deadlines) => deadlines.session = until,
             None => {
-                let deadlines = Deadlines { session: until, revocation: None };
+                let deadlines = Deadlines { session: until, revocation: None, join: None, sync: None };
                 self.members.insert(member.to_owned(), deadlines);
             }
         }
@@ -66,30 +77,58 @@ impl Timers {
         }
     }
 
+    /// A classic member must join again. An earlier deadline for that stays.
+    pub(super) fn join_by(&mut self, member: &str, at: Instant) {
+        self.ring_by(at);
+        if let Some(deadlines) = self.members.get_mut(member) {
+            deadlines.join.get_or_insert(at);
+        }
+    }
+
+    /// A classic member has joined, and must ask for its assignment.
+    pub(super) fn joined(&mut self, member: &str, sync_by: Instant) {
+        self.ring_by(sync_by);
+        if let Some(deadlines) = self.members.get_mut(member) {
+            (deadlines.join, deadlines.sync) = (None, Some(sync_by));
+        }
+    }
+
+    /// A classic member has asked for its assignment.
+    pub(super) fn synced(&mut self, member: &str) {
+        if let Some(deadlines) = self.members.get_mut(member) {
+            deadlines.sync = None;
+        }
+    }
+
+    /// A member owes neither JoinGroup nor SyncGroup.
+    pub(super) fn forget_rejoin(&mut self, member: &str) {
+        if let Some(deadlines) = self.members.get_mut(member) {
+            (deadlines.join, deadlines.sync) = (None, None);
+        }
+    }
+
     /// Somebody is a member no more.
     pub(in crate::group) fn forget(&mut self, member: &str) {
         self.members.remove(member);
     }
 
-    /// Who is due. Should nothing come of it they are due again soon.
+    /// Who is due, and why; with the epoch if it is for a revocation. Should nothing come of it they are due again soon.
     pub(super) fn due(&mut self, now: Instant) -> Vec<(String, LeaveReason, Option<i32>)> {
-        let mut due = Vec::new();
+        let (mut due, retry) = (Vec::new(), now.after(RETRY));
         for (member, deadlines) in &mut self.members {
             if deadlines.session <= now {
                 due.push((member.clone(), LeaveReason::SessionTimedOut, None));
-                deadlines.session = now.after(RETRY);
-                // One reason is enough: the other may be due at the same moment, before anything has come of this one.
-                deadlines.revocation =
-                    deadlines.revocation.map(|(at, epoch)| (at.max(now.after(RETRY)), epoch));
+                // One reason is enough: another may be due at the same moment, before anything has come of this one.
+                deadlines.all().for_each(|at| *at = retry.max(*at));
             } else if let Some((_, epoch)) = deadlines.revocation.filter(|(at, _)| *at <= now) {
                 due.push((member.clone(), LeaveReason::RebalanceTimedOut, Some(epoch)));
-                deadlines.revocation = Some((now.after(RETRY), epoch));
+                deadlines.all().filter(|at| **at <= now).for_each(|at| *at = retry);
+            } else if deadlines.all().any(|at| *at <= now) {
+                due.push((member.clone(), LeaveReason::RebalanceTimedOut, None));
+                deadlines.all().filter(|at| **at <= now).for_each(|at| *at = retry);
             }
         }
-        let all = self.members.values();
-        self.next = all
-            .flat_map(|one| [Some(one.session), one.revocation.map(|(at, _)| at)].into_iter().flatten())
-            .min();
+        self.next = self.members.values_mut().flat_map(Deadlines::all).map(|at| *at).min();
         due
     }
 

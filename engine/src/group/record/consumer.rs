@@ -15,9 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{BufMut, Bytes};
 
-use super::flexible::{put_end, put_length, put_optional, put_text};
-use super::{Reader, Record, RecordError, put_string};
-use crate::group::consumer::{Assignment, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic};
+use super::flexible::{put_end, put_length, put_optional, put_tagged, put_text};
+use super::{Reader, Record, RecordError, milliseconds, put_string};
+use crate::group::consumer::{
+    Assignment, ClassicMetadata, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic,
+};
 use crate::id::{PartitionIndex, TopicId, TopicName};
 use crate::time::Duration;
 
@@ -29,6 +31,8 @@ const TARGET: i16 = 7;
 const CURRENT: i16 = 8;
 /// The only version of every value.
 const VALUE: i16 = 0;
+/// The tagged field of a member that uses the classic protocol.
+const CLASSIC_METADATA: u32 = 0;
 
 /// A record of a group of KIP-848; without a value it deletes what it names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,7 +95,12 @@ impl ConsumerRecord {
                 current.as_ref().map(|it| put_current(&mut value, it)).is_some()
             }
         };
-        put_end(&mut value);
+        match self {
+            ConsumerRecord::Member(_, Some(ConsumerMember { classic: Some(classic), .. })) => {
+                put_tagged(&mut value, CLASSIC_METADATA, &encode_classic(classic));
+            }
+            _ => put_end(&mut value),
+        }
         (key, Some(value).filter(|_| is_there))
     }
 
@@ -108,7 +117,7 @@ impl ConsumerRecord {
         let record = match kind {
             EPOCH => ConsumerRecord::Epoch(read(value, Reader::int32)?),
             TOPICS => ConsumerRecord::Topics(read(value, topics)?),
-            MEMBER => ConsumerRecord::Member(key.string()?, read(value, member)?),
+            MEMBER => ConsumerRecord::Member(key.string()?, read_to_end(value, member)?),
             TARGET_EPOCH => ConsumerRecord::TargetEpoch(read(value, Reader::int32)?),
             TARGET => ConsumerRecord::Target(key.string()?, read(value, assignment)?),
             _ => ConsumerRecord::Current(key.string()?, read(value, current)?),
@@ -122,14 +131,24 @@ fn read<T>(
     value: Option<&Bytes>,
     body: impl FnOnce(&mut Reader) -> Result<T, RecordError>,
 ) -> Result<Option<T>, RecordError> {
+    read_to_end(value, |value| {
+        let read = body(value)?;
+        value.end()?;
+        Ok(read)
+    })
+}
+
+/// The same for a `body` that also reads the tagged fields.
+fn read_to_end<T>(
+    value: Option<&Bytes>,
+    body: impl FnOnce(&mut Reader) -> Result<T, RecordError>,
+) -> Result<Option<T>, RecordError> {
     let Some(value) = value else { return Ok(None) };
     let mut value = Reader(value.clone());
     if value.int16()? != VALUE {
         return Err(RecordError("an unknown version of a record of KIP-848"));
     }
-    let read = body(&mut value)?;
-    value.end()?;
-    Ok(Some(read))
+    body(&mut value).map(Some)
 }
 
 fn put_topics(out: &mut Vec<u8>, topics: &BTreeMap<TopicName, SubscribedTopic>) {
@@ -185,6 +204,7 @@ fn member(value: &mut Reader) -> Result<ConsumerMember, RecordError> {
     let pattern = value.optional_text()?;
     let rebalance_timeout = Duration::from_millis(u64::try_from(value.int32()?).unwrap_or(0));
     let server_assignor = value.optional_text()?;
+    let classic = value.tagged(CLASSIC_METADATA)?.map(decode_classic).transpose()?.flatten();
     Ok(ConsumerMember {
         instance_id,
         rack_id,
@@ -194,7 +214,39 @@ fn member(value: &mut Reader) -> Result<ConsumerMember, RecordError> {
         pattern,
         rebalance_timeout,
         server_assignor,
+        classic,
     })
+}
+
+fn encode_classic(classic: &ClassicMetadata) -> Vec<u8> {
+    // The struct is nullable, and 1 says that it is present.
+    let mut out = vec![1];
+    out.put_i32(milliseconds(classic.session_timeout));
+    put_length(&mut out, classic.protocols.len());
+    for (name, metadata) in &classic.protocols {
+        put_text(&mut out, name);
+        put_length(&mut out, metadata.len());
+        out.put_slice(metadata);
+        put_end(&mut out);
+    }
+    put_end(&mut out);
+    out
+}
+
+fn decode_classic(mut field: Reader) -> Result<Option<ClassicMetadata>, RecordError> {
+    if field.int8()? <= 0 {
+        return Ok(None);
+    }
+    let session_timeout = field.duration()?;
+    let mut protocols = Vec::new();
+    for _ in 0..field.count()? {
+        let (name, length) = (field.text()?, field.count()?);
+        // A copy, so that the member does not keep a whole read of the log in memory.
+        protocols.push((name, Bytes::copy_from_slice(&field.take(length)?)));
+        field.end()?;
+    }
+    field.end()?;
+    Ok(Some(ClassicMetadata { session_timeout, protocols }))
 }
 
 fn put_assignment(out: &mut Vec<u8>, assignment: &Assignment) {

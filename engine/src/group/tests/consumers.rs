@@ -68,7 +68,7 @@ pub(super) fn owned(indexes: &[i32]) -> Option<Vec<TopicIdPartitions>> {
     Some(if indexes.is_empty() { Vec::new() } else { vec![topic] })
 }
 
-fn owning(member: &str, epoch: i32, indexes: &[i32]) -> ConsumerGroupHeartbeatRequest {
+pub(super) fn owning(member: &str, epoch: i32, indexes: &[i32]) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest { topic_partitions: owned(indexes), ..beat(member, epoch) }
 }
 
@@ -96,7 +96,11 @@ impl Bench {
     }
 
     /// The epoch a member is told, and the partitions of `orders` if it is told any.
-    fn told(&mut self, topics: &Known, request: &ConsumerGroupHeartbeatRequest) -> (i32, Option<Vec<i32>>) {
+    pub(super) fn told(
+        &mut self,
+        topics: &Known,
+        request: &ConsumerGroupHeartbeatRequest,
+    ) -> (i32, Option<Vec<i32>>) {
         let response = self.ask(topics, request);
         assert_eq!(response.error, ErrorCode::None, "{:?}", response.error_message);
         let indexes = response
@@ -105,7 +109,7 @@ impl Bench {
         (response.member_epoch, indexes)
     }
 
-    fn refused(&mut self, topics: &Known, request: &ConsumerGroupHeartbeatRequest) -> ErrorCode {
+    pub(super) fn refused(&mut self, topics: &Known, request: &ConsumerGroupHeartbeatRequest) -> ErrorCode {
         self.ask(topics, request).error
     }
 
@@ -341,8 +345,8 @@ fn who_names_a_member_reads_offsets_at_its_epoch_only() {
 }
 
 #[test]
-fn an_empty_group_may_change_its_protocol_and_one_with_members_may_not() {
-    let (mut bench, topics) = (Bench::new(&[]), orders(1));
+fn without_migration_only_an_empty_group_may_change_its_protocol() {
+    let (mut bench, topics) = (Bench::new(&[("group.consumer.migration.policy", "disabled")]), orders(1));
     bench.told(&topics, &joining("a", None));
     let ticket = bench.join(9, &super::joining("", None));
     assert_eq!(bench.joined(ticket).error, ErrorCode::InconsistentGroupProtocol);

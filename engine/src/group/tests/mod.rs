@@ -2,6 +2,7 @@
 
 mod consumers;
 mod membership;
+mod migration;
 mod model;
 mod offsets;
 mod static_members;
@@ -64,6 +65,18 @@ struct Bench {
     answers: BTreeMap<Ticket, Response>,
     /// The members of the classic group, by what its coordinator tells.
     told: BTreeSet<String>,
+    /// Present if the test also follows the events that are reported on commit. Then `told` is of either kind of group.
+    reports: Option<Reports>,
+}
+
+/// All events of a coordinator.
+#[derive(Default)]
+struct Reports {
+    /// Those of each write in flight.
+    in_flight: VecDeque<Vec<Event>>,
+    /// Those of writes that timed out, and are committed with the next.
+    late: Vec<Event>,
+    reported: Vec<Event>,
 }
 
 impl Bench {
@@ -91,6 +104,7 @@ impl Bench {
             open: BTreeSet::new(),
             answers: BTreeMap::new(),
             told: BTreeSet::new(),
+            reports: None,
         }
     }
 
@@ -123,6 +137,9 @@ impl Bench {
                 self.log.push(write.records);
             }
             self.in_flight.push_back((self.log.len(), write.then));
+            if let Some(reports) = &mut self.reports {
+                reports.in_flight.push_back(write.notes);
+            }
         }
         self.check();
         while self.commits && !self.in_flight.is_empty() {
@@ -132,6 +149,9 @@ impl Bench {
 
     /// Whoever joins was no member before, whoever leaves was one, and nobody else is assigned anything.
     fn hear(&mut self, event: Event) {
+        if let Some(reports) = &mut self.reports {
+            reports.reported.push(event.clone());
+        }
         match event {
             Event::GroupMemberJoined { member, .. } => assert!(self.told.insert(member), "joined twice"),
             Event::GroupMemberLeft { member, .. } => {
@@ -149,6 +169,14 @@ impl Bench {
     fn commit_next(&mut self) {
         if let Some((end, then)) = self.in_flight.pop_front() {
             self.committed = end;
+            if let Some(reports) = &mut self.reports {
+                let events: Vec<Event> = reports
+                    .late
+                    .drain(..)
+                    .chain(reports.in_flight.pop_front().into_iter().flatten())
+                    .collect();
+                events.into_iter().for_each(|event| self.hear(event));
+            }
             self.decide(|shard, now, out| shard.committed(now, then, out));
         }
     }
@@ -156,6 +184,9 @@ impl Bench {
     /// The oldest write is not committed in time. It may be later.
     fn fail_next(&mut self, error: ErrorCode) {
         if let Some((_, then)) = self.in_flight.pop_front() {
+            if let Some(reports) = &mut self.reports {
+                reports.late.extend(reports.in_flight.pop_front().into_iter().flatten());
+            }
             self.decide(|shard, now, out| shard.failed(now, then, error, out));
         }
     }
@@ -210,6 +241,14 @@ impl Bench {
         self.carry_out(out);
         let members = self.shard.groups().get(GROUP).into_iter().flat_map(super::ClassicGroup::member_ids);
         self.told = members.map(str::to_owned).collect();
+        if let Some(reports) = &mut self.reports {
+            reports.in_flight.clear();
+            reports.late.clear();
+            reports.reported.extend(self.shard.loaded());
+            self.told.extend(
+                self.shard.consumer_group(GROUP).into_iter().flat_map(|group| group.members.keys().cloned()),
+            );
+        }
         assert!(self.open.is_empty(), "a coordinator that leaves answers everybody");
     }
 

@@ -5,7 +5,9 @@ use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::group::consumer::{Assignment, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic};
+use crate::group::consumer::{
+    Assignment, ClassicMetadata, ConsumerMember, CurrentAssignment, MemberState, SubscribedTopic,
+};
 use crate::id::{PartitionIndex, TopicId, TopicName};
 
 fn text() -> impl Strategy<Value = String> {
@@ -83,7 +85,11 @@ fn consumer() -> impl Strategy<Value = ConsumerRecord> {
     let topics = option::of(vec(topic, 0..4).prop_map(|topics| topics.into_iter().collect()));
     let texts =
         (option::of(text()), option::of(text()), text(), text(), option::of(text()), option::of(text()));
-    let member = (texts, vec(text(), 0..3), timeout()).prop_map(|(texts, subscribed, rebalance_timeout)| {
+    let protocols = vec((text(), vec(any::<u8>(), 0..200).prop_map(Bytes::from)), 0..3);
+    let classic = (timeout(), protocols)
+        .prop_map(|(session_timeout, protocols)| ClassicMetadata { session_timeout, protocols });
+    let fields = (texts, vec(text(), 0..3), timeout(), option::of(classic));
+    let member = fields.prop_map(|(texts, subscribed, rebalance_timeout, classic)| {
         let (instance_id, rack_id, client_id, client_host, server_assignor, pattern) = texts;
         let subscribed = subscribed.iter().map(|name| TopicName::new(name)).collect();
         ConsumerMember {
@@ -95,6 +101,7 @@ fn consumer() -> impl Strategy<Value = ConsumerRecord> {
             pattern,
             rebalance_timeout,
             server_assignor,
+            classic,
         }
     });
     let states = [MemberState::Stable, MemberState::UnrevokedPartitions, MemberState::UnreleasedPartitions];
@@ -221,11 +228,32 @@ fn a_member_has_the_bytes_that_kafka_writes() {
         pattern: None,
         rebalance_timeout: Duration::from_millis(258),
         server_assignor: None,
+        classic: None,
     };
     let (key, value) = ConsumerRecord::Member("m".to_owned(), Some(member)).of("g").encode();
     assert_eq!(key, [&[0, 5, 0, 1][..], b"g", &[0, 1], b"m"].concat());
     let texts = [&[0, 0, 2][..], b"i", &[0, 2], b"c", &[3], b"/h", &[2, 7], b"orders"].concat();
     assert_eq!(value, Some([&texts[..], &[0, 0, 0, 1, 2, 0, 0]].concat()));
+}
+
+/// The value was written by the classes of Apache Kafka 4.4.0.
+#[test]
+fn a_classic_member_of_a_consumer_group_has_the_bytes_that_kafka_writes() {
+    let protocols = vec![("range".to_owned(), Bytes::from_static(&[7, 8]))];
+    let member = ConsumerMember {
+        client_id: "c".to_owned(),
+        client_host: "h".to_owned(),
+        subscribed: [TopicName::new("t")].into(),
+        rebalance_timeout: Duration::from_secs(1),
+        classic: Some(ClassicMetadata { session_timeout: Duration::from_secs(6), protocols }),
+        ..ConsumerMember::default()
+    };
+    let kafkas =
+        b"\0\0\0\0\x02c\x02h\x02\x02t\0\0\0\x03\xe8\0\x01\0\x11\x01\0\0\x17\x70\x02\x06range\x03\x07\x08\0\0";
+    let record = ConsumerRecord::Member("m".to_owned(), Some(member)).of("g");
+    let (key, value) = record.encode();
+    assert_eq!(value.as_deref(), Some(&kafkas[..]));
+    assert_eq!(Record::decode(&key.into(), Some(&Bytes::from_static(kafkas))), Ok(Some(record)));
 }
 
 #[test]

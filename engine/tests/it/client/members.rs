@@ -187,3 +187,47 @@ fn a_cooperative_group_gives_up_less_than_an_eager_one() {
 fn members_of_a_group_whose_coordinator_assigns_come_and_go_and_every_record_is_processed() {
     come_and_go(&[("group.protocol", "consumer")]);
 }
+
+/// Three members restart one at a time with KIP-848, and then again with the classic protocol. Returns how many partitions
+/// were lost instead of revoked.
+fn migrate(strategy: &'static str, is_static: bool) -> usize {
+    let world = World::start(&[]);
+    let told = Rc::new(RefCell::new(Told::default()));
+    let seen = told.clone();
+    world.platform.clone().run(async move {
+        world.create_topic(TOPIC, PARTITIONS).await;
+        let start = |slot: u32, life: u32, protocol: (&str, &str)| {
+            let instance = format!("instance-{slot}");
+            let settings = [protocol, ("group.instance.id", &instance)];
+            let name = format!("member-{}", life * 3 + slot);
+            Member::start(&world, &name, &settings[..=usize::from(is_static)], &told)
+        };
+        let classic = ("partition.assignment.strategy", strategy);
+        let mut members: Vec<Member> = (0..3).map(|slot| start(slot, 0, classic)).collect();
+        shared_by(&world, &told, 3).await;
+        for restart in 0..6 {
+            members.remove(0).leave(&world).await;
+            let protocol = if restart < 3 { ("group.protocol", "consumer") } else { classic };
+            members.push(start(restart % 3, 1 + restart / 3, protocol));
+            world.produce(TOPIC, PARTITIONS, restart * 5..restart * 5 + 5).await;
+            shared_by(&world, &told, 3).await;
+            world.platform.sleep(Duration::from_secs(15)).await;
+        }
+        let transcript = world.cluster.borrow().transcript.clone();
+        let conversions = transcript.lines().filter(|line| line.contains("group-converted"));
+        let conversions: Vec<&str> = conversions.filter_map(|line| line.rsplit('=').next()).collect();
+        assert_eq!(conversions, ["consumer", "classic"]);
+    });
+    assert_eq!(seen.borrow().processed.len(), 6 * 30);
+    assert_eq!(seen.borrow().owners.len(), 6);
+    seen.borrow().lost
+}
+
+#[test]
+fn a_group_moves_to_kip_848_and_back_one_member_at_a_time() {
+    for strategy in ["range", "cooperative-sticky"] {
+        for is_static in [false, true] {
+            assert_eq!(migrate(strategy, is_static), 0, "{strategy}, static: {is_static}");
+        }
+    }
+}

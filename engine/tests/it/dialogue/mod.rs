@@ -223,6 +223,7 @@ dialogues! {
     a_group_and_its_offsets_outlive_their_coordinator "group_failover.txt" "safe" 1;
     three_members_share_a_topic_that_the_coordinator_divides "group_consumer.txt" "safe" 1;
     a_member_of_a_consumer_group_that_is_not_what_it_says_is_fenced "group_consumer_fencing.txt" "safe" 1;
+    a_group_moves_to_kip_848_and_back_and_loses_its_coordinator_in_between "group_migration.txt" "safe" 1;
     a_topic_appears_when_it_is_named "auto_create.txt" "safe" 1;
     three_controllers_elect_one_and_a_broker_finds_it "quorum_election.txt" "safe" 3;
     a_controller_that_was_cut_off_does_not_depose_the_leader "quorum_pre_vote.txt" "safe" 3;

@@ -133,6 +133,7 @@ pub fn partition_of(event: &Event) -> Option<&TopicPartition> {
         | Event::GroupMemberLeft { .. }
         | Event::GroupAssigned { .. }
         | Event::GroupMemberOwns { .. }
+        | Event::GroupConverted { .. }
         | Event::GroupStable { .. }
         | Event::OffsetCommitted { .. }
         | Event::OffsetsExpired { .. }

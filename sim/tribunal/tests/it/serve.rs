@@ -1253,6 +1253,35 @@ fn a_cluster_that_lacks_controllers_is_refused() {
 }
 
 #[test]
+fn brokers_are_assigned_to_racks_in_turn() {
+    let served = Served::start(&["--port", "0", "--racks", "east, west"]);
+    let mut stream = connect(&served.bootstrap[0]);
+    // Metadata 1 of no topic. A broker's rack follows its port.
+    stream.write_all(&request(3, 1, 7, &[0; 4])).expect("sent");
+    let response = answer(&mut stream);
+    for (broker, rack) in served.bootstrap.iter().zip(["east", "west", "east"]) {
+        let expected = [&broker.port.to_be_bytes(), &[0, 4], rack.as_bytes()].concat();
+        assert!(response.windows(expected.len()).any(|part| part == expected), "{broker}: {response:?}");
+    }
+    assert_eq!(served.stop().0, Some(0));
+}
+
+#[test]
+fn racks_that_cannot_be_assigned_are_refused() {
+    let long = "r".repeat(256);
+    for (arguments, expected) in [
+        (["--racks", "a,,b"], "--racks: the name of a rack must have 1 to 255 bytes"),
+        (["--racks", &long], "--racks: the name of a rack must have 1 to 255 bytes"),
+        (["--racks", "a,b,c,d"], "--racks: 4 racks are named, but --brokers is 3"),
+        (["--config", "broker.rack=a"], "use --racks a,b,c"),
+    ] {
+        let (code, said) = refused(&[&["--port", "0"], &arguments[..]].concat());
+        assert_eq!(code, Some(2));
+        assert!(said.contains(expected), "{said}");
+    }
+}
+
+#[test]
 fn more_controllers_than_brokers_are_refused() {
     let (code, said) = refused(&["--port", "0", "--controllers", "5"]);
     assert_eq!(code, Some(2));
