@@ -54,6 +54,14 @@ pub const WORDS: &[Word] = &[
         kafka: "message delivery semantics",
     },
     Word {
+        word: "backlog",
+        also: &["backlog gone", "peak lag"],
+        meaning: "Records that wait because they arrived faster than they were handled. A consumer group has a \
+                  backlog while a record has waited for it a second longer than fetching and processing may \
+                  take. The measure catch-up is the time from the peak of its lag until the backlog is gone.",
+        kafka: "`records-lag-max`",
+    },
+    Word {
         word: "batch",
         also: &["batches", "record batch"],
         meaning: "Records for one partition that a producer sends together. Larger batches increase \
@@ -618,6 +626,13 @@ pub const WORDS: &[Word] = &[
                   its session expired as a result; and from when a partition was assigned to a member that \
                   had already failed.",
         kafka: "`session.timeout.ms`",
+    },
+    Word {
+        word: "throughput",
+        also: &[],
+        meaning: "The records, or bytes of values, that the cluster accepted per second during the load. A producer \
+                  with an unlimited rate shows the highest throughput that its settings allow.",
+        kafka: "`kafka-producer-perf-test`",
     },
     Word {
         word: "tombstone",

@@ -2,7 +2,7 @@
 //! two runs are compared.
 
 use crate::artifact::{GroupFigures, Percentiles};
-use crate::format;
+use crate::{catch_up, format};
 
 impl GroupFigures {
     /// The records that it had not read at the end of its worst run.
@@ -62,6 +62,10 @@ pub const GROUP_FIGURES: &[GroupFigure] = &[
     beside("max lag", "max lag", |group| group.max_lag.map(records)),
     beside("max lag in time", "max lag in time", |group| group.max_lag_age_ns.map(format::duration)),
     beside("fell behind", "lag caused by slow processing", |group| group.fell_behind.map(records)),
+    leading("peak lag", "peak lag of a backlog, worst run", |group| {
+        catch_up::shown(group).map(|backlog| records(backlog.peak_lag))
+    }),
+    leading("backlog gone", "backlog gone, worst run", |group| catch_up::shown(group).map(catch_up::gone)),
     leading("unread at the end", "unread at the end, worst run", |group| group.unread().map(records)),
 ];
 

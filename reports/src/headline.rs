@@ -11,7 +11,7 @@ use crate::artifact::{
 use crate::comparison::{Answer, Comparison, compare};
 use crate::sends::{FAILED_MIN, because, failed_of, failed_share, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, OUTAGE_MIN, SKIPPED, by_retention, with};
-use crate::{backlog, costs, format, readers, violations};
+use crate::{backlog, catch_up, costs, format, readers, throughput, violations};
 
 /// What the run says in three sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,6 +124,8 @@ fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec
     also.extend(readers::gave_up(artifact, &lead.cause));
     // A group that cannot keep up is news whatever else went wrong.
     also.extend(readers::too_slow(artifact).filter(|_| word != "ANSWER"));
+    also.extend(catch_up::sentence(artifact));
+    also.extend(throughput::limit_reached(artifact));
     also
 }
 
@@ -228,7 +230,7 @@ fn why_failed(artifact: &RunArtifact, missed: &Expectation) -> Option<String> {
 /// Why a bound on a time or a lag was missed; empty for other expectations.
 fn why_slow(artifact: &RunArtifact, missed: &Expectation) -> String {
     let says = |words: &[&str]| words.iter().any(|word| missed.text.contains(word));
-    if !says(&["(produce)", "(end-to-end)", "rto(", "unavailable(", "lag("]) {
+    if !says(&["(produce)", "(end-to-end)", "rto(", "unavailable(", "lag(", "catch-up(", "-per-second"]) {
         return String::new();
     }
     let (waits, is_about_a_part) = (waits(artifact), says(&[" of ", " during ", " outside faults"]));
@@ -544,6 +546,8 @@ fn waits(artifact: &RunArtifact) -> String {
         .chain(readers::gave_up(artifact, ""))
         .chain(readers::longest_wait(artifact, least))
         .chain(readers::too_slow(artifact))
+        .chain(catch_up::sentence(artifact))
+        .chain(throughput::highest(artifact))
         .chain(readers::repeated(artifact))
         .collect::<Vec<_>>()
         .join(" ")

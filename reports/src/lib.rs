@@ -9,6 +9,7 @@ pub mod format;
 pub mod glossary;
 
 mod backlog;
+mod catch_up;
 mod chart;
 mod comparison;
 mod costs;
@@ -19,6 +20,7 @@ mod load_test;
 mod page;
 mod readers;
 mod sends;
+mod throughput;
 mod variant;
 mod violations;
 
@@ -30,4 +32,5 @@ pub use headline::{Headline, failed_run, first_unmet, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
 pub use page::{favicon, render, render_load_test, title};
 pub use readers::{lasted, price_of_shorter};
+pub use throughput::UNLIMITED_LATENCY;
 pub use variant::are_of_retention;

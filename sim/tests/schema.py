@@ -45,6 +45,10 @@ def config(table, setting):
     return add(table, f"config = {{ {setting} }}")
 
 
+def rate(value):
+    return BASE.replace('"50/s"', value)
+
+
 WITHOUT_RATE = BASE.replace('rate = "50/s"', "")
 
 VALID = [
@@ -63,6 +67,10 @@ VALID = [
     add("cluster", 'brokers = "${size}"') + "[matrix]\nsize = [3, 99]",
     add("producer.shop", 'keys = { distinct = 5, skew = "zipf 1.1" }'),
     add("producer.shop", 'transaction = { records = 3, wait = { p50 = "1ms", p99 = "5ms" } }'),
+    add("producer.shop", 'keys = 5\ntombstones = "10%"\nheaders = { source = "shop", version = 2 }'),
+    rate('"5MB/s"'),
+    rate('"unlimited"'),
+    rate('[{ from = "0s", rate = "0/s" }, { from = "5s", rate = "1kB/s", ramp = "5s" }]'),
     add("consumer.billing", 'work = { p50 = "1ms", p99 = "5ms" }'),
     add("consumer.billing", 'to = { topic = "invoices", config = { acks = 1 } }'),
     'include = ["rate.toml"]' + WITHOUT_RATE,
@@ -90,6 +98,11 @@ INVALID = [
     add("cluster", 'latency = { p50 = "1ms", p95 = "5ms" }'),
     add("topic.orders", "partitions = 10001"),
     add("producer.shop", "keys = { distinct = 5, skwe = 'even' }"),
+    add("producer.shop", 'headers = ["source"]'),
+    add("producer.shop", "headers = { trace.id = 1 }"),
+    rate("[]"),
+    rate('[{ rate = "5/s" }]'),
+    rate('[{ from = "0s", rate = "5/s", rump = "5s" }]'),
     add("producer.shop", "transaction = { recrods = 3 }"),
     add("consumer.billing", 'to = { topik = "invoices" }'),
     add("consumer.billing", 'to = { topic = "invoices", config = { acks = 7 } }'),

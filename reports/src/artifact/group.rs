@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Percentiles;
+use super::{Backlog, Percentiles};
 use serde::{Deserialize, Serialize};
 
 /// What a consumer group did, over all seeds of a variant.
@@ -40,6 +40,9 @@ pub struct GroupFigures {
     pub max_lag: Option<u64>,
     /// The longest that a record waited to be committed by the group; absent if there was nothing to read.
     pub max_lag_age_ns: Option<u64>,
+    /// How large its backlogs grew and when they were gone; absent if it had none, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backlog: Option<Backlog>,
     /// The largest lag at the end of a run, in records.
     pub lag_at_end: Option<u64>,
     /// The same without what was processed and only waited for auto-commit; absent if that is no less.

@@ -10,6 +10,7 @@
 mod configuration;
 mod exhibit;
 mod group;
+mod load;
 mod loss;
 mod stored;
 mod variant;
@@ -21,6 +22,7 @@ pub use exhibit::{
     Outage, OutcomeWindow, Phase, Recovery, ReplicaRole, RoleInterval, StateInterval, StoryStep,
 };
 pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
+pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use variant::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles,

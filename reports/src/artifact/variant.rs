@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Exhibit, GroupFigures, GuaranteeVerdict};
+use super::{Exhibit, GroupFigures, GuaranteeVerdict, Throughput};
 use serde::{Deserialize, Serialize};
 
 /// One combination of matrix values.
@@ -74,6 +74,9 @@ pub struct Figures {
     pub recovery_times: Vec<RecoveryTime>,
     /// Acknowledged records per second of load, over all seeds, without those that were late or only sent after the load.
     pub acked_per_second: u64,
+    /// What the cluster accepted during the load, by producer; absent in older files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub throughput: BTreeMap<String, Throughput>,
     /// Records that had heaped up when the load ended, in runs that took over a second to acknowledge them, or with acks=0 to append them.
     #[serde(default)]
     pub acked_late: u64,
@@ -153,6 +156,11 @@ pub struct Spreads {
     pub read_wait_ns: Spread,
     /// Records that groups processed again.
     pub repeated: Spread,
+    /// Records per second of the producers with an unlimited rate.
+    pub unlimited_per_second: Spread,
+    /// The longest time from the peak of a group's backlog until it was gone, or the largest number if it never was. It has no
+    /// seeds unless the rate of a producer has steps.
+    pub catch_up_ns: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

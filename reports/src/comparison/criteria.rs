@@ -108,6 +108,30 @@ static PRODUCER_BACKLOG: Measure = Measure {
     problem_from: Some(MILLION / 20),
 };
 
+/// Of producers with an unlimited rate. Smaller figures are better, so it is ranked by the time that a record takes.
+static THROUGHPUT: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 10, absolute: 0 },
+    total: |variant| variant.unlimited_throughput().map(|all| inverse(all.records_per_second)),
+    spread: |costs| {
+        let Spread { seeds, least, middle, most } = costs.spreads.unlimited_per_second;
+        Spread { seeds, least: inverse(most), middle: inverse(middle), most: inverse(least) }
+    },
+    says: |variant, _| format!("reached {}", variant.unlimited_throughput().unwrap_or_default().in_words()),
+    print: |picoseconds| format::rate(inverse(picoseconds)),
+    problem_from: None,
+};
+
+/// Records per second as picoseconds per record, and the other way round.
+fn inverse(value: u64) -> u64 {
+    (MILLION * MILLION).checked_div(value).unwrap_or(2 * MILLION * MILLION)
+}
+
+/// The latency of an unlimited producer follows from its buffer and its throughput, and so do its requests.
+fn is_paced(variant: &Variant) -> bool {
+    variant.unlimited_throughput().is_none()
+}
+
 static CONSUMER_BACKLOG: Measure = Measure {
     priority: Priority::Availability,
     margin: HALF,
@@ -125,6 +149,24 @@ static CONSUMER_BACKLOG: Measure = Measure {
     },
     print: records,
     problem_from: Some(1),
+};
+
+/// Only where the load varies. The backlog after a fault follows from the waits that are ranked already.
+static CATCH_UP: Measure = Measure {
+    priority: Priority::Availability,
+    margin: OF_WAITS,
+    total: |variant| {
+        let spread = variant.figures.costs.spreads.catch_up_ns;
+        (spread.seeds > 0).then_some(spread.most)
+    },
+    spread: |costs| costs.spreads.catch_up_ns,
+    says: |_, nanos| match nanos {
+        0 => "had no backlog".to_owned(),
+        u64::MAX => "never caught up with its backlog".to_owned(),
+        _ => format!("took {} to catch up after the peak", format::duration(nanos)),
+    },
+    print: |nanos| if nanos == u64::MAX { "never".to_owned() } else { format::duration(nanos) },
+    problem_from: None,
 };
 
 static WRITE_OUTAGE: Measure = Measure {
@@ -202,7 +244,7 @@ pub(super) static PRODUCE_P99: Measure = Measure {
 /// It includes the faults, so it varies more.
 static END_TO_END: Measure = Measure {
     margin: Margin { percent: 50, absolute: 100_000 },
-    total: |variant| end_to_end(variant, |latency| latency.p99_ns),
+    total: |variant| end_to_end(variant, |latency| latency.p99_ns).filter(|_| is_paced(variant)),
     spread: |costs| costs.end_to_end_ns,
     says: |_, nanos| format!("had an end-to-end p99 of {}", format::duration(nanos)),
     ..PRODUCE_P50
@@ -214,7 +256,7 @@ pub(super) static REQUESTS: Measure = Measure {
     margin: HALF,
     total: |variant| {
         let requests = variant.figures.costs.requests;
-        (requests.seeds > 0 && !was_down(variant)).then_some(requests.middle)
+        (requests.seeds > 0 && !was_down(variant) && is_paced(variant)).then_some(requests.middle)
     },
     spread: |costs| costs.requests,
     says: |_, requests| format!("sent {} per run", format::plural(requests, "produce request")),
@@ -222,11 +264,13 @@ pub(super) static REQUESTS: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 12] = [
+static MEASURES: [&Measure; 14] = [
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
+    &THROUGHPUT,
     &CONSUMER_BACKLOG,
+    &CATCH_UP,
     &WRITE_OUTAGE,
     &STOPPED,
     &CONSUMER_WAIT,
@@ -412,7 +456,7 @@ fn violations(artifact: &RunArtifact, variant: &Variant, id: &str, total: u64) -
 }
 
 fn outside_faults(variant: &Variant) -> Option<Percentiles> {
-    Some(variant.figures.latency.outside_faults).filter(|latency| latency.samples > 0)
+    Some(variant.figures.latency.outside_faults).filter(|latency| latency.samples > 0 && is_paced(variant))
 }
 
 fn produce_latency(variant: &Variant, _: u64) -> String {

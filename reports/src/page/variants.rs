@@ -3,6 +3,7 @@
 use super::parts::{self, numbers, words};
 use crate::artifact::{Figures, RunArtifact, Variant};
 use crate::format;
+use crate::throughput::UNLIMITED_LATENCY;
 use crate::variant::end_to_end;
 use maud::{Markup, html};
 
@@ -106,6 +107,14 @@ const ROWS: &[Row] = &[
         print: format::rate,
         best: Best::Highest,
     },
+    Row {
+        name: "throughput of producers in bytes",
+        value: |Variant { figures, .. }| {
+            figures.throughput.values().map(|one| one.bytes_per_second).reduce(u64::saturating_add)
+        },
+        print: |bytes| format!("{}/s", format::bytes(bytes)),
+        best: Best::Highest,
+    },
 ];
 
 /// A percentile of what no fault touched: with faults in it every variant has the latency of its outage. Absent without samples.
@@ -123,6 +132,9 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     "Figures cover all runs of a variant. Latency is measured from the scheduled send time. Produce latency "
                     "excludes fault periods; end-to-end latency includes them. "
                     a href="#latency" { "Latency" } " has more percentiles."
+                }
+                @if artifact.variants.iter().any(|variant| variant.unlimited_throughput().is_some()) {
+                    p.muted { (UNLIMITED_LATENCY) }
                 }
                 (table(&artifact.variants))
             }

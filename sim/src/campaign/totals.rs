@@ -11,7 +11,7 @@ use tribunal_reports::heaped_up;
 use super::RunSummary;
 use crate::evidence::traffic::RackTraffic;
 use crate::judge::measure::{
-    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, TransactionCounts,
+    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, Throughput, TransactionCounts,
 };
 use crate::scenario::Plan;
 
@@ -88,6 +88,8 @@ pub(crate) struct RunFigures {
     pub(crate) stopped_millionths: u64,
     pub(crate) read_wait_ns: u64,
     pub(crate) repeated: u64,
+    pub(crate) unlimited_per_second: u64,
+    pub(crate) catch_up_ns: u64,
 }
 
 impl RunFigures {
@@ -106,6 +108,7 @@ impl RunFigures {
             .flat_map(|group| [group.longest_standstill, group.takeovers.max()])
             .chain([measured.longest_read_outage().map(|(_, span)| span.length())]);
         let uncommitted = transactions.failures();
+        let unlimited = measured.throughput.values().filter(|one| one.is_unlimited);
         RunFigures {
             failed_millionths: millionths(summary.unsent, counts.sent),
             uncommitted_millionths: millionths(uncommitted, uncommitted + transactions.committed),
@@ -118,6 +121,12 @@ impl RunFigures {
             stopped_millionths: groups().filter_map(GroupFigures::stopped_share).max().unwrap_or(0).into(),
             read_wait_ns: waits.flatten().max().map_or(0, nanos),
             repeated: groups().map(|group| group.repeated).sum(),
+            catch_up_ns: groups()
+                .filter_map(|group| group.backlog)
+                .map(|it| nanos(it.time()))
+                .max()
+                .unwrap_or(0),
+            unlimited_per_second: unlimited.map(Throughput::records_per_second).sum(),
         }
     }
 }
@@ -127,6 +136,9 @@ impl RunFigures {
 pub struct Totals {
     /// How records ended.
     pub counts: Counts,
+    /// What the cluster accepted during the load, by producer.
+    #[serde(default)]
+    pub throughput: BTreeMap<String, Throughput>,
     /// Lost records.
     pub lost: u64,
     /// Those that each fault lost, by its name.
@@ -206,6 +218,7 @@ impl Totals {
             costs: SeedCosts::of(&measured),
             runs: vec![RunFigures::of(&measured, summary)],
             counts: measured.counts,
+            throughput: measured.throughput,
             lost: summary.lost,
             lost_by_fault: measured.lost_by_fault,
             between_racks: measured.between_racks,
@@ -239,6 +252,9 @@ impl Totals {
         self.counts.requests += counts.requests;
         self.counts.late += counts.late;
         self.counts.afterwards += counts.afterwards;
+        for (producer, throughput) in &other.throughput {
+            self.throughput.entry(producer.clone()).or_default().add(throughput);
+        }
         self.costs.add(&other.costs);
         for run in &other.runs {
             self.runs.insert(self.runs.partition_point(|known| known <= run), *run);

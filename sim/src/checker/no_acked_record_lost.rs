@@ -14,6 +14,9 @@
 //! (`cleanup.policy=compact`), unless it was gone before that. One whose transaction was not committed goes for itself, and takes
 //! no older record of its key along (KAFKA-13194). Nor is a record lost that retention deletes, as the topic's settings ask, after
 //! everybody who reads the partition has it, or if its transaction was not committed.
+//!
+//! A tombstone may go after `delete.retention.ms`, and so may the older records of its key. But it is lost if the final read finds an
+//! older value of its key: the delete has been undone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +26,7 @@ use tribunal_engine::offset::Offset;
 
 use super::found::Found;
 use super::rule::record;
+use super::trail::DeletedKeys;
 use super::{Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
 use crate::evidence::history::{History, ProducerInfo, RecordId, Send, TransactionEnd};
@@ -54,6 +58,11 @@ impl<'a> Lost<'a> {
     pub(crate) fn is_deleted(&self, run: &FinishedRun<'_>) -> bool {
         deleted(run, self).is_some()
     }
+
+    /// Whether it is a tombstone that compaction removed after `delete.retention.ms`.
+    pub(crate) fn has_expired(&self, run: &FinishedRun<'_>) -> bool {
+        expired(run, self).is_some()
+    }
 }
 
 /// How many acknowledged records could be looked for, and those that were not found, by the time of their
@@ -71,6 +80,9 @@ fn lost<'a>(run: &FinishedRun<'a>) -> (u64, Vec<Lost<'a>>) {
         ids.sort_unstable();
         present.insert(partition, ids);
     }
+    let is_gone = |partition: &TopicPartition, record: RecordId| {
+        present.get(partition).is_none_or(|ids| ids.binary_search(&record).is_err())
+    };
     let undelivered: BTreeSet<RecordId> = history.undelivered().map(|send| send.record).collect();
     for (producer, send) in history.load_sends() {
         let Some((partition, offset)) = send.acknowledged() else { continue };
@@ -78,7 +90,7 @@ fn lost<'a>(run: &FinishedRun<'a>) -> (u64, Vec<Lost<'a>>) {
         if late || history.unread.contains(partition) || undelivered.contains(&send.record) {
             continue;
         }
-        let is_gone = present.get(partition).is_none_or(|ids| ids.binary_search(&send.record).is_err());
+        let is_gone = is_gone(partition, send.record);
         // The report compares this number with that of acknowledged records, which leaves out the results of probes.
         checked += u64::from(is_gone || !history.is_probe(send.record));
         if is_gone {
@@ -87,10 +99,18 @@ fn lost<'a>(run: &FinishedRun<'a>) -> (u64, Vec<Lost<'a>>) {
     }
     let uncommitted = if history.compacted.is_empty() { BTreeMap::new() } else { history.uncommitted() };
     let latest = latest_of_keys(history, &uncommitted);
+    let deleted = DeletedKeys::of(run, |partition, record| {
+        is_gone(partition, record) && uncommitted.get(&record) != Some(&true)
+    });
+    let is_deleted = |lost: &Lost<'_>| {
+        deleted.cover(run, lost.send, lost.partition, lost.offset) && !is_undone(history, &latest, lost)
+    };
     lost.retain(|lost| {
         let is_aborted =
             history.compacted.contains(lost.partition) && uncommitted.contains_key(&lost.send.record);
-        !is_aborted && (!is_overwritten(&latest, lost) || run.was_lost_before_cleaning(lost.send))
+        !is_aborted
+            && (!(is_overwritten(&latest, lost) || is_deleted(lost))
+                || run.was_lost_before_cleaning(lost.send))
     });
     lost.sort_by_key(|lost| (lost.send.completed, lost.send.record));
     (checked, lost)
@@ -120,6 +140,29 @@ fn latest_of_keys<'a>(
 fn is_overwritten(latest: &BTreeMap<(&TopicPartition, u64), Offset>, lost: &Lost<'_>) -> bool {
     let last = lost.send.key.and_then(|key| latest.get(&(lost.partition, key)));
     last.is_some_and(|last| lost.offset.is_none_or(|offset| offset < *last))
+}
+
+/// Whether a tombstone is gone, and the last record of its key is an older value.
+fn is_undone(history: &History, latest: &BTreeMap<(&TopicPartition, u64), Offset>, lost: &Lost<'_>) -> bool {
+    let older = || {
+        let last = latest.get(&(lost.partition, lost.send.key?)).filter(|last| Some(**last) < lost.offset)?;
+        let log = history.final_reads.get(lost.partition)?;
+        log.get(log.binary_search_by_key(last, |(offset, _)| *offset).ok()?)?.1
+    };
+    history.is_tombstone(lost.send.record) && older().is_some_and(|record| !history.is_tombstone(record))
+}
+
+/// What allows that a delete was undone: the tombstone expired before every replica, or the final read, had come to it.
+fn expired(run: &FinishedRun<'_>, lost: &Lost<'_>) -> Option<Excuse> {
+    let offset = lost.offset.filter(|_| run.history.is_tombstone(lost.send.record))?;
+    let millis = run.delete_retention(&run.history.compacted.get(lost.partition)?.topic)?;
+    let has_expired = run.may_have_expired(lost.partition, offset, lost.send.invoked, run.end);
+    (has_expired && !run.was_lost_before_cleaning(lost.send)).then(|| {
+        Excuse::new(
+            format!("delete.retention.ms={millis}"),
+            "Compaction removes a tombstone after delete.retention.ms. A replica or a consumer that is further behind keeps the old value and never gets the tombstone, so the deleted key comes back.",
+        )
+    })
 }
 
 /// Whether the leader has a record, or with acks=0 may have it, above what the final read could see: the cluster had not recovered.
@@ -193,7 +236,10 @@ impl Checker for NoAckedRecordLost {
 
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
         let lost = Lost::of(run.history, violation)?;
-        deleted(run, &lost).map(Allowance::from).or_else(|| record::gone(run, lost.send))
+        deleted(run, &lost)
+            .or_else(|| expired(run, &lost))
+            .map(Allowance::from)
+            .or_else(|| record::gone(run, lost.send))
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
@@ -243,8 +289,9 @@ fn violation(history: &History, lost: &Lost<'_>) -> Violation {
     let altered = history.altered.iter().find(|altered| altered.record == send.record);
     let changed =
         altered.map_or_else(String::new, |altered| format!(" as it was sent: its {} differs", altered.what));
+    let kind = if history.is_tombstone(send.record) { "tombstone " } else { "" };
     let text = format!(
-        "{} of {} (acks={}) was acknowledged {place} and is not in the log at the end{changed}",
+        "{kind}{} of {} (acks={}) was acknowledged {place} and is not in the log at the end{changed}",
         send.record, producer.name, producer.acks
     );
     Violation {
@@ -429,6 +476,58 @@ mod tests {
         let finding = overwritten(true);
         assert_eq!((finding.checked, finding.violated()), (3, 1));
         assert_eq!(finding.violations[0].offset, Some(Offset(2)), "nothing came after this one");
+    }
+
+    /// A value of key 1, its tombstone, a later value of that key if it is `revived`, and a value of key 2 are acknowledged. The log
+    /// is compacted up to an offset some milliseconds later, with `delete.retention.ms=50`. Gives each lost offset and what allows it.
+    fn after_a_delete(revived: bool, (after, to): (u64, i64), left: &[i64]) -> Vec<(i64, Option<String>)> {
+        let mut sample = Sample::new();
+        let log = &mut sample.plan.topics[0].config.log;
+        (log.cleanup.compact, log.delete_retention_millis) = (true, 50);
+        let producer = sample.producer(Acks::All);
+        for (offset, key) in (0..).zip([1, 1, if revived { 1 } else { 3 }, 2]) {
+            let record = sample.acked(producer, offset);
+            sample.history.sends[0].last_mut().expect("it was sent").key = Some(key);
+            sample.history.tombstones.extend((offset == 1).then_some(record));
+        }
+        (0..after).for_each(|_| _ = sample.tick());
+        sample.compacts(1, to);
+        sample.history.compacted.insert(sample.partition.clone());
+        sample.log_is(&left.iter().map(|offset| (*offset, 0, offset.unsigned_abs())).collect::<Vec<_>>());
+        let run = sample.finished();
+        let judged = |violation: &Violation| {
+            let lost = Lost::of(run.history, violation).expect("a lost record");
+            (lost.offset.expect("acks=all").0, expired(&run, &lost).map(|excuse| excuse.setting))
+        };
+        finding(&sample).violations.iter().map(judged).collect()
+    }
+
+    #[test]
+    fn a_tombstone_and_the_older_records_of_its_key_may_go_after_its_retention() {
+        assert_eq!(after_a_delete(false, (60, 4), &[2, 3]), []);
+        assert_eq!(after_a_delete(false, (10, 4), &[1, 2, 3]), []);
+        assert_eq!(after_a_delete(false, (10, 4), &[2, 3]), [(0, None), (1, None)], "too early");
+        assert_eq!(
+            after_a_delete(false, (60, 1), &[2, 3]),
+            [(0, None), (1, None)],
+            "compaction did not reach it"
+        );
+    }
+
+    #[test]
+    fn a_tombstone_explains_no_later_record_and_no_other_key() {
+        assert_eq!(after_a_delete(true, (60, 4), &[3]), [(2, None)]);
+        assert_eq!(after_a_delete(false, (60, 4), &[2]), [(3, None)]);
+    }
+
+    #[test]
+    fn a_tombstone_is_lost_if_the_value_that_it_deleted_is_left() {
+        assert_eq!(
+            after_a_delete(false, (60, 4), &[0, 2, 3]),
+            [(1, Some("delete.retention.ms=50".to_owned()))]
+        );
+        assert_eq!(after_a_delete(false, (10, 4), &[0, 2, 3]), [(1, None)]);
+        assert_eq!(after_a_delete(true, (60, 4), &[0, 2, 3]), [], "the key has a newer value");
     }
 
     #[test]

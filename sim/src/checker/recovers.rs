@@ -219,7 +219,7 @@ fn time_for_throttle(run: &FinishedRun<'_>, pending: &[Pending]) -> Duration {
     }
     let bytes = run.history.load_sends().filter_map(|(_, send)| {
         let copies = copies.get(run.producer(send.record.producer)?.topic)?;
-        Some((send.size as u64 + RECORD_BYTES) * copies)
+        Some((send.size as u64 + run.history.header_bytes(send.record) + RECORD_BYTES) * copies)
     });
     Duration::from_secs(bytes.sum::<u64>() / throttle.leader_rate.min(throttle.follower_rate).max(1))
 }

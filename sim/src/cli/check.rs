@@ -14,7 +14,7 @@ use crate::campaign::CampaignOptions;
 use crate::campaign::verdict::Exit;
 use crate::scenario::action::Hardware;
 use crate::scenario::plan::{Commit, GroupPlan, Mode, Origin, Plan, Setting, Strike, TransactionPlan};
-use crate::scenario::units::show;
+use crate::scenario::units::{percent, show};
 use crate::scenario::{Scenario, place};
 
 /// The arguments of `tribunal check`.
@@ -141,14 +141,18 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
     }
     for producer in &plan.producers {
         let clients = words::counted(usize::try_from(producer.count).unwrap_or(usize::MAX), "client");
-        let rate = &producer.rate;
-        let per = if rate.per == Duration::from_secs(1) { "s".to_owned() } else { show(rate.per) };
+        let tombstones =
+            (producer.tombstones > 0).then(|| format!(", {} tombstones", percent(producer.tombstones)));
+        let headers = (!producer.headers.is_empty())
+            .then(|| format!(", {}", words::counted(producer.headers.len(), "header")));
         writeln!(
             text,
-            "producer     {}: {clients} to {}, {}/{per} each{}",
+            "producer     {}: {clients} to {}, {}{}{}{}",
             producer.name,
             producer.topic,
-            rate.records,
+            producer.rate_in_words(),
+            tombstones.unwrap_or_default(),
+            headers.unwrap_or_default(),
             producer.transaction.map(in_transactions).unwrap_or_default()
         )?;
     }

@@ -186,6 +186,7 @@ const FIGURES: &[Figure<Variant>] = &[
         variant.lost().map(|lost| format!("{bound}{}", format::count(lost)))
     }),
     ("failed records", |Variant { figures, .. }| Some(format::count(figures.failed))),
+    ("highest throughput", |variant| variant.unlimited_throughput().map(|all| all.in_words())),
     ("produce p50 outside faults", |Variant { figures, .. }| {
         time(&figures.latency.outside_faults, |times| times.p50_ns)
     }),

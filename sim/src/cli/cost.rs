@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::words;
 use crate::campaign::CampaignOptions;
+use crate::scenario::plan::ProducerPlan;
 use crate::scenario::units::show;
 use crate::scenario::{Plan, Scenario};
 
@@ -85,13 +86,27 @@ impl fmt::Display for Cost {
     }
 }
 
+/// The records that each client of a producer sends in one run. With an unlimited rate that is about a batch for each partition in
+/// every round trip, and a full buffer.
+fn sent_by_each(plan: &Plan, producer: &ProducerPlan) -> f64 {
+    let load = plan.run.duration;
+    let most = producer.mean_rate(load) * load.as_secs_f64();
+    if !producer.is_unlimited() {
+        return most;
+    }
+    let partitions =
+        plan.topics.iter().find(|topic| topic.name == producer.topic).map_or(1, |topic| topic.partitions);
+    let batches = f64::from(partitions) * load.div_duration_f64(plan.round_trip());
+    most.min(batches * producer.records_per_batch() + producer.records_per_buffer() as f64)
+}
+
 /// Records, processor time and memory of one run.
 fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     let load = plan.run.duration;
     let virtual_time = load.as_secs_f64() + 10.0;
     let (mut records, mut batches, mut bytes) = (0.0, 0.0, 0.0);
     for producer in &plan.producers {
-        let sent = producer.rate.per_second() * f64::from(producer.count) * load.as_secs_f64();
+        let sent = sent_by_each(plan, producer) * f64::from(producer.count);
         let replicas = plan.topics.iter().find(|topic| topic.name == producer.topic);
         let replicas = replicas.map_or(1.0, |topic| f64::from(topic.replication));
         let value = f64::from(
@@ -99,7 +114,7 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
         );
         records += sent;
         batches += sent.min(BATCHES_MAX * f64::from(producer.count) * load.as_secs_f64());
-        bytes += sent * replicas * value * KEPT_OF_VALUE;
+        bytes += sent * replicas * (value + producer.header_bytes() as f64) * KEPT_OF_VALUE;
     }
     let members: u32 =
         plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
@@ -164,6 +179,14 @@ mod tests {
         assert!(
             cost("60s", "10000/s").bytes < logs / 2 && cost_with("60s", "10000/s", corrupt).bytes < logs / 2
         );
+    }
+
+    #[test]
+    fn an_unlimited_rate_is_estimated_from_the_network_and_never_above_its_limit() {
+        let records = |duration| cost(duration, "unlimited").records / 10;
+        assert!((30_000..150_000).contains(&records("2s")), "{}", records("2s"));
+        assert!((999_000..=1_000_000).contains(&records("100h")), "{}", records("100h"));
+        assert_eq!(cost("40s", "100kB/s"), cost("40s", "100/s"));
     }
 
     #[test]

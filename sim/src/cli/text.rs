@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use tribunal_reports::artifact::{
-    Advice, Expectation, ExpectationStatus, GroupFigures, GuaranteeVerdict, Outcome, RunArtifact, Variant,
-    Warning,
+    Advice, Expectation, ExpectationStatus, GroupFigures, GuaranteeVerdict, Outcome, RunArtifact, Throughput,
+    Variant, Warning,
 };
-use tribunal_reports::{GROUP_FIGURES, first_unmet, format, headline};
+use tribunal_reports::{GROUP_FIGURES, UNLIMITED_LATENCY, first_unmet, format, headline};
 
 use super::style::{Style, hanging, pad};
 use crate::campaign::verdict::Exit;
@@ -215,6 +215,9 @@ impl Page<'_> {
         for (index, note) in notes.iter().enumerate() {
             drawn.push_str(&format!("{} {note}\n", superscript(index)));
         }
+        if self.artifact.variants.iter().any(|variant| variant.unlimited_throughput().is_some()) {
+            drawn.push_str(&format!("{}\n", hanging(UNLIMITED_LATENCY, 0, style.width)));
+        }
         if let Some(seeds) = self.artifact.variants.iter().map(|variant| variant.seeds).min() {
             drawn.push_str(&what_held_proves(seeds));
         }
@@ -346,6 +349,14 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
     for guarantee in &artifact.guarantees {
         let cell = |variant: &Variant| verdict_cell(variant, &guarantee.id, notes);
         rows.push(Row { name: guarantee.title.clone(), cells: artifact.variants.iter().map(cell).collect() });
+    }
+    let producers = artifact.variants.iter().flat_map(|variant| &variant.figures.throughput);
+    let unlimited: BTreeSet<&String> =
+        producers.filter(|(_, one)| one.unlimited).map(|(name, _)| name).collect();
+    for producer in unlimited {
+        rows.push(plain(&format!("{producer}: throughput"), &|variant| {
+            variant.figures.throughput.get(producer).map_or_else(|| "–".to_owned(), Throughput::in_words)
+        }));
     }
     let durations =
         |first: u64, second: u64| format!("{} / {}", format::duration(first), format::duration(second));

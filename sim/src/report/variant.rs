@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use tribunal_reports::artifact::{
-    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, RecoveryTime,
-    Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LimitReached, LongestOutage,
+    RecoveryTime, Refusal, Slowed, Spread, Spreads, Throughput, TransactionFigures, Variant, WorstSeed,
 };
 
 use crate::campaign::verdict;
 use crate::campaign::{OutageFound, RunFigures, Totals, VariantResult};
 use crate::evidence::history::WAITED;
 use crate::judge::exhibit::{group_figures, percentiles};
-use crate::judge::measure::{Latencies, ProduceLatency};
+use crate::judge::measure::{self, Latencies, ProduceLatency};
+use crate::scenario::limits::unlimited_max;
+use crate::scenario::plan::ProducerPlan;
 use crate::scenario::{Guarantee, Plan, Scenario};
 
 pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
@@ -25,7 +27,7 @@ pub(super) fn variant(scenario: &Scenario, result: &VariantResult) -> Variant {
     let conditions =
         scenario.axes.iter().filter(|axis| changes_nothing_in(scenario, &axis.name, same_choices));
     let costs = Costs {
-        spreads: spreads(result),
+        spreads: spreads(result, plan),
         condition_axes: conditions.map(|axis| axis.name.clone()).collect(),
         ..costs(&result.totals, plan)
     };
@@ -57,6 +59,8 @@ fn same_choices(one: &Plan, other: &Plan) -> bool {
     for (producer, like) in other.producers.iter_mut().zip(&one.producers) {
         (producer.count, producer.rate, producer.keys) = (like.count, like.rate, like.keys);
         (producer.value_size, producer.compresses_to) = (like.value_size, like.compresses_to);
+        (producer.pace, producer.tombstones) = (like.pace.clone(), like.tombstones);
+        producer.headers.clone_from(&like.headers);
     }
     for (consumer, like) in other.consumers.iter_mut().zip(&one.consumers) {
         if let Some((group, like)) = consumer.group.as_mut().zip(like.group.as_ref()) {
@@ -118,7 +122,24 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .saturating_mul(1_000)
             .checked_div(load_ms)
             .unwrap_or(0),
+        throughput: totals
+            .throughput
+            .iter()
+            .map(|(producer, one)| (producer.clone(), throughput(one)))
+            .collect(),
         costs: Costs::default(),
+    }
+}
+
+fn throughput(measured: &measure::Throughput) -> Throughput {
+    Throughput {
+        records_per_second: measured.records_per_second(),
+        bytes_per_second: measured.bytes_per_second(),
+        unlimited: measured.is_unlimited,
+        limit_reached: measured.limit_reached.map(|after| LimitReached {
+            after_ns: u64::try_from(after.as_nanos()).unwrap_or(u64::MAX),
+            limit: unlimited_max(),
+        }),
     }
 }
 
@@ -132,7 +153,7 @@ fn spread(values: &[u64]) -> Spread {
     }
 }
 
-fn spreads(result: &VariantResult) -> Spreads {
+fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
         spread(&values)
@@ -155,6 +176,12 @@ fn spreads(result: &VariantResult) -> Spreads {
     spreads.stopped_millionths = of(|run| run.stopped_millionths);
     spreads.read_wait_ns = of(|run| run.read_wait_ns);
     spreads.repeated = of(|run| run.repeated);
+    if plan.producers.iter().any(ProducerPlan::is_unlimited) {
+        spreads.unlimited_per_second = of(|run| run.unlimited_per_second);
+    }
+    if plan.producers.iter().any(ProducerPlan::has_steps) && !result.totals.groups.is_empty() {
+        spreads.catch_up_ns = of(|run| run.catch_up_ns);
+    }
     spreads
 }
 

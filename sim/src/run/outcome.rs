@@ -41,7 +41,8 @@ pub struct RunOutcome {
     pub trace_hash: u64,
     /// Number of events the hash is over.
     pub event_count: u64,
-    /// Why the run ended early, if it did: the cluster never became ready, or a machine panicked.
+    /// Why the run ended early, if it did: the cluster never became ready, a machine panicked, or the load reached its
+    /// limit before a fault.
     pub abandoned: Option<String>,
     /// The plan by which checkers judge the run, if faults have changed settings or added partitions.
     pub altered: Option<Arc<Plan>>,

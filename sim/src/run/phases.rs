@@ -246,6 +246,7 @@ impl<'a> Run<'a> {
         let (view, mut checkers) = self.cluster.recorder().finish();
         debug_assert!(view.groups.values().all(|group| group.lag_now() == group.lag(&view.partitions)));
         let mut history = self.load.finish();
+        let abandoned = abandoned.or_else(|| workload::fault_without_load(&history, &faults));
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
         let end = self.cluster.now();

@@ -79,7 +79,17 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("consumer", "rack", "array", "The rack of its members, or a list in which they are placed in turn"),
     ("producer", "topic", "string", "Topic to produce to"),
     ("producer", "count", "integer", "Number of producer instances"),
-    ("producer", "rate", "string", "Record rate of each instance: \"50/s\""),
+    (
+        "producer",
+        "rate",
+        "string",
+        "Rate of each instance: \"50/s\", \"5MB/s\", \"unlimited\", or a list of steps",
+    ),
+    ("producer", "tombstones", "string", "Percentage of records with a null value: \"10%\""),
+    ("producer", "headers", "object", "Headers of every record: { source = \"shop\" }"),
+    ("step", "from", "string", "When a step of `rate` begins, measured from the start of the load"),
+    ("step", "rate", "string", "Rate of each instance from then on: \"50/s\", \"5MB/s\" or \"0/s\""),
+    ("step", "ramp", "string", "Time over which the rate changes linearly from that of the previous step"),
     ("producer", "keys", "object", "Number of distinct keys; 0 for records without a key"),
     ("producer", "value-size", "string", "Size of a record's value: \"100B\", or a range"),
     (
@@ -154,6 +164,14 @@ pub fn json_schema() -> Value {
     extend(&mut producer["properties"]["transaction"], table("transaction", schema::TRANSACTION));
     extend(&mut producer["properties"]["keys"], table("keys", schema::KEYS));
     producer["properties"]["keys"]["type"] = json!(["object", "integer", "string"]);
+    let mut step = table("step", schema::STEP);
+    step["required"] = json!(["from", "rate"]);
+    let steps =
+        json!({ "type": ["string", "array"], "items": step, "minItems": 1, "maxItems": limits::STEPS_MAX });
+    extend(&mut producer["properties"]["rate"], steps);
+    let mut headers = each(json!({ "type": ["string", "number", "boolean"] }));
+    headers["maxProperties"] = json!(limits::HEADERS_MAX);
+    extend(&mut producer["properties"]["headers"], headers);
     let mut consumer = configured("consumer", schema::CONSUMER, settings::config(Scope::Consumer));
     extend(&mut consumer["properties"]["to"], configured("to", schema::TO, producer_config));
     consumer["properties"]["to"]["type"] = json!(["object", "string"]);
@@ -330,6 +348,7 @@ mod tests {
             ("producer", schema::PRODUCER),
             ("transaction", schema::TRANSACTION),
             ("keys", schema::KEYS),
+            ("step", schema::STEP),
             ("consumer", schema::CONSUMER),
             ("to", schema::TO),
             ("fault", schema::FAULT),

@@ -27,6 +27,16 @@ pub(super) const PARTITIONS_MAX: i64 = 10_000;
 pub(super) const CLIENTS_MAX: i64 = 1_000;
 /// Most records per second of one client.
 pub(super) const RATE_MAX: f64 = 1_000_000.0;
+/// Most steps of a rate.
+pub(super) const STEPS_MAX: usize = 1_000;
+/// Most records that all unlimited producers send in one run.
+pub(crate) const UNLIMITED_RECORDS_MAX: u64 = 1_000_000;
+/// Most bytes of values and headers that they send.
+pub(crate) const UNLIMITED_BYTES_MAX: u64 = 1 << 30;
+/// Most headers of a record.
+pub(super) const HEADERS_MAX: usize = 100;
+/// Most bytes of their names and values.
+pub(super) const HEADER_BYTES_MAX: usize = 64 << 10;
 /// Largest value of a record: what `max.request.size` can be at most.
 pub(super) const VALUE_SIZE_MAX: u64 = 64 << 20;
 /// Most different keys.
@@ -55,6 +65,11 @@ pub(super) const ID_MAX: usize = 249;
 pub(super) const TOKENS_MAX: usize = 500;
 /// Parentheses and `not`s may nest so deep.
 pub(super) const DEPTH_MAX: usize = 40;
+
+/// What all unlimited producers send in one run at most, in words.
+pub(crate) fn unlimited_max() -> String {
+    format!("{UNLIMITED_RECORDS_MAX} records or {} GiB", UNLIMITED_BYTES_MAX >> 30)
+}
 
 /// A limit, as it is stated.
 #[derive(Clone, Debug)]
@@ -109,6 +124,19 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Clients of a producer or a group", &CLIENTS_MAX, &["count", "members"], RANGE),
         Limit::new("Members that faults add to a group; further ones are not added", &ADDED_MAX, &[], &[]),
         Limit::new("Rate of one client", &format!("{RATE_MAX}/s"), &["rate"], RANGE),
+        Limit::new("Steps of a rate", &STEPS_MAX, &["rate"], RANGE),
+        Limit::new(
+            "What producers with an unlimited rate send in one run; then they stop",
+            &unlimited_max(),
+            &["rate"],
+            &[],
+        ),
+        Limit::new(
+            "Headers of a record",
+            &format!("{HEADERS_MAX}, of {} KiB in total", HEADER_BYTES_MAX >> 10),
+            &["headers"],
+            RANGE,
+        ),
         Limit::new("Size of a value", &format!("{} MiB", VALUE_SIZE_MAX >> 20), &["value-size"], RANGE),
         Limit::new("Any other size", &format!("{} GiB", SIZE_MAX >> 30), &[], RANGE),
         Limit::new("Distinct keys of a producer", &KEYS_MAX, &["keys", "distinct"], RANGE),

@@ -62,6 +62,8 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "keys",
         "value-size",
         "compresses-to",
+        "tombstones",
+        "headers",
         "transaction",
         "quota",
         "rack",
@@ -73,6 +75,8 @@ pub(crate) const PRODUCER: &Keys = &Keys {
 };
 /// `transaction = { ... }` of a producer.
 pub(crate) const TRANSACTION: &Keys = &Keys { built: &["records", "abort", "wait", "same-id"], later: &[] };
+/// An entry of `rate = [...]` of a producer.
+pub(crate) const STEP: &Keys = &Keys { built: &["from", "rate", "ramp"], later: &[] };
 /// `keys = { ... }` of a producer.
 pub(crate) const KEYS: &Keys = &Keys { built: &["distinct", "skew"], later: &[] };
 pub(crate) const CONSUMER: &Keys = &Keys {
@@ -159,6 +163,7 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
         ("in `transaction = { ... }` of a producer", TRANSACTION),
         ("in [fault.NAME]", FAULT),
         ("in an entry of `pick` of a fault", STRIKE),
+        ("in a step of a producer's rate: rate = [{ from = \"0s\", rate = \"50/s\", ramp = \"30s\" }]", STEP),
     ];
     if let Some((place, _)) = tables.iter().find(|(_, keys)| keys.built.contains(&key)) {
         return Some(format!("`{key}` belongs {place}"));

@@ -295,15 +295,6 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
             .help("write it like `50/s` or `30/m`")
     };
     let (counted, unit) = quantity.unit.split_once('/').ok_or_else(not_a_rate)?;
-    if SIZES.iter().any(|(name, _)| *name == counted.trim()) {
-        return Err(TextProblem::new(
-            codes::NOT_BUILT,
-            0..text.len(),
-            "rates in bytes are part of the format but not implemented yet",
-        )
-        .label("counts bytes")
-        .help("give the records per second, like `50/s`"));
-    }
     if !counted.trim().is_empty() {
         let factor = [("k", 1_000), ("K", 1_000), ("M", 1_000_000)];
         let factor = factor.iter().find(|(letter, _)| *letter == counted.trim()).map(|(_, factor)| *factor);
@@ -317,6 +308,19 @@ pub(crate) fn rate(text: &str) -> Result<Rate, TextProblem> {
     let per =
         scale.checked_mul(10_u64.pow(quantity.decimals)).map(Duration::from_nanos).ok_or_else(not_a_rate)?;
     Ok(Rate { records: quantity.digits, per })
+}
+
+/// Reads `5MB/s` or `1GiB/m` as a rate that counts bytes; `None` if the text has no unit of size before its slash.
+pub(crate) fn byte_rate(text: &str) -> Option<Result<Rate, TextProblem>> {
+    let (bytes, unit) = text.split_once('/')?;
+    bytes.trim_end().strip_suffix(['B', 'b'])?;
+    let per = DURATIONS.iter().find(|(name, _)| *name == unit.trim()).ok_or_else(|| {
+        TextProblem::new(codes::BAD_QUANTITY, 0..text.len(), format!("`{text}` is not a rate"))
+            .label("expected bytes per unit of time")
+            .help("write it like `5MB/s`")
+    });
+    let rate = |records| Ok(Rate { records, per: Duration::from_nanos(per?.1) });
+    Some(size(bytes.trim_end()).and_then(rate))
 }
 
 /// Reads `5%`, `0.1%`, `100%` as a share from 0 to 1; nothing below a billionth of a percent.
@@ -481,7 +485,15 @@ mod tests {
     fn a_rate_has_an_interval() {
         assert_eq!(rate("50/s").map(Rate::interval), Ok(Duration::from_millis(20)));
         assert_eq!(rate("0.5/s").map(Rate::interval), Ok(Duration::from_secs(2)));
-        assert_eq!(rate("5MB/s").expect_err("bytes").code.id, "T006");
+    }
+
+    #[test]
+    fn a_rate_of_a_producer_may_count_bytes() {
+        assert_eq!(byte_rate("1.5kB/m"), Some(Ok(Rate { records: 1_500, per: Duration::from_secs(60) })));
+        assert_eq!(byte_rate("50/s"), None);
+        for text in ["5Mb/s", "5MB/sec", "MB/s", "0.5B/s"] {
+            assert!(byte_rate(text).is_some_and(|rate| rate.is_err()), "{text}");
+        }
     }
 
     #[test]

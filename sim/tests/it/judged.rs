@@ -11,6 +11,9 @@ mod markers;
 mod overload;
 mod slow_copies;
 mod slow_groups;
+mod tombstones;
+mod unlimited;
+mod varying_load;
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;

@@ -19,6 +19,7 @@ pub(crate) fn figures(shape: &Shape) -> GroupFigures {
         skipped: Some(0),
         max_lag: Some(23_012),
         max_lag_age_ns: Some(12 * S),
+        backlog: None,
         lag_at_end: Some(0),
         unread_at_end: None,
         fell_behind: Some(0),

@@ -145,6 +145,7 @@ fn figures(shape: &Shape) -> Figures {
             max_ns: Some(7_200 * MS),
         }],
         acked_per_second: 1_950,
+        throughput: [].into(),
         acked_late: 0,
         transactions: None,
         unread: [].into(),

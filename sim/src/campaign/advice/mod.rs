@@ -47,8 +47,8 @@ fn bytes_to_write(plan: &Plan) -> u64 {
     let all = plan.producers.iter().map(|table| {
         let topic = plan.topics.iter().find(|topic| topic.name == table.topic);
         let copies = f64::from(topic.map_or(1, |topic| topic.replication));
-        let size = table.value_size.max as f64;
-        table.rate.per_second() * f64::from(table.count) * seconds * size * copies
+        let size = (table.value_size.max + table.header_bytes()) as f64;
+        table.mean_rate(plan.run.duration) * f64::from(table.count) * seconds * size * copies
     });
     all.sum::<f64>() as u64
 }

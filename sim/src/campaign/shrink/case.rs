@@ -44,7 +44,15 @@ impl Case {
         self.text != other.text
             && own.brokers <= its.brokers
             && own.controllers <= its.controllers
+            && self.records() <= 2.0 * other.records()
             && self.warnings.difference(&other.warnings).all(|code| *code == codes::UNUSED_TOPIC.id)
+    }
+
+    /// The records that its producers send. With a rate in bytes, smaller values mean more of them.
+    fn records(&self) -> f64 {
+        let (plan, load) = (self.plan(), self.plan().run.duration);
+        plan.producers.iter().map(|it| it.mean_rate(load) * f64::from(it.count)).sum::<f64>()
+            * load.as_secs_f64()
     }
 
     pub(super) fn size(&self, symptom: &Symptom) -> Size {

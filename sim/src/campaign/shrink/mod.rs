@@ -8,6 +8,7 @@
 
 mod case;
 mod firings;
+mod rates;
 mod search;
 mod steps;
 mod symptom;

@@ -7,12 +7,11 @@ use toml::Value;
 
 use super::case::Case;
 use super::firings::{self, Firing, time};
+use super::rates::{self, end_load};
 use crate::scenario::draft::{Draft, Path};
 use crate::scenario::units;
 
 const SECOND: Duration = Duration::from_secs(1);
-/// With fewer records a second a log is no easier to read, and a fault has less to hit.
-const RATE_MIN: u64 = 10;
 /// Keys whose number is the better the smaller it is.
 const COUNTS: [&str; 7] = ["brokers", "partitions", "replication", "count", "members", "keys", "times"];
 
@@ -99,7 +98,7 @@ fn shorter_load(case: &Case) -> Vec<Step<'_>> {
         [begun, over, begun.midpoint(now), over.midpoint(now)].into_iter().filter(|end| end + now / 10 < now);
     let until = |end: Duration| {
         step(case, format!("until {end:?}"), move |draft| {
-            draft.set(&["run", "duration"], time(end));
+            end_load(draft, end);
             let is_over = |fault: &str| {
                 case.firings.iter().any(|it| it.fault == fault && it.until.is_some_and(|until| until <= end))
             };
@@ -144,9 +143,7 @@ fn smaller_numbers(case: &Case) -> Vec<Step<'_>> {
         steps.extend(fewer.map(|number| setting(case, path, number.into())));
     }
     for producer in &case.plan().producers {
-        let now = producer.rate.records / producer.rate.per.as_secs().max(1);
-        let slower =
-            [RATE_MIN, now / 2 / RATE_MIN * RATE_MIN].into_iter().filter(|it| (RATE_MIN..now).contains(it));
+        let slower = rates::simpler(producer).into_iter();
         let path = ["producer", &producer.name, "rate"];
         steps.extend(slower.map(|rate| setting(case, &path, format!("{rate}/s").into())));
     }
@@ -213,7 +210,7 @@ fn earlier_faults(case: &Case) -> Vec<Step<'_>> {
                     for (path, start) in times(case, "at").into_iter().filter(|(_, start)| *start >= at) {
                         draft.set(&path, time(start - by));
                     }
-                    draft.set(&["run", "duration"], time(end));
+                    end_load(draft, end);
                 }));
             }
         }

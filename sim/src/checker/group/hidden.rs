@@ -145,6 +145,12 @@ pub(super) fn aborted<'a>(group: &Group<'a>) -> Hidden<'a> {
                     .or_default()
                     .push(send.invoked);
             }
+            // A record with headers may have gone to any partition.
+            (None, None) if may_be_gone(send) && !history.headers_of(send.record).is_empty() => {
+                for name in group.partitions.iter().filter(|name| Some(&name.topic) == topic) {
+                    untold.entry(name.clone()).or_default().push(send.invoked);
+                }
+            }
             _ => {}
         }
     }

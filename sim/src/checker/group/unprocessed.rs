@@ -67,10 +67,15 @@ fn asked_for(
     let passed = one.passed.unwrap_or(run.end);
     let cleaned_up = |send| was_cleaned_up(run, send, &one.partition, one.offset, passed);
     if !one.was_given && jump.is_none() && sent.is_some_and(cleaned_up) {
-        return Some(Excuse::new(
-            "cleanup.policy=compact",
-            "The record's key had been written again or its transaction aborted, and compaction had removed it from the replica that the group read.",
-        ));
+        let why = match sent.is_some_and(|send| run.history.is_tombstone(send.record)) {
+            true => {
+                "The tombstone had been replaced or aborted, or was older than delete.retention.ms, and compaction had removed it from the replica that the group read."
+            }
+            false => {
+                "The record's key had been written again or its transaction aborted, and compaction had removed it from the replica that the group read."
+            }
+        };
+        return Some(Excuse::new("cleanup.policy=compact", why));
     }
     match table.group.as_ref()?.commit {
         Commit::BeforeProcessing if one.was_given || jump.is_none() => Some(at_most_once()),

@@ -16,7 +16,7 @@ use super::record::repeats;
 use crate::evidence::history::Send;
 use crate::evidence::view::{Deletion, What};
 
-/// What a record may take in a log besides its value: the header of a batch of its own, its key and its own fields.
+/// What a record may take in a log besides its value and its headers: the header of a batch of its own, its key and its own fields.
 const RECORD_OVERHEAD_MAX: usize = 128;
 /// What the end of a transaction takes in a log.
 const MARKER_BYTES: u64 = 78;
@@ -74,7 +74,7 @@ impl FinishedRun<'_> {
             let stays = |send: &&Send| {
                 send.acknowledged().and_then(|(_, offset)| offset).is_none_or(|offset| offset >= deletion.log_start)
             };
-            let bytes = |send: &Send| (send.size + RECORD_OVERHEAD_MAX) as u64;
+            let bytes = |send: &Send| (send.size + RECORD_OVERHEAD_MAX) as u64 + self.history.header_bytes(send.record);
             let markers = self.markers_since(wanted, Instant::START).iter().take_while(|it| it.at <= deletion.at).filter(|it| {
                 matches!(&it.what, What::Event(Event::TransactionEnded { at, .. }) if *at >= deletion.log_start)
             });

@@ -1,4 +1,4 @@
-//! What compaction may have removed: records whose key was written again, and those of aborted transactions.
+//! What compaction may have removed: records whose key was written again, those of aborted transactions, and old tombstones.
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
@@ -9,7 +9,8 @@ use crate::evidence::history::{Send, TransactionEnd};
 use crate::evidence::view::What;
 use tribunal_engine::event::Event;
 
-/// Whether compaction may have removed a record at a time, because its key had been written again or its transaction was aborted.
+/// Whether compaction may have removed a record at a time, because its key had been written again, its transaction was aborted, or
+/// it was a tombstone that had expired.
 pub(in crate::checker) fn was_cleaned_up(
     run: &FinishedRun<'_>,
     send: &Send,
@@ -37,6 +38,8 @@ pub(in crate::checker) fn was_cleaned_up(
     offset < end
         && (was_aborted()
             || was_sent_again
+            || run.history.is_tombstone(send.record)
+                && run.may_have_expired(partition, offset, send.invoked, at)
             || later_of_its_key(run, send, partition, offset).any(|later| later.invoked <= at))
 }
 

@@ -6,6 +6,7 @@ mod index;
 mod marker;
 mod record;
 mod removed;
+mod tombstone;
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use crate::evidence::history::{RecordId, Send};
 use crate::ledger::Place;
 
 pub(super) use compaction::was_cleaned_up;
+pub(super) use tombstone::DeletedKeys;
 
 /// When and where consumers first saw each record of a partition.
 type FirstSeen = BTreeMap<RecordId, (Instant, Place)>;

@@ -4,6 +4,7 @@
 //! ([`RecordId`]), so that reading it back identifies the send. Times are true virtual time. Nothing here is
 //! judged.
 
+mod content;
 mod group;
 mod progress;
 mod transaction;
@@ -14,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bytes::Bytes;
-use tribunal_engine::client::ConsumedRecord;
+use tribunal_engine::client::{ConsumedRecord, Headers};
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::message::Acks;
@@ -121,7 +122,7 @@ pub struct Send {
     pub intended: Instant,
     /// When the client was really called.
     pub invoked: Instant,
-    /// The partition its client chose; none if it did not come to that.
+    /// The partition its client chose; none if it did not come to that, or if it has headers and was not acknowledged.
     pub placed: Option<PartitionIndex>,
     /// When the answer came.
     pub completed: Option<Instant>,
@@ -129,27 +130,13 @@ pub struct Send {
     pub outcome: SendOutcome,
     /// The number of its key; none for a record without one.
     pub key: Option<u64>,
-    /// Bytes of its value.
+    /// Bytes of its value; 0 for a tombstone.
     pub size: usize,
     /// Its timestamp.
     pub timestamp: Timestamp,
 }
 
 impl Send {
-    /// What of a record that a client was given is not as it was sent; `None` if it is whole. Records are sent without
-    /// headers. With `broker_time` the topic gives records another timestamp (`message.timestamp.type=LogAppendTime`).
-    fn altered(&self, record: &ConsumedRecord, noise: u32, broker_time: bool) -> Option<&'static str> {
-        if !record.value.as_ref().is_some_and(|value| self.record.is_value(self.size, noise, value)) {
-            Some("value")
-        } else if !is_key(self.key, record.key.as_deref()) {
-            Some("key")
-        } else if !record.headers.is_empty() {
-            Some("headers")
-        } else {
-            (!broker_time && record.timestamp != self.timestamp).then_some("timestamp")
-        }
-    }
-
     /// From when on nobody waited for it, although it was not written: its client's process ended or was fenced, or it was refused
     /// for what it is itself, as a record is that is too large. Another one would have been taken.
     #[must_use]
@@ -264,6 +251,12 @@ pub struct History {
     pub broker_time: BTreeSet<TopicName>,
     /// The millionths of each value that are random, of the producing clients with `compresses-to`.
     pub noise: BTreeMap<u32, u32>,
+    /// The headers that every record of a producing client has, if it has any.
+    pub headers: BTreeMap<u32, Headers>,
+    /// The records that were sent with a null value.
+    pub tombstones: BTreeSet<RecordId>,
+    /// When the producers with an unlimited rate stopped, because they had sent the most that a run keeps.
+    pub limit_reached: Option<Instant>,
     /// Records that were not as they were sent, each sighting once.
     pub altered: Vec<Altered>,
     /// Every transaction, by its begin.
@@ -309,28 +302,35 @@ impl History {
         self.sends.get(record.producer as usize)?.get(usize::try_from(record.sequence).ok()?)
     }
 
-    /// The value of a record.
-    pub(crate) fn value(&self, record: RecordId, size: usize) -> Bytes {
-        record.to_value_with_noise(size, self.noise_of(record))
-    }
-
     /// About what a record takes in a request.
     pub(crate) fn bytes_of(&self, plan: &Plan, send: &Send) -> u64 {
         let table = self.producers.get(send.record.producer as usize).and_then(|info| info.table.as_ref());
         let table = plan.producers.iter().find(|one| one.compresses_to.is_some() && Some(&one.name) == table);
-        table.map_or(send.size as u64, |table| table.shrunk(send.size as u64)) + RECORD_BYTES
+        table.map_or(send.size as u64, |table| table.shrunk(send.size as u64))
+            + self.header_bytes(send.record)
+            + RECORD_BYTES
     }
 
-    fn noise_of(&self, record: RecordId) -> u32 {
-        self.noise.get(&record.producer).copied().unwrap_or(0)
+    /// What of a record that a client was given is not as it was sent; `None` if it is intact. A topic with
+    /// `message.timestamp.type=LogAppendTime` gives records another timestamp.
+    fn difference(&self, send: &Send, record: &ConsumedRecord) -> Option<&'static str> {
+        if !self.is_value_of(send, record.value.as_deref()) {
+            Some("value")
+        } else if !is_key(send.key, record.key.as_deref()) {
+            Some("key")
+        } else if record.headers != self.headers_of(send.record) {
+            Some("headers")
+        } else {
+            (record.timestamp != send.timestamp && !self.broker_time.contains(&record.partition.topic))
+                .then_some("timestamp")
+        }
     }
 
     /// Which record a client was given: the whole record is compared with what was sent, and one that differs is none of
     /// ours.
     pub fn recognise(&mut self, record: &ConsumedRecord) -> Option<RecordId> {
-        let id = RecordId::of_value(record.value.as_deref()?)?;
-        let broker_time = self.broker_time.contains(&record.partition.topic);
-        let Some(what) = self.send(id)?.altered(record, self.noise_of(id), broker_time) else {
+        let id = RecordId::of_record(record.value.as_deref(), &record.headers)?;
+        let Some(what) = self.difference(self.send(id)?, record) else {
             return Some(id);
         };
         let (partition, offset) = (record.partition.clone(), record.offset);

@@ -33,6 +33,8 @@ pub enum Cause {
     Unexplained,
     /// The new leader itself lost the record with files that were removed or corrupted.
     LostWithFiles,
+    /// It is a tombstone that compaction removed, although an older value of its key is left.
+    TombstoneExpired,
 }
 
 impl Cause {
@@ -47,6 +49,7 @@ impl Cause {
             Cause::AcknowledgedTooEarly => "acknowledged with acks=all before all in-sync replicas had it",
             Cause::CutBeforeElection => "truncated by an in-sync replica that then became leader",
             Cause::Deleted => "deleted from the start of the log",
+            Cause::TombstoneExpired => "tombstone removed before the value it deletes",
             Cause::Unexplained => "unexplained",
         }
     }
@@ -208,6 +211,10 @@ fn course(lost: &Lost<'_>, trace: &Trace<'_>, cause: Cause) -> String {
             capital(&elected)
         ),
         Cause::Deleted => "The record was deleted from the start of the log.".to_owned(),
+        Cause::TombstoneExpired => {
+            "Compaction removed this tombstone, but the final read still found an older value of its key."
+                .to_owned()
+        }
         Cause::Unexplained => {
             format!(
                 "{} is missing, and neither a leader election nor a log truncation explains it.",

@@ -262,7 +262,7 @@ fn records_on_disk(log: &Bytes, first: Offset, last: Offset) -> Vec<((Offset, Le
         let epoch = batch.leader_epoch();
         let Ok(records) = batch.records() else { continue };
         for record in records.map_while(Result::ok) {
-            if let Some(id) = record.value.as_deref().and_then(RecordId::of_value) {
+            if let Some(id) = RecordId::of_record(record.value.as_deref(), &record.headers) {
                 found.push(((record.offset, epoch), id));
             }
         }

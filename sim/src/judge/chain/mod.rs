@@ -97,7 +97,8 @@ fn chain(
     excuse: Option<&Excuse>,
 ) -> LossChain {
     let acked_at = lost.send.completed.unwrap_or(lost.send.invoked);
-    let cause = cause::cause(lost, trace);
+    let has_expired = trace.deletion.is_none() && lost.has_expired(&run.finished(plan));
+    let cause = if has_expired { Cause::TombstoneExpired } else { cause::cause(lost, trace) };
     LossChain {
         record: lost.send.record,
         producer: lost.producer.name.clone(),

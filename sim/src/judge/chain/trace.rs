@@ -262,7 +262,10 @@ fn found_by_content(
         let count = usize::try_from(append.batch.last.since(append.batch.base) + 1).ok()?;
         for first in (place + 1).saturating_sub(count)..=place {
             let Some(records) = sends.get(first..first + count) else { continue };
-            built += records.iter().map(|send| send.size).sum::<usize>();
+            built += records
+                .iter()
+                .map(|send| send.size + history.header_bytes(send.record) as usize)
+                .sum::<usize>();
             if built > BUILT_MAX {
                 return None;
             }
@@ -280,7 +283,9 @@ fn checksum(history: &History, records: &[&Send], compression: Compression) -> O
     let mut batch = BatchBuilder::new(compression);
     for send in records {
         let (key, value) = (send.key.map(key_bytes), history.value(send.record, send.size));
-        batch.push(send.timestamp, key.as_deref(), Some(&value), &[]);
+        let headers = history.headers_of(send.record);
+        let headers: Vec<_> = headers.iter().map(|(name, value)| (&name[..], value.as_deref())).collect();
+        batch.push(send.timestamp, key.as_deref(), value.as_deref(), &headers);
     }
     RecordBatch::parse(batch.build()).ok().map(|batch| batch.crc())
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
-use tribunal_reports::artifact::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
+use tribunal_reports::artifact::{
+    Backlog, GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand,
+};
 
 use super::percentiles;
 use crate::checker::group::{Group, groups};
@@ -30,6 +32,7 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         skipped: Some(figures.skipped),
         max_lag: figures.max_lag.map(|(records, _)| records),
         max_lag_age_ns: figures.max_lag.map(|(_, age)| u64::try_from(age.as_nanos()).unwrap_or(u64::MAX)),
+        backlog: figures.backlog.map(backlog),
         lag_at_end: figures.lag_at_end,
         unread_at_end: figures.unread_at_end.filter(|_| figures.unread_at_end != figures.lag_at_end),
         fell_behind: figures.fell_behind,
@@ -48,6 +51,16 @@ pub fn figures(groups: &BTreeMap<String, measure::GroupFigures>) -> Vec<GroupFig
         result_time: (figures.results.samples() > 0).then(|| percentiles(&figures.results)),
     };
     groups.iter().map(one).collect()
+}
+
+fn backlog(found: measure::Backlog) -> Backlog {
+    Backlog {
+        peak_lag: found.peak,
+        catch_up_ns: found.catch_up.as_nanos().try_into().ok().filter(|_| found.never_gone == 0),
+        runs_gone_after_load: found.gone_after_load,
+        runs_never_gone: found.never_gone,
+        load_varies: found.load_varies,
+    }
 }
 
 /// Owners and rebalances of every group of a run.

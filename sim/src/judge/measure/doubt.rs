@@ -79,6 +79,13 @@ impl Doubts<'_> {
         {
             return (Some(Value::Duration(so_far)..=WITHOUT_END), Some(why));
         }
+        if let Term::Quantity(Quantity::CatchUp(table)) = term
+            && let Some(backlog) = self.facts.measured.groups.get(table).and_then(|group| group.backlog)
+            && backlog.never_gone > 0
+        {
+            let why = format!("{table} still had a backlog when the run ended; increase `duration`");
+            return (Some(Value::Duration(backlog.catch_up)..=WITHOUT_END), Some(why));
+        }
         let doubt = match term {
             Term::Quantity(quantity) => self.doubt(quantity, window),
             Term::Constant(_) => None,
@@ -99,6 +106,7 @@ impl Doubts<'_> {
             }
             (_, Quantity::Max(MaxOf::Quantity(inner))) => self.doubt(inner, None),
             (_, Quantity::Lag(table)) => self.of_lag(table),
+            (_, Quantity::CatchUp(table)) => self.of_backlog(table),
             (_, Quantity::Repeated(table) | Quantity::Rebalances(table)) => {
                 self.of_new_attempts(table, quantity)
             }
@@ -249,6 +257,16 @@ impl Doubts<'_> {
             })?
         };
         Some(Doubt { at_most: ANY_NUMBER, why })
+    }
+
+    /// A group that gets no new records catches up sooner than one under load.
+    fn of_backlog(&self, name: &str) -> Option<Doubt> {
+        let backlog = self.facts.measured.groups.get(name)?.backlog.unwrap_or_default();
+        let why = match backlog.gone_after_load {
+            0 => self.of_lag(name)?.why,
+            _ => format!("the backlog of {name} was gone only after the load had ended; increase `duration`"),
+        };
+        Some(Doubt { at_most: WITHOUT_END, why })
     }
 
     /// A group that cannot commit a poll in time joins again and begins anew, for as long as the run lasts.

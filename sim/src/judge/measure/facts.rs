@@ -6,7 +6,7 @@ use tribunal_engine::event::Event;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Instant;
 
-use super::{GroupFigures, Latencies, Measured};
+use super::{GroupFigures, Latencies, Measured, Throughput};
 use crate::evidence::view::{GroupView, PartitionView, What};
 use crate::run::RunOutcome;
 use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
@@ -39,6 +39,18 @@ impl RunFacts<'_> {
             (Metric::EndToEnd, _) => of_readers.values().filter_map(figure).max(),
         };
         time.map(Value::Duration)
+    }
+
+    /// The sum over the producers that a window is about.
+    fn throughput(&self, window: Option<&Window>, rate: fn(&Throughput) -> u64) -> Option<Value> {
+        let meant = self.measured.throughput.iter().filter(|(table, _)| is_about(window, table));
+        meant.map(|(_, one)| rate(one)).reduce(u64::saturating_add).map(Value::Count)
+    }
+
+    /// Without end if a backlog was never gone, and `None` if the group had nothing to read.
+    fn catch_up(&self, table: &str) -> Option<Duration> {
+        let group = self.group(table).filter(|group| group.max_lag.is_some())?;
+        Some(group.backlog.unwrap_or_default().time())
     }
 
     /// `None` if nobody wrote to the partition or wanted to.
@@ -111,6 +123,9 @@ impl Facts for RunFacts<'_> {
             }
             Quantity::SnapshotsLoaded => Some(Value::Count(self.run.view.snapshots_loaded() as u64)),
             Quantity::Lag(table) => self.group(table)?.lag_at_end.map(Value::Count),
+            Quantity::CatchUp(table) => self.catch_up(table).map(Value::Duration),
+            Quantity::RecordsPerSecond => self.throughput(window, Throughput::records_per_second),
+            Quantity::BytesPerSecond => self.throughput(window, Throughput::bytes_per_second),
             Quantity::Members(table) => {
                 Some(Value::Count(self.run.view.group_of(table)?.members.len() as u64))
             }

@@ -35,6 +35,7 @@ mod refusals;
 mod sends;
 mod strikes;
 mod throttle;
+mod throughput;
 mod transactions;
 mod unread;
 
@@ -53,9 +54,10 @@ pub use end_to_end::Missed;
 pub use facts::RunFacts;
 #[expect(deprecated, reason = "programs made for a release may call it")]
 pub use group::lag;
-pub use group::{GroupFigures, Lag, LagStep, Overload};
+pub use group::{Backlog, GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
 pub use recovery::{FaultRecovery, leaders_at};
+pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
 
 use held_up::Turns;
@@ -170,6 +172,8 @@ pub struct Measured {
     pub end: Instant,
     /// How records ended.
     pub counts: Counts,
+    /// What the cluster accepted during the load, by the name of the producer's table.
+    pub throughput: BTreeMap<String, Throughput>,
     /// Produce latency.
     pub latency: ProduceLatency,
     /// For how long the sends had waited that had no answer when the run ended.
@@ -316,6 +320,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         load,
         end,
         counts: counts::measure(plan, run, &pauses, &started),
+        throughput: throughput::measure(plan, run),
         latency,
         unanswered,
         end_to_end,

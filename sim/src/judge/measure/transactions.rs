@@ -94,12 +94,11 @@ pub(super) fn unsent(
             .filter(|fault| !fault.planned(plan).is_some_and(|(_, strike)| strike.action.only_slows()))
             .any(|fault| fault.began.is_some() && fault.targets.iter().any(|one| clients.contains(one)))
     };
-    let in_transactions = plan
-        .producers
-        .iter()
-        .filter(|table| table.transaction.is_some() && is_meant(table) && !is_hit(table));
+    let in_transactions = plan.producers.iter().filter(|table| {
+        table.transaction.is_some() && !table.is_unlimited() && is_meant(table) && !is_hit(table)
+    });
     let missing = in_transactions.map(|table| {
-        let due = table.rate.per_second() * f64::from(table.count) * load.length().as_secs_f64();
+        let due = table.mean_rate(load.length()) * f64::from(table.count) * load.length().as_secs_f64();
         let own = run.history.measured_sends().filter(|(info, _)| info.table.as_ref() == Some(&table.name));
         let (due, sent) = (due as u64, own.count() as u64);
         beyond_chance(due, sent)

@@ -21,7 +21,7 @@ pub(super) fn of(
         // Within a fetch session only the broker knows which partitions are meant.
         Request::Fetch(_) | Request::ListOffsets(_) => {
             return Interception::Amend(Box::new(move |response| {
-                refuse_reads(response, error, topic.as_ref())
+                refuse_reads(response, error, topic.as_ref());
             }));
         }
         // Kafka tells a producer that waits for no response by closing the connection.

@@ -1,16 +1,20 @@
 //! The load: clients of the engine that send and read, and write down what they saw.
 //!
 //! Load is open: each producer has a schedule drawn from its own random stream, and a send that comes late (the
-//! client was paused, the buffer was full) still counts from its intended start. Nothing is judged here.
+//! client was paused, the buffer was full) still counts from its intended start. Only a producer with an
+//! unlimited rate waits for the cluster. Nothing is judged here.
 
+mod arrivals;
 mod backlog;
 mod consumer;
 mod group;
 mod keys;
 mod members;
 mod operator;
+mod outgoing;
 mod producer;
 mod transactions;
+mod unlimited;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -26,6 +30,7 @@ pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
     probe, read_committed, read_everything, reassign, set_quotas,
 };
+pub(super) use unlimited::fault_without_load;
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
 use crate::run::cluster::Cluster;
@@ -54,6 +59,7 @@ pub struct Counts {
     in_transactions: Busy,
     /// Members with records to work on that the lag of their group does not show, because they commit them first.
     in_hand: Busy,
+    unlimited: unlimited::Volume,
 }
 
 impl Counts {

@@ -1,4 +1,4 @@
-//! Producing clients: Poisson arrivals at the plan's rate, each send written down with its outcome.
+//! Producing clients: each sends its records at their scheduled times, and writes down every send with its outcome.
 //!
 //! One that is asked to stop does what an application does: it takes no more records, ends its transaction, and closes its client,
 //! which sends what it has.
@@ -10,23 +10,26 @@ use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use futures_util::{FutureExt, select_biased};
 use tribunal_engine::client::{
-    BeginError, ClientError, ConnectionError, Outcome, Producer, ProducerRecord, RecordMetadata, Transaction,
+    BeginError, ClientError, ConnectionError, Outcome, Producer, RecordMetadata, Transaction,
 };
 use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock, Platform};
-use tribunal_engine::id::{Endpoint, PartitionIndex};
+use tribunal_engine::id::Endpoint;
 use tribunal_engine::message::Acks;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant, Now};
 
+use super::arrivals::Arrivals;
 use super::keys::KeyChoice;
+use super::outgoing::Outgoing;
 use super::transactions::{Draft, RESTART};
+use super::unlimited::BURST;
 use super::{Load, Members};
 use crate::evidence::history::{OVER_BUFFER, OVER_REQUEST_SIZE, ProducerInfo, RecordId, SendOutcome, WAITED};
 use crate::run::cluster::Cluster;
 use crate::runtime::SimPlatform;
 use crate::scenario::Plan;
-use crate::scenario::plan::{ProducerPlan, TransactionPlan, config_of_writer};
+use crate::scenario::plan::{Pace, ProducerPlan, TransactionPlan, config_of_writer};
 
 /// What a client does, the same after each of its boots.
 #[derive(Clone)]
@@ -37,6 +40,9 @@ struct Client {
     kind: ProducerPlan,
     config: ProducerConfig,
     keys: KeyChoice,
+    arrivals: Arrivals,
+    /// With an unlimited rate, how many records may wait for their outcome.
+    window: Option<usize>,
     name: String,
     index: u32,
     most_records: usize,
@@ -54,7 +60,11 @@ const BACKLOG_MAX: Duration = Duration::from_secs(10);
 /// How many records one client of a kind sends in a run at most. The gaps between them are drawn: six standard deviations
 /// more than the mean are nearly always enough.
 pub(super) fn most_records(plan: &Plan, kind: &ProducerPlan) -> usize {
-    let intervals = plan.run.duration.as_nanos() / kind.rate.interval().as_nanos().max(1);
+    let load = plan.run.duration;
+    let intervals = match kind.pace {
+        Pace::Constant => load.as_nanos() / kind.rate.interval().as_nanos().max(1),
+        Pace::Steps(_) | Pace::Unlimited => (kind.mean_rate(load) * load.as_secs_f64()) as u128,
+    };
     usize::try_from(intervals + 6 * intervals.isqrt() + 1).unwrap_or(usize::MAX)
 }
 
@@ -63,12 +73,16 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Prod
     let info = ProducerInfo { name: name.clone(), table: Some(kind.name.clone()), acks: kind.config.acks };
     let index = load.add_producer(info);
     load.history.borrow_mut().noise.extend(kind.compresses_to.map(|millionths| (index, millionths)));
+    let headers = kind.headers.iter().map(|(name, value)| (name.clone().into(), Some(value.clone().into())));
+    load.history.borrow_mut().headers.extend((!kind.headers.is_empty()).then(|| (index, headers.collect())));
     let client = Rc::new(Client {
         load: load.clone(),
         members: cluster.members().clone(),
         kind: kind.clone(),
         config: config_of_writer(&kind.config, number, kind.transaction.is_some_and(|one| one.shares_id)),
         keys: KeyChoice::new(kind.keys),
+        arrivals: Arrivals::new(kind, load.handle.now(), load.stop_at.get()),
+        window: kind.is_unlimited().then(|| kind.records_per_buffer()),
         index,
         most_records: most_records(plan, kind),
         bootstrap: cluster.bootstrap(),
@@ -117,11 +131,11 @@ impl Client {
         }
         let producer = self.producer(&platform, stream);
         let mut sends = FuturesUnordered::new();
-        let mut next = self.load.handle.now().after(self.gap());
+        let mut next = self.after(self.load.handle.now());
         while next < self.load.stop_at.get() && self.comes_to(next, &platform, &mut sends).await {
-            let (record, wanted, placed) = self.draft(platform.clock().now(), next);
-            sends.push(told(record, &self.config, producer.send_placed(wanted, placed)));
-            next = next.after(self.gap());
+            let record = self.draft(platform.clock().now(), next);
+            sends.push(told(record.id, &self.config, record.send(&producer)));
+            next = self.after(next);
         }
         let flush = async {
             self.members.leave_asked(&self.name).await;
@@ -144,6 +158,9 @@ impl Client {
         platform: &SimPlatform,
         sends: &mut FuturesUnordered<F>,
     ) -> bool {
+        if let Some(window) = self.window {
+            return self.gets_room(next, window, platform, sends).await;
+        }
         let mut alarm = pin!(platform.clock().sleep(next.since(self.load.handle.now())).fuse());
         let mut asked = pin!(self.members.leave_asked(&self.name).fuse());
         loop {
@@ -156,15 +173,39 @@ impl Client {
         }
     }
 
+    /// The same with an unlimited rate: it waits until fewer than `window` records have no outcome, or the load is over.
+    async fn gets_room<F: Future<Output = (RecordId, SendOutcome)>>(
+        &self,
+        next: Instant,
+        window: usize,
+        platform: &SimPlatform,
+        sends: &mut FuturesUnordered<F>,
+    ) -> bool {
+        while self.load.is_open_for_unlimited() {
+            let (now, has_room) = (self.load.handle.now(), sends.len() < window);
+            if has_room && next.since(now) <= BURST {
+                return true;
+            }
+            let until = if has_room { next } else { self.load.stop_at.get() };
+            let mut alarm = pin!(platform.clock().sleep(until.since(now)).fuse());
+            let mut asked = pin!(self.members.leave_asked(&self.name).fuse());
+            select_biased! {
+                () = asked => break,
+                (record, outcome) = sends.select_next_some() => self.load.completed(record, outcome),
+                () = alarm => {}
+            }
+        }
+        false
+    }
+
     fn producer(&self, platform: &SimPlatform, rng: Rng) -> Producer<SimPlatform> {
         Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, self.config.clone(), rng)
             .with_ack_timeout(librdkafka::ack_timeout(&self.kind.properties))
     }
 
-    /// Exponential gaps: arrivals that know nothing of each other, bursts included.
-    fn gap(&self) -> Duration {
-        let mean = self.kind.rate.interval();
-        mean.mul_f64(-(1.0 - self.rng.borrow_mut().unit()).ln())
+    /// The time of the record after the one that was scheduled for `last`.
+    fn after(&self, last: Instant) -> Instant {
+        self.arrivals.after(last, self.load.handle.now(), &mut self.rng.borrow_mut())
     }
 
     /// Whether another transaction begins for the record that is due at `next`. One transaction after the other may be slower than
@@ -174,11 +215,12 @@ impl Client {
         next < stop
             && self.load.handle.now() < stop.after(self.backlog)
             && !self.members.must_leave(&self.name)
+            && (self.window.is_none() || self.load.is_open_for_unlimited())
     }
 
     /// Writes one transaction after the other. A producer that has lost its name is started again after a while.
     async fn run_in_transactions(&self, platform: &SimPlatform, plan: TransactionPlan, stream: &Rng) {
-        let mut next = self.load.handle.now().after(self.gap());
+        let mut next = self.after(self.load.handle.now());
         let mut lives = 0_u64;
         while self.goes_on(next) {
             lives += 1;
@@ -236,15 +278,17 @@ impl Client {
         let wait = plan.wait.at(self.rng.borrow_mut().unit());
         let mut sends = FuturesUnordered::new();
         for place in 0..records {
-            if place > 0 && !self.comes_to(next, platform, &mut sends).await
+            // An application does not leave its transaction open while it has nothing to send.
+            let pauses = || self.arrivals.pauses(self.load.handle.now(), next);
+            if place > 0 && (pauses() || !self.comes_to(next, platform, &mut sends).await)
                 || next >= self.load.stop_at.get()
             {
                 break;
             }
-            let (record, wanted, placed) = self.draft(platform.clock().now(), next);
-            self.load.sent_in(number, record);
-            sends.push(told(record, &self.config, transaction.send_placed(wanted, placed)));
-            next = next.after(self.gap());
+            let record = self.draft(platform.clock().now(), next);
+            self.load.sent_in(number, record.id);
+            sends.push(told(record.id, &self.config, record.send_in(&transaction)));
+            next = self.after(next);
         }
         // What is sent is sent: an application that changes its mind looks at the answers first.
         while (aborts || !wait.is_zero())
@@ -286,21 +330,26 @@ impl Client {
     }
 
     /// The next record of the schedule.
-    fn draft(
-        &self,
-        now: Now,
-        intended: Instant,
-    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
+    fn draft(&self, now: Now, intended: Instant) -> Outgoing {
         let (size, key) = {
             let mut rng = self.rng.borrow_mut();
             let size = rng.between(self.kind.value_size.min, self.kind.value_size.max);
             let key = self.keys.draw(&mut rng);
-            (usize::try_from(size).unwrap_or(usize::MAX), key)
+            let is_tombstone = self.kind.tombstones > 0 && rng.below(1_000_000) < self.kind.tombstones.into();
+            ((!is_tombstone).then(|| usize::try_from(size).unwrap_or(usize::MAX)), key)
         };
-        let intended = self.after_wait(intended).unwrap_or(intended);
+        // A closed loop has no schedule that a record could be late for.
+        let intended = match self.window {
+            Some(_) => self.load.handle.now(),
+            None => self.after_wait(intended).unwrap_or(intended),
+        };
         let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: now.wall };
         super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
-        self.load.hand_out(self.index, draft)
+        let record = self.load.hand_out(self.index, draft);
+        if self.window.is_some() {
+            self.load.count_unlimited(record.id);
+        }
+        record
     }
 }
 

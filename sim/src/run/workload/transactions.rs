@@ -3,10 +3,11 @@
 use std::ops::Range;
 
 use tribunal_engine::client::{ConsumedRecord, Outcome, ProducerRecord, Transaction};
-use tribunal_engine::id::{PartitionIndex, TopicName};
+use tribunal_engine::id::TopicName;
 use tribunal_engine::time::{Duration, Instant, Timestamp};
 
 use super::Load;
+use super::outgoing::Outgoing;
 use crate::evidence::history::{RecordId, Send, SendOutcome, Transaction as Seen, TransactionEnd, key_bytes};
 use crate::runtime::SimPlatform;
 
@@ -18,31 +19,30 @@ pub(super) struct Draft {
     pub(super) topic: TopicName,
     pub(super) intended: Instant,
     pub(super) key: Option<u64>,
-    pub(super) size: usize,
+    /// Of its value; `None` for a tombstone.
+    pub(super) size: Option<usize>,
     pub(super) timestamp: Timestamp,
 }
 
 impl Load {
-    /// The next record of a producing client, written down; the last is to be told its partition.
-    pub(super) fn hand_out(
-        &self,
-        producer: u32,
-        draft: Draft,
-    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
+    /// The next record of a producing client, written down.
+    pub(super) fn hand_out(&self, producer: u32, draft: Draft) -> Outgoing {
         let Draft { topic, intended, key, size, timestamp } = draft;
         let record = RecordId { producer, sequence: self.next_sequence(producer) };
+        self.history.borrow_mut().tombstones.extend(size.is_none().then_some(record));
+        let size = size.unwrap_or(0);
         let (placed, completed, outcome) = (None, None, SendOutcome::Pending);
         let invoked = self.handle.now();
         self.sent(Send { record, intended, invoked, placed, completed, outcome, key, size, timestamp });
+        let history = self.history.borrow();
         let wanted = ProducerRecord {
             topic,
             partition: None,
             key: key.map(key_bytes),
-            value: Some(self.history.borrow().value(record, size)),
+            value: history.value(record, size),
             timestamp: Some(timestamp),
         };
-        let load = self.clone();
-        (record, wanted, move |partition| load.placed(record, partition))
+        Outgoing { id: record, record: wanted, headers: history.headers_of(record), load: self.clone() }
     }
 
     fn next_sequence(&self, producer: u32) -> u64 {
@@ -54,7 +54,7 @@ impl Load {
         let place = (from.partition.clone(), from.offset);
         let mut history = self.history.borrow_mut();
         history.derived.insert(record, place);
-        let Some(origin) = from.value.as_deref().and_then(RecordId::of_value) else { return };
+        let Some(origin) = RecordId::of_record(from.value.as_deref(), &from.headers) else { return };
         history.made_of.insert(record, origin);
         if history.is_probe(origin) {
             history.of_probes.insert(record);

@@ -63,6 +63,12 @@ pub enum Quantity {
     LostBy(String),
     /// Bytes that crossed from one rack to another.
     CrossRackBytes,
+    /// Records per second that the cluster accepted from producers during the load.
+    RecordsPerSecond,
+    /// The same in bytes of values.
+    BytesPerSecond,
+    /// The longest time from the peak of a backlog of the group until it was gone.
+    CatchUp(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -148,6 +154,22 @@ pub(super) const TABLE: &[Row] = &[
         false,
         "number of records that consumers received, including the probe records at the end"
     ),
+    row!(
+        "records-per-second",
+        RecordsPerSecond,
+        Nothing,
+        Count,
+        false,
+        "throughput: records that the cluster accepted from producers during the load, per second"
+    ),
+    row!(
+        "bytes-per-second",
+        BytesPerSecond,
+        Nothing,
+        Count,
+        false,
+        "the same in bytes of values, before compression"
+    ),
     row!("isr", Isr, Partition, Count, true, "number of in-sync replicas"),
     row!(
         "unreplicated",
@@ -181,6 +203,14 @@ pub(super) const TABLE: &[Row] = &[
         Count,
         true,
         "consumer lag: records between the committed offset and the high watermark, excluding probe records"
+    ),
+    row!(
+        "catch-up",
+        CatchUp,
+        Group,
+        Duration,
+        false,
+        "time from the peak of a backlog until it was gone; the longest, if there were several. See Backlogs in docs/measures.md"
     ),
     row!("members", Members, Group, Count, true, "number of members in the group"),
     row!("rebalances", Rebalances, Group, Count, true, "number of rebalances that have begun"),
@@ -302,6 +332,9 @@ impl Quantity {
             Some(Metric::Produce) => *window != Window::ByEnd,
             // A fault holds readers up for long after it has ended, and nothing says until when.
             Some(Metric::EndToEnd) => matches!(window, Window::Of(_)),
+            None if matches!(self, Quantity::RecordsPerSecond | Quantity::BytesPerSecond) => {
+                matches!(window, Window::Of(_) | Window::ByEnd)
+            }
             None => *window == Window::ByEnd,
         }
     }

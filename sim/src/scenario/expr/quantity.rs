@@ -26,6 +26,15 @@ pub(super) fn term(tokens: &mut Tokens<'_>) -> Result<(Term, ValueType), TextPro
         Some(Token::Word(word)) if word.starts_with(|c: char| c.is_ascii_digit() || c == '-') => {
             let at = tokens.here();
             tokens.take();
+            if tokens.peek() == Some(Token::Symbol("/")) {
+                let problem = TextProblem::new(
+                    codes::BAD_EXPRESSION,
+                    at.start..tokens.here().end,
+                    "a rate has no unit in an expression",
+                );
+                let help = "write it like `records-per-second > 5000` or `bytes-per-second > 5000000`";
+                return Err(problem.label("expected a plain number").help(help));
+            }
             let value = constant(word).map_err(|problem| problem.shift(at.start))?;
             Ok((Term::Constant(value), value.value_type()))
         }
@@ -102,6 +111,9 @@ fn unknown(word: &str, at: Range<usize>) -> TextProblem {
     TextProblem::new(codes::BAD_EXPRESSION, at, format!("`{word}` is not a measure"))
         .label("unknown measure")
         .help(match nearest(word, names()) {
+            _ if word == "throughput" => {
+                "did you mean `records-per-second` or `bytes-per-second`?".to_owned()
+            }
             Some(near) => format!("did you mean `{near}`?"),
             None => format!("measures are {}", list(names())),
         })
@@ -163,7 +175,11 @@ fn max(tokens: &mut Tokens<'_>) -> Result<MaxOf, TextProblem> {
     }
     let at = tokens.here();
     match quantity(tokens)? {
-        Quantity::Max(_) | Quantity::Percentile(..) | Quantity::Time => Err(TextProblem::new(
+        Quantity::Max(_)
+        | Quantity::Percentile(..)
+        | Quantity::Time
+        | Quantity::RecordsPerSecond
+        | Quantity::BytesPerSecond => Err(TextProblem::new(
             codes::BAD_EXPRESSION,
             at.start..tokens.taken_to(),
             "`max` cannot be applied to this measure",

@@ -4,6 +4,7 @@ use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::record::Compression;
 
+use super::Pace;
 use crate::scenario::distribution::Distribution;
 use crate::scenario::units::{Rate, SizeRange};
 
@@ -16,14 +17,20 @@ pub struct ProducerPlan {
     pub topic: TopicName,
     /// So many clients of this kind.
     pub count: u32,
-    /// Records per time of each client. Load is open: the clock decides, not the answers.
+    /// Records per time of each client; the highest rate, unless `pace` is constant.
     pub rate: Rate,
+    /// When it sends. Unless that is unlimited, load is open: the clock decides, not the answers.
+    pub pace: Pace,
     /// The keys of records.
     pub keys: Keys,
     /// Size of a record's value, uniform between the two.
     pub value_size: SizeRange,
     /// The millionths of a value that are left after compression; none: next to nothing is.
     pub compresses_to: Option<u32>,
+    /// The millionths of its records that have a null value.
+    pub tombstones: u32,
+    /// The name and the value of each header of its records.
+    pub headers: Vec<(String, String)>,
     /// `producer.properties` as given.
     pub properties: Properties,
     /// The same, read, with defaults.
@@ -109,10 +116,11 @@ impl ProducerPlan {
         left.map_or(size, |millionths| size * u64::from(millionths) / 1_000_000)
     }
 
-    /// The quota of a client that sends more than it may.
+    /// The quota of a client that sends more than it may, at its highest rate.
     #[must_use]
     pub fn exceeded_quota(&self) -> Option<u64> {
         let size = self.shrunk(self.value_size.min / 2 + self.value_size.max / 2) as f64;
+        let size = size * (1.0 - f64::from(self.tombstones) / 1e6) + self.header_bytes() as f64;
         self.quota.filter(|quota| self.rate.per_second() * size > *quota as f64)
     }
 

@@ -5,10 +5,12 @@
 
 mod altered;
 mod change;
+mod content;
 mod fault;
 mod librdkafka;
 mod load;
 mod network;
+mod pace;
 mod racks;
 mod recovery;
 mod tight_limits;
@@ -27,6 +29,9 @@ use super::seeds::SeedSet;
 pub use altered::{Alteration, Altered, Leeway};
 pub(crate) use altered::{UNCHANGEABLE, restarted_with};
 pub use change::Change;
+pub(crate) use content::HEADER_HEAD_BYTES;
+pub use content::TOMBSTONE_HEADER;
+pub(in crate::scenario) use content::mean_value_bytes;
 pub(crate) use fault::late_brokers;
 pub use fault::{Action, Cut, FaultPlan, Moment, Strike, Trigger};
 pub use load::{
@@ -35,6 +40,8 @@ pub use load::{
 };
 pub(crate) use network::socket_buffer;
 pub use network::{Network, TURMOIL_HOSTS_MAX};
+pub(crate) use pace::RateCurve;
+pub use pace::{Pace, RateStep};
 pub use racks::Racks;
 pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 

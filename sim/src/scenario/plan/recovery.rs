@@ -73,8 +73,11 @@ impl Plan {
         if broker.replica_fetch_min_bytes <= broker.replica_fetch_max_bytes {
             return self.time_for_held_writes();
         }
-        let rate: f64 =
-            self.producers.iter().map(|table| table.rate.per_second() * f64::from(table.count)).sum();
+        let rate: f64 = self
+            .producers
+            .iter()
+            .map(|table| table.mean_rate(self.run.duration) * f64::from(table.count))
+            .sum();
         // Each record may be a batch, and be followed by a marker.
         let seconds =
             2.0 * rate * self.run.duration.as_secs_f64() * broker.replica_fetch_wait_max.as_secs_f64();
@@ -86,8 +89,9 @@ impl Plan {
     fn time_for_held_writes(&self) -> Duration {
         let broker = &self.cluster.config;
         let is_held = |table: &&ProducerPlan| {
+            let smallest = if table.tombstones > 0 { table.header_bytes() } else { table.value_size.min };
             broker.replica_fetch_wait_max > SHORT_PAUSE
-                && i128::from(broker.replica_fetch_min_bytes) > i128::from(table.value_size.min)
+                && i128::from(broker.replica_fetch_min_bytes) > i128::from(smallest)
         };
         let timeouts = self.producers.iter().filter(is_held).map(|table| table.config.delivery_timeout);
         timeouts.max().unwrap_or_default().min(TIMEOUTS_MAX)
@@ -133,8 +137,14 @@ impl Plan {
     pub fn settle_max(&self) -> Duration {
         match self.run.settle_stated {
             true => self.run.settle,
-            false => self.run.settle.max(self.bearable(self.recovery_time())),
+            false => self.run.settle.max(self.bearable(self.recovery_time() + self.time_for_buffers())),
         }
+    }
+
+    /// An unlimited producer ends the load with a full buffer. Each record in it is written or given up within its delivery timeout.
+    fn time_for_buffers(&self) -> Duration {
+        let unlimited = self.producers.iter().filter(|table| table.is_unlimited());
+        unlimited.map(|table| table.config.delivery_timeout).max().unwrap_or_default()
     }
 
     /// How long a group may take to have an assignment again: a dead member is missed when its session ends, and the

@@ -299,10 +299,11 @@ impl Plan {
 
     /// The most bytes that a client puts together where there is room for `room`: one record at least, and no more than it writes.
     fn gathers(&self, writer: &Writer<'_>, room: usize) -> u64 {
-        let records =
-            |table: &ProducerPlan| (table.rate.per_second() * self.run.duration.as_secs_f64()).ceil() as u64;
+        let records = |table: &ProducerPlan| {
+            (table.mean_rate(self.run.duration) * self.run.duration.as_secs_f64()).ceil() as u64
+        };
         let (size, records) = match self.producers.iter().find(|table| table.name == writer.name) {
-            Some(table) => (table.value_size.max, records(table)),
+            Some(table) => (table.value_size.max + table.header_bytes(), records(table)),
             None => {
                 let all =
                     self.producers.iter().map(|table| records(table).saturating_mul(table.count.into()));

@@ -59,7 +59,7 @@ pub(in crate::scenario) fn config(
             Some(Change::Broker | Change::Cluster)
                 if name != "min.insync.replicas" || of == Altered::AllBrokers => {}
             Some(Change::Broker | Change::Cluster) => {
-                fixed(sink, &given, name, "Kafka changes it only for all brokers or for a topic")
+                fixed(sink, &given, name, "Kafka changes it only for all brokers or for a topic");
             }
             Some(Change::Restart) | None => fixed(
                 sink,

@@ -141,7 +141,10 @@ fn deposed_again_and_again(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
 /// Producers of which not a single record fits.
 fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     for producer in &plan.producers {
-        let size = producer.value_size.min;
+        let headers: u64 =
+            producer.headers.iter().map(|(name, value)| (name.len() + value.len()) as u64).sum();
+        let value = if producer.tombstones < 1_000_000 { producer.value_size.min } else { 0 };
+        let size = value + headers;
         let request =
             ("max.request.size", u64::try_from(producer.config.max_request_size).unwrap_or(u64::MAX));
         let topic = plan.topics.iter().find(|topic| topic.name == producer.topic);
@@ -156,8 +159,9 @@ fn too_large(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
         else {
             continue;
         };
+        let which = if producer.tombstones > 0 && headers <= limit { "value" } else { "record" };
         let message =
-            format!("no record of `{}` can be written: {size} bytes exceed {name}={limit}", producer.name);
+            format!("no {which} of `{}` can be written: {size} bytes exceed {name}={limit}", producer.name);
         let span = marks.get(&format!("producer.{}", producer.name)).copied().unwrap_or_default();
         let help =
             "write smaller records, or raise max.request.size (producer) and max.message.bytes (topic)";

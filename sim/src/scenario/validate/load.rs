@@ -1,20 +1,21 @@
 //! `[producer.X]` and `[consumer.X]`, over the topics.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Scope};
 use tribunal_engine::id::TopicName;
 
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
-use super::super::limits::{CLIENTS_MAX, RATE_MAX, VALUE_SIZE_MAX};
-use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, TopicPlan};
+use super::super::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
+use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, TopicPlan, mean_value_bytes};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
 use super::super::tree::{Entry, Node, Table, shorten};
-use super::super::units::{self, Rate, SizeRange};
-use super::{Marks, check_name, group, keys, topic, transaction};
+use super::super::units::{self, SizeRange};
+use super::{Marks, check_name, content, group, keys, rate, topic, transaction};
 
 /// Size of a record's value if the scenario says nothing.
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
@@ -34,6 +35,7 @@ pub(super) fn load(
     sink: &mut Sink<'_>,
     top: &Section<'_>,
     cluster: &Option<ClusterPlan>,
+    duration: Option<Duration>,
     marks: &mut Marks,
     settings: &mut Vec<Setting>,
 ) -> Load {
@@ -60,7 +62,7 @@ pub(super) fn load(
         check_name(sink, entry, "a producer");
         marks.insert(format!("producer.{}", entry.key), entry.key_span);
         let plan = with_section("producer", entry, |section| {
-            producer(sink, section, entry, &load.topic_names, settings)
+            producer(sink, section, entry, &load.topic_names, duration, settings)
         });
         load.producers.extend(plan.flatten());
     }
@@ -107,6 +109,7 @@ fn producer(
     section: &Section<'_>,
     entry: &Entry,
     topics: &[String],
+    load: Option<Duration>,
     settings: &mut Vec<Setting>,
 ) -> Option<ProducerPlan> {
     section.check_keys(sink, schema::PRODUCER);
@@ -120,9 +123,13 @@ fn producer(
         Some(_) => section.integer(sink, "count", 1, CLIENTS_MAX),
         None => Some(1),
     };
-    let rate = rate(sink, section);
     let keys = keys::keys(sink, section);
     let value_size = value_size(sink, section);
+    let tombstones = content::tombstones(sink, section, keys);
+    let headers = content::headers(sink, section);
+    let value_bytes =
+        value_size.zip(tombstones).map(|(sizes, tombstones)| mean_value_bytes(sizes, tombstones));
+    let rate = rate::rate(sink, section, rate::Context { value_bytes, load });
     let compresses_to = match section.entry("compresses-to") {
         Some(_) => section
             .quantity(sink, "compresses-to", "a percentage", ["%", "%"], units::share)
@@ -149,14 +156,18 @@ fn producer(
         }
     }
     settings.extend(table);
+    let (rate, pace) = rate?;
     Some(ProducerPlan {
         name: entry.key.clone(),
         topic: topic?,
         count: u32::try_from(count?).ok()?,
-        rate: rate?,
+        rate,
+        pace,
         keys: keys?,
         value_size: value_size?,
         compresses_to: compresses_to?,
+        tombstones: tombstones?,
+        headers: headers?,
         properties: given.properties,
         config: config?,
         transaction: transaction?,
@@ -179,19 +190,6 @@ fn quota(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Option<u64>> {
         return None;
     }
     Some(Some(bytes))
-}
-
-fn rate(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Rate> {
-    let rate = section.quantity(sink, "rate", "a rate", ["/s", "/m"], units::rate)?;
-    let (label, help) = match rate.per_second() {
-        zero if zero <= 0.0 => ("a producer that sends nothing", "remove the producer to send nothing"),
-        fast if fast > RATE_MAX => ("expected at most 1000000/s for each client", "raise `count` for more"),
-        _ => return Some(rate),
-    };
-    let message = format!("`{}` is out of range", section.path_of("rate"));
-    let problem = TextProblem::new(codes::BAD_RANGE, 0..0, message).label(label);
-    sink.push(section.node("rate")?.span, problem.help(help));
-    None
 }
 
 fn value_size(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<SizeRange> {

@@ -7,6 +7,7 @@ pub(super) mod action;
 mod after;
 pub(super) mod alter;
 mod cluster;
+mod content;
 pub(super) mod disk;
 mod fault;
 mod group;
@@ -17,6 +18,7 @@ mod load;
 pub(super) mod machine;
 pub(super) mod operate;
 mod racks;
+mod rate;
 mod refer;
 pub(super) mod request;
 mod run;
@@ -128,7 +130,7 @@ fn plan(
     let top = Section { path: "", table: &file, head: Span { start: 0, end: 0 } };
     let mut marks = Marks::new();
     let (mut cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
-    let mut load = load::load(sink, &top, &cluster, &mut marks, &mut settings);
+    let mut load = load::load(sink, &top, &cluster, run.map(|run| run.duration), &mut marks, &mut settings);
     if let Some(cluster) = &mut cluster {
         racks::of_clients(sink, &top, &load, cluster);
     }

@@ -68,7 +68,7 @@ pub(super) fn of_cluster(
             );
         }
         (Some(_), Mode::Dedicated) => {
-            racks.controllers = list(sink, section, "controller-racks", (cluster.controllers, "controllers"))
+            racks.controllers = list(sink, section, "controller-racks", (cluster.controllers, "controllers"));
         }
         (None, _) => racks.controllers = racks.names().into_iter().map(str::to_owned).collect(),
     }

@@ -18,3 +18,4 @@ mod settings_files;
 mod shards;
 mod shrink;
 mod terminal;
+mod varying_load;

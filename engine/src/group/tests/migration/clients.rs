@@ -118,7 +118,7 @@ impl Client {
                 self.own(assigned.iter().flat_map(|topic| &topic.partitions).map(|index| index.0).collect());
             }
             Response::JoinGroup(joined) if joined.error == ErrorCode::MemberIdRequired => {
-                self.id = joined.member_id
+                self.id = joined.member_id;
             }
             Response::JoinGroup(joined) if !joined.error.is_error() => {
                 self.next = Next::Sync(assign(&joined));

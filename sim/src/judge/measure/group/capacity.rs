@@ -71,23 +71,25 @@ impl Overload {
 }
 
 /// `None` if every member can do the work of its partitions, at the start of the load or with those who were added by its end. A group
-/// that has had fewer members for the last half of the load must do it with those.
-pub(super) fn overload(group: &Group<'_>, run: &RunOutcome) -> Option<Overload> {
+/// that has had fewer members for the last half of the load must do it with those. Only the records from `since` on count, if
+/// that is given.
+pub(super) fn overload(group: &Group<'_>, run: &RunOutcome, since: Option<Instant>) -> Option<Overload> {
     // Who is never given a record has no work, whatever it owns.
     group.lives.iter().find(|life| !life.deliveries.is_empty())?;
     let planned = group.table.group.as_ref()?;
     let (start, end) = run.load();
+    let counted = since.unwrap_or(Instant::START)..end;
     let mut records: BTreeMap<&TopicPartition, u64> = group.partitions.iter().map(|one| (one, 0)).collect();
     let hidden = if group.table.config.read_committed { run.history.uncommitted() } else { BTreeMap::new() };
     let given = run.history.measured_sends().filter(|(_, send)| hidden.get(&send.record) != Some(&true));
-    for (_, send) in given.filter(|(_, send)| send.intended < end) {
+    for (_, send) in given.filter(|(_, send)| counted.contains(&send.intended)) {
         if let Some(count) = send.acknowledged().and_then(|(partition, _)| records.get_mut(partition)) {
             *count += 1;
         }
     }
     let each = mean(planned.work).as_nanos() * u128::from(FULL);
     let work = |records: u64| {
-        let share = (u128::from(records) * each).checked_div(end.since(start).as_nanos());
+        let share = (u128::from(records) * each).checked_div(end.since(start.max(counted.start)).as_nanos());
         u64::try_from(share.unwrap_or(0)).unwrap_or(u64::MAX)
     };
     let of_owners = |at: Instant| -> Vec<u64> {

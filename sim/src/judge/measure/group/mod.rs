@@ -17,6 +17,7 @@
 //!   over and every partition had an owner again: it cannot do the work in the time that the load gives it, even if it catches
 //!   up afterwards. If it is **overloaded**, they count from the start of the load: see [`capacity`].
 
+mod backlog;
 mod capacity;
 mod moves;
 mod results;
@@ -31,6 +32,7 @@ use tribunal_engine::time::Instant;
 
 pub use crate::checker::group::lag::{Lag, LagStep};
 
+pub use backlog::Backlog;
 pub use capacity::Overload;
 pub(super) use standstill::held_up_by_a_transaction;
 
@@ -75,6 +77,9 @@ pub struct GroupFigures {
     pub skipped: u64,
     /// The largest lag in records, and the oldest record that was waiting.
     pub max_lag: Option<(u64, Duration)>,
+    /// When its backlogs were gone; `None` if it never had one.
+    #[serde(default)]
+    pub backlog: Option<Backlog>,
     /// The lag at the end, in records; of many runs the largest.
     pub lag_at_end: Option<u64>,
     /// The same without what is processed and only waits for auto-commit, and with what is committed and still worked on.
@@ -151,6 +156,7 @@ impl GroupFigures {
             (Some(one), Some(other)) => Some((one.0.max(other.0), one.1.max(other.1))),
             (one, other) => one.or(other),
         };
+        self.backlog = self.backlog.into_iter().chain(other.backlog).reduce(Backlog::and);
         self.lag_at_end = self.lag_at_end.max(other.lag_at_end);
         self.unread_at_end = self.unread_at_end.max(other.unread_at_end);
         self.fell_behind = self.fell_behind.max(other.fell_behind);
@@ -258,8 +264,13 @@ fn figures(group: &Group<'_>, plan: &Plan, run: &RunOutcome, pauses: &Pauses, en
     let at_most = figures.lag_at_end.map(|records| records + group.in_hand() as u64);
     let unread = at_most.min(at_end(by_work.as_ref().unwrap_or(&lag)));
     figures.unread_at_end = unread;
+    let backlog =
+        backlog::measure(group, (plan, run), (by_work.as_ref().unwrap_or(&lag), by_work.is_some()), end);
+    figures.backlog = backlog.map(|(backlog, _)| backlog);
+    // The average of a load that varies says nothing about the part of it in which the group fell behind.
+    let behind_since = backlog.and_then(|(backlog, since)| since.filter(|_| backlog.load_varies));
     let lag = by_work.filter(|_| commit == Some(Commit::AutoAsync)).unwrap_or(lag);
-    let overload = capacity::overload(group, run);
+    let overload = capacity::overload(group, run, behind_since);
     figures.fell_behind = capacity::fell_behind(group, plan, run, &lag, overload.is_some());
     let still_waits =
         figures.fell_behind > Some(0) && overload.is_none() && capacity::still_waits(group, run);

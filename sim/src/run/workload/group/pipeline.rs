@@ -10,11 +10,11 @@ use std::rc::Rc;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use tribunal_engine::client::{
-    BeginError, ConsumedRecord, Consumer, ExactlyOnce, Outcome, Producer, ProducerRecord, Round, Transaction,
+    BeginError, ConsumedRecord, Consumer, ExactlyOnce, Outcome, Producer, Round, Transaction,
 };
 use tribunal_engine::config::{ProducerConfig, librdkafka};
 use tribunal_engine::driver::{Clock as _, Platform as _};
-use tribunal_engine::id::{PartitionIndex, TopicName};
+use tribunal_engine::id::TopicName;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -23,6 +23,7 @@ use super::listener::Listener;
 use super::{GOODBYE, Load, Member, POLL, Worker, committed_behind};
 use crate::evidence::history::{ProducerInfo, RecordId, SendOutcome};
 use crate::run::workload::DeathGuard;
+use crate::run::workload::outgoing::Outgoing;
 use crate::run::workload::producer::{rest_after_refusal, told};
 use crate::run::workload::transactions::Draft;
 use crate::runtime::SimPlatform;
@@ -74,23 +75,20 @@ impl Output {
         self.load.death_guard(self.index)
     }
 
-    /// The record that comes of one.
-    fn draft(
-        &self,
-        platform: &SimPlatform,
-        from: &ConsumedRecord,
-    ) -> (RecordId, ProducerRecord, impl FnOnce(PartitionIndex) + use<>) {
+    /// The record that comes of one. It has the same key, and a value even if that one is a tombstone.
+    fn draft(&self, platform: &SimPlatform, from: &ConsumedRecord) -> Outgoing {
         let key = {
             let history = self.load.history.borrow();
-            let sent = from.value.as_deref().and_then(RecordId::of_value).and_then(|id| history.send(id));
+            let sent =
+                RecordId::of_record(from.value.as_deref(), &from.headers).and_then(|id| history.send(id));
             sent.and_then(|send| send.key)
         };
         let now = platform.clock().now();
         let (topic, intended) = (self.topic.clone(), self.load.handle.now());
-        let draft = Draft { topic, intended, key, size: OutputPlan::VALUE_BYTES, timestamp: now.wall };
-        let (record, wanted, placed) = self.load.hand_out(self.index, draft);
-        self.load.derived(record, from);
-        (record, wanted, placed)
+        let draft = Draft { topic, intended, key, size: Some(OutputPlan::VALUE_BYTES), timestamp: now.wall };
+        let record = self.load.hand_out(self.index, draft);
+        self.load.derived(record.id, from);
+        record
     }
 
     /// Sends what lingers, and waits for all answers.
@@ -105,8 +103,8 @@ impl Output {
         producer: &Producer<SimPlatform>,
         from: &ConsumedRecord,
     ) -> impl Future<Output = (RecordId, SendOutcome)> + use<> {
-        let (record, wanted, placed) = self.draft(platform, from);
-        told(record, &self.config, producer.send_placed(wanted, placed))
+        let record = self.draft(platform, from);
+        told(record.id, &self.config, record.send(producer))
     }
 }
 
@@ -213,9 +211,9 @@ pub(super) async fn exactly_once(
             let mut answers = Answers::new(&output.load);
             for (delivery, from) in diary.delivered(&records).zip(&records) {
                 answers.during(worker.process(delivery..delivery + 1)).await;
-                let (record, wanted, placed) = output.draft(&platform, from);
-                output.load.sent_in(number, record);
-                answers.expect((), told(record, &output.config, transaction.send_placed(wanted, placed)));
+                let record = output.draft(&platform, from);
+                output.load.sent_in(number, record.id);
+                answers.expect((), told(record.id, &output.config, record.send_in(transaction)));
             }
             output.load.asks_for_commit(number);
             let commits = diary.commits(&committed_behind(&records, &positions));
