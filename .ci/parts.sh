@@ -134,7 +134,9 @@ part_determinism() {
     build "$1"
     local seeds=1..5
     [ "$1" != sample ] || seeds=1..1
-    "$tribunal" doctor scenarios/leader-crash.toml --seeds "$seeds"
+    for network in turmoil direct; do
+        "$tribunal" doctor scenarios/leader-crash.toml --seeds "$seeds" --network "$network"
+    done
 }
 
 part_kafka() {

@@ -161,6 +161,8 @@ pub struct Spreads {
     /// The longest time from the peak of a group's backlog until it was gone, or the largest number if it never was. It has no
     /// seeds unless the rate of a producer has steps.
     pub catch_up_ns: Spread,
+    /// Bytes that crossed racks. It has no seeds without racks.
+    pub cross_rack_bytes: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

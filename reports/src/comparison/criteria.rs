@@ -264,7 +264,21 @@ pub(super) static REQUESTS: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 14] = [
+/// An outage saves traffic, too.
+static CROSS_RACK: Measure = Measure {
+    priority: Priority::Latency,
+    margin: Margin { percent: 20, absolute: 0 },
+    total: |variant| {
+        let bytes = variant.figures.costs.spreads.cross_rack_bytes;
+        (bytes.seeds > 0 && !was_down(variant) && is_paced(variant)).then_some(bytes.middle)
+    },
+    spread: |costs| costs.spreads.cross_rack_bytes,
+    says: |_, bytes| format!("sent {} between racks per run", format::bytes(bytes)),
+    print: format::bytes,
+    problem_from: None,
+};
+
+static MEASURES: [&Measure; 15] = [
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
@@ -277,6 +291,7 @@ static MEASURES: [&Measure; 14] = [
     &REPROCESSED,
     &PRODUCE_P50,
     &PRODUCE_P99,
+    &CROSS_RACK,
     &END_TO_END,
     &REQUESTS,
 ];

@@ -90,6 +90,7 @@ pub(crate) struct RunFigures {
     pub(crate) repeated: u64,
     pub(crate) unlimited_per_second: u64,
     pub(crate) catch_up_ns: u64,
+    pub(crate) cross_rack_bytes: u64,
 }
 
 impl RunFigures {
@@ -126,6 +127,7 @@ impl RunFigures {
                 .map(|it| nanos(it.time()))
                 .max()
                 .unwrap_or(0),
+            cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
             unlimited_per_second: unlimited.map(Throughput::records_per_second).sum(),
         }
     }

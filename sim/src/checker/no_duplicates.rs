@@ -14,7 +14,9 @@ use super::found::Found;
 use super::rule::record;
 use super::{Case, Checker, Excuse, Finding, FinishedRun, Violation};
 use crate::checker::Allowance;
+use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::RecordId;
+use crate::scenario::plan::{Action, Alteration, Altered};
 use crate::scenario::{Guarantee, Plan};
 
 /// A further copy of a record.
@@ -70,7 +72,34 @@ pub(super) fn allowance(run: &FinishedRun<'_>, Copy { record, first, again }: &C
     let between = if first.0 == again.0 { first.1 } else { again.1 }..=again.1;
     let subject = run.written_at(&again.0, between.clone()).written_by([writer.name]);
     run.judge(&subject, || {
-        run.producer_forgotten(*record, &again.0, &between).filter(|_| writer.config.enable_idempotence)
+        run.producer_forgotten(*record, &again.0, &between)
+            .or_else(|| split_after_it_was_written(run, *record, &again.0))
+            .filter(|_| writer.config.enable_idempotence)
+    })
+}
+
+/// The size limit of batches was set while the record waited for its response, to less than a batch may have.
+fn split_after_it_was_written(
+    run: &FinishedRun<'_>,
+    record: RecordId,
+    partition: &TopicPartition,
+) -> Option<Excuse> {
+    let (send, writer) = (run.history.send(record)?, run.producer(record.producer)?);
+    let meanwhile = |fault: &&FaultRecord| {
+        fault.ended >= Some(send.invoked) && fault.began <= send.completed.or(Some(run.end))
+    };
+    run.faults.iter().filter(meanwhile).find_map(|fault| {
+        let Action::AlterConfig(Alteration { of, config }) = &fault.planned(run.plan)?.1.action else { return None };
+        let name = match of {
+            Altered::Topic(topic) => (*topic == partition.topic).then_some("max.message.bytes")?,
+            Altered::AllBrokers | Altered::Broker(_) => "message.max.bytes",
+        };
+        let limit = config.get(name)?.parse().ok().filter(|limit: &usize| *limit < writer.config.batch_size)?;
+        Some(Excuse::new(
+            format!("{name}={limit}"),
+            "The limit was lowered between a write and its retry. The leader rejected the retry as too large, and did not \
+             recognize the smaller batches into which the producer split it.",
+        ))
     })
 }
 

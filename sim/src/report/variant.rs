@@ -182,6 +182,9 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
     if plan.producers.iter().any(ProducerPlan::has_steps) && !result.totals.groups.is_empty() {
         spreads.catch_up_ns = of(|run| run.catch_up_ns);
     }
+    if result.totals.between_racks.is_some() {
+        spreads.cross_rack_bytes = of(|run| run.cross_rack_bytes);
+    }
     spreads
 }
 

@@ -3,6 +3,7 @@
 mod commits;
 mod connections;
 mod diagnostics;
+mod effects;
 mod hostile_bytes;
 mod judged;
 mod library;

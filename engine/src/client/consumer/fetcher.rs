@@ -264,7 +264,13 @@ impl<P: Platform> Shared<P> {
         }
         if fetched.preferred_read_replica != NodeId::NONE {
             let until = now.after(self.config.metadata_max_age);
-            return assigned.prefer(fetched.preferred_read_replica, epoch, until);
+            assigned.prefer(fetched.preferred_read_replica, epoch, until);
+            // The leader sends no records while it names a follower, so an unknown follower has to be looked up.
+            if self.cluster.metadata().endpoint(fetched.preferred_read_replica).is_none() {
+                self.cluster.request_update();
+                self.retry_later(state, now, partition);
+            }
+            return;
         }
         let committed = self.config.read_committed.then(|| CommittedOnly::new(&fetched.aborted_transactions));
         if let Err(problem) = state.assignment.take_in(partition, fetched.records, committed) {

@@ -395,6 +395,24 @@ fn it_reads_from_the_replica_in_its_rack_that_the_leader_names() {
 }
 
 #[test]
+fn it_refreshes_its_metadata_if_the_leader_names_a_replica_that_it_does_not_know() {
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, sends_to_broker_2);
+    cluster.broker(2, log_of_three);
+    let brokers = cluster.hide_brokers();
+    cluster.show_brokers(brokers[..1].to_vec());
+    let consumer = start(&cluster, &[("client.rack", "b")]);
+    let growing = cluster.clone();
+    let records = cluster.platform.run(async move {
+        consumer.seek(&partition(), Offset(10));
+        assert!(consumer.poll(Duration::from_millis(500)).await.is_empty());
+        growing.show_brokers(brokers);
+        consumer.poll(WAIT).await
+    });
+    assert_eq!(offsets(&records), [10, 11, 12]);
+}
+
+#[test]
 fn out_of_range_at_a_follower_is_no_reason_to_reset() {
     let cluster = TestCluster::new(&[1]);
     let mut sent = false;

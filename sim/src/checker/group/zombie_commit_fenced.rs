@@ -33,7 +33,8 @@ impl Checker for ZombieCommitFenced {
             let Some(view) = group.view else { continue };
             let absent = absences(view);
             let membership = group.table.config.membership.as_ref();
-            let may_lag = membership.is_some_and(|it| it.group_protocol == GroupProtocol::Consumer);
+            let may_lag = membership.is_some_and(|it| it.group_protocol == GroupProtocol::Consumer)
+                || group.table.group.as_ref().is_some_and(|it| it.is_mixed);
             for commit in view.commits.iter().filter(|commit| !commit.member.is_empty()) {
                 checked += 1;
                 let gone = absent.get(commit.member.as_str()).is_some_and(|left| *left < commit.at);

@@ -372,6 +372,9 @@ impl GroupView {
                     rebalance.ended.get_or_insert(at);
                 }
             }
+            Event::GroupConverted { epoch, classic, .. } if !is_deposed => {
+                self.stored_epoch = (!classic).then(|| self.stored_epoch.unwrap_or(*epoch));
+            }
             Event::GroupRebalanceBegan { epoch, why, .. } => {
                 self.stored_epoch = self.stored_epoch.and(Some(*epoch));
                 self.rebalances.push(Rebalance {
@@ -459,6 +462,7 @@ pub(super) fn group_of(event: &Event) -> Option<&str> {
         | Event::GroupMemberOwns { group, .. }
         | Event::GroupStable { group, .. }
         | Event::GroupLoaded { group, .. }
+        | Event::GroupConverted { group, .. }
         | Event::OffsetCommitted { group, .. }
         | Event::OffsetsExpired { group, .. } => Some(group),
         _ => None,

@@ -207,6 +207,10 @@ impl Plan {
         }
         for table in self.consumers.iter_mut().filter(|one| one.name == table) {
             let read = |given: &Properties| ConsumerConfig::from_properties(given).ok();
+            let protocol = |given| value_in(Scope::Consumer, given, "group.protocol");
+            if let Some(group) = &mut table.group {
+                group.is_mixed |= !protocol(&table.properties).eq_ignore_ascii_case(protocol(new));
+            }
             if let Some(weaker) = weaker_client(Scope::Consumer, &table.properties, new, read) {
                 (table.properties, table.config) = weaker;
             }

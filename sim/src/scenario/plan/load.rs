@@ -204,6 +204,8 @@ pub struct GroupPlan {
     pub work: Distribution,
     /// When its members commit.
     pub commit: Commit,
+    /// Members have used both group protocols. Only in the plan by which a run is judged.
+    pub is_mixed: bool,
 }
 
 /// When a member of a group commits the offsets of what it has read.

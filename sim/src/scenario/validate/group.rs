@@ -34,7 +34,7 @@ pub(super) fn group(sink: &mut Sink<'_>, section: &Section<'_>, name: &str) -> O
         None => Some(Commit::default()),
     };
     let members = u32::try_from(members?).ok()?;
-    Some(Some(GroupPlan { id: id?, members, added_max: 0, work: work?, commit: commit? }))
+    Some(Some(GroupPlan { id: id?, members, added_max: 0, work: work?, commit: commit?, is_mixed: false }))
 }
 
 /// The settings that the keys of a group stand for: `group.id`, and whether the consumer commits by itself. Without the key
@@ -146,6 +146,7 @@ mod tests {
         let group = plan("members = 6").consumers[0].group.clone();
         let work = Distribution::Range(DurationRange::exactly(Duration::ZERO));
         let expected = GroupPlan {
+            is_mixed: false,
             id: "billing".to_owned(),
             members: 6,
             added_max: 0,

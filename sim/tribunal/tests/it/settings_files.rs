@@ -172,3 +172,14 @@ fn what_cannot_be_read_or_simulated_gets_no_verdict() {
         );
     }
 }
+
+#[test]
+fn with_racks_the_real_placement_is_rehearsed_and_each_zone_is_lost() {
+    let folder = with_files("racks");
+    done(&folder, "new zones --topic topics-describe.txt --racks a,a,b");
+    let written = fs::read_to_string(folder.join("zones.toml")).expect("a scenario");
+    for line in ["replicas = [[1, 2], [2, 3]]", r#"racks = ["a", "a", "b"]"#, r#""rack a""#, r#""rack b""#] {
+        assert!(written.contains(line), "no `{line}` in: {written}");
+    }
+    trial(&folder, "--topic topics-describe.txt --racks a,a,b", &["between racks per run"]);
+}

@@ -1,0 +1,119 @@
+//! What racks, changes during a run, and faults of requests, clocks and processors do to a run.
+
+mod changes;
+mod machines;
+mod racks;
+mod requests;
+mod targets;
+
+use std::ops::Range;
+use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use tribunal_engine::event::Event;
+use tribunal_engine::time::Instant;
+use tribunal_reports::artifact::{GuaranteeVerdict, Outcome, RunArtifact, Variant};
+use tribunal_sim::campaign::{self, CampaignOptions};
+use tribunal_sim::evidence::history::Send;
+use tribunal_sim::evidence::view::What;
+use tribunal_sim::report;
+use tribunal_sim::run::{RunOptions, RunOutcome, run};
+use tribunal_sim::scenario::seeds::SeedSet;
+use tribunal_sim::scenario::{Plan, parse};
+
+/// Three replicas of one partition, and a producer.
+const ORDERS: &str = r#"
+run.duration = "6s"
+topic.orders = { replicas = [[1, 2, 3]], config = { "min.insync.replicas" = 2 } }
+producer.shop = { topic = "orders", rate = "20/s" }
+"#;
+
+/// One run and its verdicts.
+struct Ran {
+    run: RunOutcome,
+    artifact: RunArtifact,
+}
+
+/// Runs the parts of a scenario, in which no guarantee may be broken.
+#[track_caller]
+fn ran(parts: &[&str]) -> Ran {
+    let ran = ran_with_seed(parts, 1);
+    let broken = ran.variant().verdicts.iter().find(|verdict| verdict.outcome == Outcome::Broken);
+    assert_eq!(broken.map(|verdict| &verdict.explanation), None);
+    ran
+}
+
+fn ran_with_seed(parts: &[&str], seed: u64) -> Ran {
+    let text = format!("format = 1\nname = \"effect\"\n{}", parts.join("\n"));
+    let (scenario, _) = parse("effect.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
+    let options = CampaignOptions { seeds: SeedSet::List(vec![seed]), variants: vec![0], jobs: 1 };
+    let kept = Mutex::new(None);
+    let runner = |plan: &Plan, seed: u64| {
+        let outcome = run(plan, seed, RunOptions::default());
+        *kept.lock().expect("not poisoned") = Some(outcome.clone());
+        outcome
+    };
+    let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, &AtomicBool::new(false));
+    let artifact = report::artifact(&scenario, &[], &campaign);
+    Ran { run: kept.into_inner().expect("not poisoned").expect("a run"), artifact }
+}
+
+impl Ran {
+    fn variant(&self) -> &Variant {
+        &self.artifact.variants[0]
+    }
+
+    fn verdict(&self, guarantee: &str) -> &GuaranteeVerdict {
+        self.variant().verdicts.iter().find(|verdict| verdict.guarantee == guarantee).expect("a verdict")
+    }
+
+    /// Seconds since the load began.
+    fn second(&self, at: Instant) -> f64 {
+        at.since(self.run.load().0).as_secs_f64()
+    }
+
+    /// What the first producer sent within these seconds of the load; never nothing.
+    #[track_caller]
+    fn sends(&self, seconds: Range<f64>) -> Vec<&Send> {
+        let all = self.run.history.sends[0].iter();
+        let sends: Vec<_> = all.filter(|send| seconds.contains(&self.second(send.invoked))).collect();
+        assert!(!sends.is_empty());
+        sends
+    }
+
+    /// The shortest and the longest time until those sends were acknowledged.
+    #[track_caller]
+    fn latency(&self, seconds: Range<f64>) -> (Duration, Duration) {
+        let latency = |send: &Send| {
+            assert!(send.acknowledged().is_some(), "{send:?}");
+            send.completed.expect("acknowledged").since(send.invoked)
+        };
+        let mut all: Vec<_> = self.sends(seconds).into_iter().map(latency).collect();
+        all.sort_unstable();
+        (all[0], all[all.len() - 1])
+    }
+
+    /// The machines that the first fault hit.
+    fn hit(&self) -> Vec<&str> {
+        self.run.faults[0].targets.iter().map(String::as_str).collect()
+    }
+
+    /// The events of the cluster from the start of the load, each with its second.
+    fn events(&self) -> impl Iterator<Item = (f64, &Event)> {
+        let during = self.run.view.happenings.iter().filter(|happening| happening.at >= self.run.load().0);
+        during.filter_map(|happening| match &happening.what {
+            What::Event(event) => Some((self.second(happening.at), event)),
+            _ => None,
+        })
+    }
+
+    fn longest_outage(&self) -> f64 {
+        let outage = self.variant().figures.longest_outage.as_ref();
+        outage.map_or(0.0, |outage| Duration::from_nanos(outage.end_ns - outage.start_ns).as_secs_f64())
+    }
+}
+
+const fn millis(count: u64) -> Duration {
+    Duration::from_millis(count)
+}
