@@ -102,7 +102,13 @@ const EFFECTS: &[(&str, &[&str])] = &[
     ),
     (
         "which broker or partition is used",
-        &["client.rack", "partitioner", "partitioner.availability.timeout.ms", "partitioner.rack.aware"],
+        &[
+            "client.rack",
+            "partitioner",
+            "partitioner.availability.timeout.ms",
+            "partitioner.rack.aware",
+            "replica.selector.class",
+        ],
     ),
     (
         "replica placement; list the racks of all brokers with `racks`, or for a trial with --racks",
@@ -123,7 +129,9 @@ pub fn unsupported(scope: Scope, name: &str, value: &str) -> Option<Unsupported>
         let is_harmless = harmless.iter().any(|harmless| value.trim().eq_ignore_ascii_case(harmless));
         return (!is_harmless).then_some(Unsupported::Guarantee(why));
     }
-    if (scope, name) == (Scope::Consumer, "client.rack") {
+    let is_rack_aware =
+        name == "replica.selector.class" && value.trim().ends_with(".RackAwareReplicaSelector");
+    if is_rack_aware || (scope, name) == (Scope::Consumer, "client.rack") {
         return None;
     }
     let (effect, _) = EFFECTS.iter().find(|(_, names)| names.contains(&name))?;

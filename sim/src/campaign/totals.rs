@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_reports::heaped_up;
 
 use super::RunSummary;
-use crate::evidence::traffic::RackTraffic;
+use crate::judge::measure::RackTraffic;
 use crate::judge::measure::{
     Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, Throughput, TransactionCounts,
 };

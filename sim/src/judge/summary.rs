@@ -258,7 +258,7 @@ fn judged(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>) -> Judged {
         checked: finding.checked,
         unit: finding.unit,
         violated: finding.violated(),
-        luck: checker::of(finding.guarantee).unpromised(plan),
+        luck: checker::of(finding.guarantee).unpromised(run.altered.as_deref().unwrap_or(plan)),
         follows_from: judgement
             .follows_from
             .iter()

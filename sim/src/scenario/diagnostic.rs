@@ -212,7 +212,13 @@ impl<'a> Sink<'a> {
         let start = floor_boundary(source, span.start);
         let end = floor_boundary(source, span.end).max(start);
         let severity = if problem.code.id < "T100" { Severity::Error } else { Severity::Warning };
-        let is_list = [super::codes::NO_EFFECT.id, super::codes::NOT_SIMULATED.id].contains(&problem.code.id);
+        let lists = [
+            super::codes::NO_EFFECT,
+            super::codes::NOT_SIMULATED,
+            super::codes::NOT_BUILT,
+            super::codes::UNKNOWN_WORD,
+        ];
+        let is_list = lists.iter().any(|code| code.id == problem.code.id);
         let help_max = if is_list { LIST_MAX } else { MESSAGE_MAX };
         let diagnostic = Diagnostic {
             code: problem.code.id,

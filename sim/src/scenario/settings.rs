@@ -237,7 +237,11 @@ impl Given {
 fn has_no_effect(entry: &Entry, scope: Scope) -> bool {
     let (name, value) = (entry.key.as_str(), entry.node.scalar().unwrap_or_default());
     let is_not_simulated = key(scope, name).is_some() && simulated(scope, name).is_none();
+    let is_unusable = |key: &Key| {
+        (name == "replica.selector.class" || name.ends_with(".buffer.bytes")) && key.parse(&value).is_err()
+    };
     is_not_simulated
+        || key(scope, name).is_some_and(is_unusable)
         || is_about_people(name)
         || in_millis(name, &value).is_none() && has_no_meaning(scope, name, &value)
 }

@@ -7,7 +7,7 @@ mod requests;
 mod targets;
 
 use std::ops::Range;
-use std::sync::Mutex;
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
@@ -38,25 +38,20 @@ struct Ran {
 /// Runs the parts of a scenario, in which no guarantee may be broken.
 #[track_caller]
 fn ran(parts: &[&str]) -> Ran {
-    let ran = ran_with_seed(parts, 1);
-    let broken = ran.variant().verdicts.iter().find(|verdict| verdict.outcome == Outcome::Broken);
-    assert_eq!(broken.map(|verdict| &verdict.explanation), None);
-    ran
-}
-
-fn ran_with_seed(parts: &[&str], seed: u64) -> Ran {
     let text = format!("format = 1\nname = \"effect\"\n{}", parts.join("\n"));
     let (scenario, _) = parse("effect.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
-    let options = CampaignOptions { seeds: SeedSet::List(vec![seed]), variants: vec![0], jobs: 1 };
-    let kept = Mutex::new(None);
+    let options = CampaignOptions { seeds: SeedSet::List(vec![1]), variants: vec![0], jobs: 1 };
+    let kept = OnceLock::new();
     let runner = |plan: &Plan, seed: u64| {
         let outcome = run(plan, seed, RunOptions::default());
-        *kept.lock().expect("not poisoned") = Some(outcome.clone());
+        kept.get_or_init(|| outcome.clone());
         outcome
     };
     let campaign = campaign::run(&scenario, &options, &runner, &|_| {}, &AtomicBool::new(false));
     let artifact = report::artifact(&scenario, &[], &campaign);
-    Ran { run: kept.into_inner().expect("not poisoned").expect("a run"), artifact }
+    let broken = artifact.variants[0].verdicts.iter().find(|verdict| verdict.outcome == Outcome::Broken);
+    assert_eq!(broken.map(|verdict| &verdict.explanation), None);
+    Ran { run: kept.into_inner().expect("a run"), artifact }
 }
 
 impl Ran {

@@ -46,6 +46,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::time::Instant;
 
+pub use crate::evidence::traffic::RackTraffic;
 pub use availability::Availability;
 pub use counts::Counts;
 pub use delay::cause;
@@ -215,7 +216,7 @@ pub struct Measured {
     /// How many of the lost records each fault lost, by its name. Every fault that fired is there, unless `lost` is `None`.
     pub lost_by_fault: BTreeMap<String, u64>,
     /// What crossed racks, if there are some.
-    pub between_racks: Option<crate::evidence::traffic::RackTraffic>,
+    pub between_racks: Option<RackTraffic>,
 }
 
 impl Measured {

@@ -116,7 +116,7 @@ mod tests {
     use crate::scenario::planned;
 
     #[test]
-    fn every_record_of_a_run_passes_through_the_packets_of_turmoil_net() {
+    fn every_record_of_a_run_passes_through_turmoils_packets() {
         let text = r#"
 format = 1
 name = "packets"

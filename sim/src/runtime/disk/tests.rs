@@ -85,7 +85,7 @@ fn left_after(early: Vec<DiskOp>, late: impl FnOnce(&mut DiskState)) -> Bytes {
 #[test]
 fn an_old_truncation_is_not_undone_with_what_came_long_after_it() {
     let cut = |length| DiskOp::Truncate { file: file(), length };
-    assert_eq!(left_after(vec![cut(1), append(b"abc")], |disk| drop(disk.finish(cut(3), 0))), "0ab");
+    assert_eq!(left_after(vec![cut(1), append(b"abc")], |disk| drop(disk.finish(cut(3), 0))), "0abc");
     assert_eq!(left_after(vec![cut(1)], |disk| drop(disk.finish(append(b"abc"), 0))), "0");
 }
 

@@ -297,6 +297,10 @@ impl Network {
             }
             if runtime.status(to) == HostStatus::Dark {
                 cold_path();
+                // A caller opens the sockets of both sides, also if the other machine has lost power since it answered.
+                if let Some(path) = in_flight.flow.tcp.get() {
+                    self.tcp.close(&self.stacks, &path.receiver);
+                }
                 transit.unanswered.entry(to).or_default().insert(in_flight.flow.key(), in_flight);
                 return true;
             }

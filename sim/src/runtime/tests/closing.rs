@@ -72,9 +72,9 @@ fn a_close_with_bytes_unread_gives_up_what_the_window_keeps_back() {
         client.clock().sleep(Duration::from_millis(10)).await;
     });
     simulation.run_until(millis(200));
-    // Two packets fill the window. They arrived before the reset and can still be read.
+    // What filled the window arrived before the reset and can still be read.
     let reset = io::ErrorKind::ConnectionReset;
-    assert_eq!(words(&seen), [format!("{} bytes, {reset}", 2 * 65_535)]);
+    assert_eq!(words(&seen), [format!("100000 bytes, {reset}")]);
 }
 
 #[test]

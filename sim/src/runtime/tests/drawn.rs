@@ -9,6 +9,7 @@ use tribunal_engine::rng::Rng;
 
 use super::*;
 use crate::runtime::stack::OWN_STACKS;
+use crate::runtime::trace::LineSink;
 use crate::runtime::{Direction, HostStatus, PowerLoss};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -62,9 +63,9 @@ async fn listen(platform: SimPlatform, name: &str, mut rng: Rng) {
     }
 }
 
-async fn call(platform: SimPlatform, mut rng: Rng) {
+async fn call(platform: SimPlatform, names: Vec<&str>, mut rng: Rng) {
     loop {
-        let target = Endpoint::new(NAMES[rng.below(3) as usize], PORT);
+        let target = Endpoint::new(names[rng.below(names.len() as u64) as usize], PORT);
         if let Some(stream) = attempt(&platform, &mut rng, platform.network().connect(&target)).await {
             platform.spawner().spawn("ask", talk(platform.clone(), stream, Rng::from_seed(rng.next_u64())));
         }
@@ -74,10 +75,10 @@ async fn call(platform: SimPlatform, mut rng: Rng) {
 
 /// The hash of all events of a seed. `idle` hosts are added before the three that talk.
 fn run(seed: u64, idle: usize) -> u64 {
-    run_on(seed, idle, false)
+    run_on(seed, idle, false, None)
 }
 
-fn run_on(seed: u64, idle: usize, on_turmoil: bool) -> u64 {
+fn run_on(seed: u64, idle: usize, on_turmoil: bool, sink: Option<LineSink>) -> u64 {
     let mut rng = Rng::from_seed(seed);
     let jitter = Latency::Uniform { low: Duration::ZERO, high: Duration::from_millis(2) };
     let mut settings = if rng.chance(0.5) { one_millisecond() } else { latency(jitter) };
@@ -85,6 +86,9 @@ fn run_on(seed: u64, idle: usize, on_turmoil: bool) -> u64 {
     settings.network.connect_retransmission_timeout = Duration::from_millis(3);
     settings.network.loss = 0.05;
     let mut simulation = Simulation::new(seed, settings);
+    // Other traffic decides when in an instant a stack delivers a connection of a host to itself, so comparisons have none.
+    let calls_itself = sink.is_none();
+    simulation.record_trace(sink);
     if on_turmoil {
         simulation.use_turmoil_network();
     }
@@ -92,13 +96,15 @@ fn run_on(seed: u64, idle: usize, on_turmoil: bool) -> u64 {
     let hosts = NAMES.map(|name| simulation.add_host(name, HostSettings::default()));
     let start = |simulation: &Simulation, host: HostId, rng: &mut Rng| {
         let mut own = || Rng::from_seed(rng.next_u64());
+        let mut names = NAMES.to_vec();
+        names.retain(|name| calls_itself || *name != NAMES[host.index() - idle]);
         simulation.spawn(
             host,
             "listen",
             listen(simulation.platform(host), NAMES[host.index() - idle], own()),
         );
-        simulation.spawn(host, "call", call(simulation.platform(host), own()));
-        simulation.spawn(host, "call", call(simulation.platform(host), own()));
+        simulation.spawn(host, "call", call(simulation.platform(host), names.clone(), own()));
+        simulation.spawn(host, "call", call(simulation.platform(host), names.clone(), own()));
     };
     hosts.iter().for_each(|host| start(&simulation, *host, &mut rng));
     let mut faults = Vec::new();
@@ -123,6 +129,25 @@ fn run_on(seed: u64, idle: usize, on_turmoil: bool) -> u64 {
     simulation.trace_hash()
 }
 
+fn compare_networks(seed: u64) {
+    let [on_turmoil, direct] = [true, false].map(|on_turmoil| {
+        let lines = Rc::new(RefCell::new(Vec::new()));
+        let kept = Rc::clone(&lines);
+        run_on(seed, 0, on_turmoil, Some(Box::new(move |line| kept.borrow_mut().push(line.to_owned()))));
+        lines.take()
+    });
+    if let Some(at) = on_turmoil.iter().zip(&direct).position(|(one, other)| one != other) {
+        let around = |lines: &[String]| lines[at.saturating_sub(20)..lines.len().min(at + 4)].join("\n");
+        panic!("seed {seed}, event {at}\nturmoil:\n{}\ndirect:\n{}", around(&on_turmoil), around(&direct));
+    }
+    assert_eq!(on_turmoil.len(), direct.len());
+}
+
+#[test]
+fn both_networks_agree_in_seeds_that_found_bugs() {
+    compare_networks(13_734_886_161_999_264_229);
+}
+
 proptest! {
     #[test]
     fn connections_keep_their_order_and_give_their_ports_back(seed in any::<u64>(), share_a_stack in any::<bool>()) {
@@ -131,7 +156,7 @@ proptest! {
 
     #[test]
     fn both_networks_give_the_same_events_while_no_window_is_full(seed in any::<u64>()) {
-        assert_eq!(run_on(seed, 0, true), run_on(seed, 0, false));
+        compare_networks(seed);
     }
 }
 

@@ -1,16 +1,20 @@
 //! Which network carries a run, and the socket buffers of its hosts.
 
 use std::fmt;
+use std::time::Duration;
 
 use tribunal_engine::config::{Properties, Scope, key};
 
-use super::{ConsumerPlan, Plan, Scenario};
+use super::{ConsumerPlan, Plan, RECORD_BYTES, Scenario};
 
 /// The default network is turmoil up to so many brokers, controllers and clients. Its cost per packet grows with their connections.
 pub const TURMOIL_HOSTS_MAX: usize = 20;
 
 /// The largest window with Kafka's default buffers. turmoil-net's window is smaller, but not by much.
 const DEFAULT_WINDOW: u64 = 102_400;
+
+/// The window of a connection without larger buffers at both ends, and the largest on the turmoil network.
+const SMALL_WINDOW: u64 = 65_535;
 
 /// What carries the bytes between hosts. Links and faults are the same on both.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,6 +65,33 @@ impl Plan {
         let consumers: usize = self.consumers.iter().map(|table| table.hosts().len()).sum();
         let fits = nodes.len() + producers + consumers <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
         if fits { Network::Turmoil } else { Network::Direct }
+    }
+
+    /// How long after the load its records may still be on their way to leaders and followers, if they are more than one window in
+    /// each round trip. All may take the same connection.
+    pub(super) fn time_for_windows(&self) -> Duration {
+        let of_broker = |name| socket_buffer(Scope::Broker, &self.cluster.properties, name);
+        let of_brokers = [
+            "socket.send.buffer.bytes",
+            "socket.receive.buffer.bytes",
+            "replica.socket.receive.buffer.bytes",
+        ];
+        let of_writers = self
+            .writers_with_properties()
+            .map(|(_, given)| socket_buffer(Scope::Producer, given, "send.buffer.bytes"));
+        let window =
+            of_brokers.into_iter().map(of_broker).chain(of_writers).flatten().fold(SMALL_WINDOW, u64::min);
+        let load = self.run.duration;
+        let paced = self.producers.iter().filter(|table| !table.is_unlimited());
+        let bytes_per_second: f64 = paced
+            .map(|table| {
+                let record = table.mean_value_bytes() + (table.header_bytes() + RECORD_BYTES) as f64;
+                table.mean_rate(load) * f64::from(table.count) * record
+            })
+            .sum();
+        let round_trip = self.cluster.network.latency.at(0.5).as_secs_f64() * 2.0;
+        let seconds = bytes_per_second * load.as_secs_f64() / window as f64 * round_trip;
+        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(load)
     }
 
     /// Whether the buffers at both ends let records travel in a larger window than Kafka's defaults do.

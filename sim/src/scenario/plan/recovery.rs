@@ -42,7 +42,8 @@ impl Plan {
         let backoff = backoffs.chain(self.consumers.iter().map(|table| table.config.reconnect_backoff)).max();
         let backoff = backoff.unwrap_or_default();
         let waits = self.time_for_pauses() + self.time_for_waits() + self.leeway.wait;
-        broker.broker_session_timeout + quorum + clients + backoff + travel + waits + SLACK
+        let backlog = self.time_for_windows().min(Duration::from_secs_f64(WAITS_MAX_SECONDS));
+        broker.broker_session_timeout + quorum + clients + backoff + travel + waits + backlog + SLACK
     }
 
     /// So much of a time that the settings ask for does a run wait. If that is not enough, it is undecided.

@@ -31,11 +31,13 @@ pub(super) fn topic(
     }
     let given = Given::read(sink, section, Scope::Topic);
     let listed = listed_replicas(sink, section, cluster)?;
-    let described = |key: &str, found: &Option<Written>| {
-        found.clone().filter(|_| section.entry(key).is_none() && listed.is_empty())
+    let (listed_partitions, listed_copies) = (listed.len(), listed.first().map_or(0, Vec::len));
+    let described = |key: &str, found: &Option<Written>, count: usize| {
+        let agrees = |found: &Written| count == 0 || found.entry.node.scalar() == Some(count.to_string());
+        found.clone().filter(|found| section.entry(key).is_none() && agrees(found))
     };
-    let (of_partitions, of_replicas) =
-        (described("partitions", &given.partitions), described("replication", &given.replicas));
+    let of_partitions = described("partitions", &given.partitions, listed_partitions);
+    let of_replicas = described("replication", &given.replicas, listed_copies);
     let partitions = match (section.entry("partitions"), &of_partitions) {
         (Some(_), _) => section.integer(sink, "partitions", 1, PARTITIONS_MAX),
         (None, Some(found)) => count(sink, found, PARTITIONS_MAX),
@@ -50,10 +52,9 @@ pub(super) fn topic(
             Some(cluster.map_or(1, |cluster| i64::from(cluster.config.default_replication_factor)))
         }
     };
-    for (key, stated, count) in [
-        ("partitions", partitions, listed.len()),
-        ("replication", replication, listed.first().map_or(0, Vec::len)),
-    ] {
+    for (key, stated, count) in
+        [("partitions", partitions, listed_partitions), ("replication", replication, listed_copies)]
+    {
         if let Some((node, stated)) = section
             .node(key)
             .zip(stated)
@@ -70,8 +71,8 @@ pub(super) fn topic(
     }
     let copies = section
         .node("replication")
-        .or(section.node("replicas"))
-        .or(of_replicas.as_ref().map(|found| &found.entry.node));
+        .or(of_replicas.as_ref().map(|found| &found.entry.node))
+        .or(section.node("replicas"));
     if let Some((replicas, cluster)) = replication.zip(cluster)
         && replicas > i64::from(cluster.brokers)
     {

@@ -47,7 +47,7 @@ fault.lower = {{ after = "two-down + 20s", action = "alter-config", target = "{t
 }
 
 #[test]
-fn a_loss_is_judged_by_a_setting_that_was_weakened_and_not_by_a_change_that_never_happened() {
+fn a_setting_that_was_weakened_promises_less_and_a_change_that_never_happened_does_not() {
     let faults = |lowered: &str| {
         format!(
             r#"

@@ -71,7 +71,7 @@ fn a_controller_whose_disk_fails_exits_and_another_takes_over() {
         r#"fault.write = { at = "2s", action = "alter-config", target = "topic orders", config = { "retention.ms" = 100000 } }"#,
     ]);
     let happenings = ran.run.view.happenings.iter();
-    let exits = happenings.filter(|one| matches!(one.what, What::DiskFailed | What::Crashed));
+    let exits = happenings.filter(|one| one.what == What::DiskFailed);
     let exits: Vec<_> = exits.map(|one| format!("controller {}", one.node.expect("a node").0)).collect();
     assert_eq!(exits, ran.hit());
     assert!(ran.events().any(|(_, event)| matches!(event, Event::QuorumRoleChanged { .. })));

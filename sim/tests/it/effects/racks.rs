@@ -66,7 +66,11 @@ fn only_what_leaves_its_rack_is_slower_and_is_counted() {
 fn a_consumer_fetches_from_the_follower_in_its_rack() {
     let ran = with_clients_in("a", "b", NEAREST, "");
     assert_eq!(crossings(&ran), [2, 0, 0]);
-    assert_eq!(ran.run.history.readers[0].reads.len() as u64, ran.variant().figures.acked);
+    let read = ran.run.history.readers[0].reads.iter().filter_map(|read| read.record);
+    assert_eq!(
+        read.filter(|record| ran.run.history.is_load(*record)).count() as u64,
+        ran.variant().figures.acked
+    );
 }
 
 #[test]

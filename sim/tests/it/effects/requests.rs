@@ -98,6 +98,6 @@ consumer.billing = { topics = ["orders"], members = 1, config = { "auto.offset.r
 fn a_fault_that_affects_no_request_has_tested_nothing() {
     let ran = with(&[ORDERS], r#"action = "refuse", api = "InitProducerId""#);
     assert_eq!(ran.run.faults[0].struck, Some(0));
-    let said = headline(&ran.artifact).sentence;
+    let said = headline(&ran.artifact).cause;
     assert!(said.contains("fault f") && said.contains("request"), "{said}");
 }

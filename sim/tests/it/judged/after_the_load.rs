@@ -54,6 +54,20 @@ fn the_checks_at_the_end_take_no_round_trip_for_each_topic_or_group() {
 fn the_final_read_goes_on_for_as_long_as_it_gets_further() {
     let more = r#"expect = [{ that = "holds no-acked-record-lost" }, { that = "happens time > 100s" }]"#;
     let large = r#"count = 8, rate = "1/s", value-size = "600kB""#;
+    let buffers = ["socket.send", "socket.receive", "replica.socket.receive"]
+        .map(|of| format!(r#""{of}.buffer.bytes" = -1"#));
+    let (large, far) = (
+        format!(r#"{large}, config = {{ "send.buffer.bytes" = -1 }}"#),
+        format!(r#""250ms", config = {{ {} }}"#, buffers.join(", ")),
+    );
+    assert_met(&fleet(more, &[(ALONE[0].0, &large), ("\"50ms\"", &far)]));
+}
+
+/// With Kafka's default buffers, a follower copies one of these records in five seconds, and leaves the ISR again and again.
+#[test]
+fn a_cluster_recovers_from_more_load_than_its_socket_buffers_carry() {
+    let large = r#"count = 8, rate = "1/s", value-size = "600kB""#;
+    let more = r#"expect = [{ that = "holds recovers" }, { that = "happens time > 180s" }]"#;
     assert_met(&fleet(more, &[(ALONE[0].0, large), ("50ms", "250ms")]));
 }
 

@@ -207,7 +207,7 @@ fn with_acks_0_a_power_loss_of_all_brokers_answers_for_every_lost_record_and_nam
     let variant = &run.variants[0];
     assert!(variant.figures.lost > 0);
     assert_eq!((variant.lost_by("region-down"), variant.lost_otherwise()), (variant.figures.lost, 0));
-    assert_eq!(allowed_by(variant, "no-acked-record-lost"), "log.flush.interval.messages (default), acks=0");
+    assert_eq!(allowed_by(variant, "no-acked-record-lost"), "acks=0, log.flush.interval.messages (default)");
 }
 
 #[test]

@@ -27,10 +27,12 @@ fn a_run_waits_for_records_with_acks_0_that_have_heaped_up_in_a_connection() {
         "max(end-to-end) < 60s",
         "breaks no-acked-record-lost in some seed",
     ];
-    let whole = overloaded(&bounds, "", &over_quota("0"), "2m");
+    let buffers = r#"cluster.config = { "socket.receive.buffer.bytes" = -1 }"#;
+    let producer = over_quota("0").replace("{ acks", r#"{ "send.buffer.bytes" = -1, acks"#);
+    let whole = overloaded(&bounds, buffers, &producer, "2m");
     assert_eq!(statuses(&whole), [NotMet, Met, Met, Met, NotMet]);
     assert_says(&headline(&whole).cause, "on average to be written");
-    let cut_short = overloaded(&bounds, "", &over_quota("0"), "3s");
+    let cut_short = overloaded(&bounds, buffers, &producer, "3s");
     assert_eq!(statuses(&cut_short), [Inconclusive; 5]);
     cut_short.expectations.iter().for_each(|one| assert_says(&one.sentence, "waiting for their broker"));
 }
