@@ -46,9 +46,9 @@ machine must do for the same result. "Simulated s/s" is simulated seconds per se
 {summary}
 ```
 
-The cluster is that of `scenarios/steady.toml`, including its history and checkers. The turmoil column runs the same engine and
-load on stock `turmoil::Sim` with a tick of 1 ms. At a higher load both spend more of their time in the engine, so the scheduler
-matters less.
+The cluster is that of `scenarios/steady.toml`, including its history and checkers. It uses the turmoil network unless
+the row says otherwise. The turmoil column runs the same engine and load on stock `turmoil::Sim` with a tick of 1 ms. At a
+higher load both spend more of their time in the engine, so the scheduler matters less.
 
 ## Larger clusters
 
@@ -274,7 +274,7 @@ def by_load(comparison):
 
 
 def benches():
-    summary, scale = table(bench("append", "cluster_steady", "summary"), "benchmark"), table(bench("scale"), "dimension")
+    summary, scale = table(bench("append", "cluster_steady", "networks", "summary"), "benchmark"), table(bench("scale"), "dimension")
     return BENCHES.format(machine=machine(), summary=summary, scale=dimensions(scale))
 
 

@@ -24,11 +24,11 @@ struct Row {
 enum Unit {
     /// Bytes a second, from the throughput that the bench declares.
     Megabytes,
-    /// One iteration is one simulated second.
+    /// Simulated seconds per second. The bench declares them as its elements.
     SimulatedSeconds,
 }
 
-const ROWS: [Row; 6] = [
+const ROWS: [Row; 10] = [
     Row {
         what: "append to memory (baseline: copy and CRC-32C)",
         unit: Unit::Megabytes,
@@ -71,6 +71,34 @@ const ROWS: [Row; 6] = [
         peer: Some("cluster_steady_50_per_producer/stock_turmoil_1ms"),
         ours: "cluster_steady_50_per_producer/tribunal",
     },
+    Row {
+        what: "direct network, cluster at 40 records/s",
+        unit: Unit::SimulatedSeconds,
+        floor: None,
+        peer: Some("cluster_steady_10_per_producer/stock_turmoil_1ms"),
+        ours: "cluster_steady_10_per_producer/tribunal_direct",
+    },
+    Row {
+        what: "direct network, cluster at 200 records/s",
+        unit: Unit::SimulatedSeconds,
+        floor: None,
+        peer: Some("cluster_steady_50_per_producer/stock_turmoil_1ms"),
+        ours: "cluster_steady_50_per_producer/tribunal_direct",
+    },
+    Row {
+        what: "a run of steady (baseline: the direct network)",
+        unit: Unit::SimulatedSeconds,
+        floor: Some("networks_steady/direct"),
+        peer: None,
+        ours: "networks_steady/turmoil",
+    },
+    Row {
+        what: "a run of leader-crash (baseline: the direct network)",
+        unit: Unit::SimulatedSeconds,
+        floor: Some("networks_leader-crash/direct"),
+        peer: None,
+        ours: "networks_leader-crash/turmoil",
+    },
 ];
 
 /// Where criterion keeps its results.
@@ -110,13 +138,11 @@ fn speed(name: &str, unit: Unit, began: Option<SystemTime>) -> Option<f64> {
     // As criterion prints it: the slope if it has measured one.
     let nanos = ["/slope/point_estimate", "/mean/point_estimate"];
     let nanos = nanos.iter().find_map(|pointer| estimates.pointer(pointer)?.as_f64())?;
-    Some(match unit {
-        Unit::Megabytes => {
-            let bytes = read(folder.join("benchmark.json"))?.pointer("/throughput/Bytes")?.as_f64()?;
-            bytes * 1000.0 / nanos
-        }
-        Unit::SimulatedSeconds => 1e9 / nanos,
-    })
+    let (declared, scale) = match unit {
+        Unit::Megabytes => ("/throughput/Bytes", 1e3),
+        Unit::SimulatedSeconds => ("/throughput/Elements", 1e9),
+    };
+    Some(read(folder.join("benchmark.json"))?.pointer(declared)?.as_f64()? * scale / nanos)
 }
 
 fn main() {

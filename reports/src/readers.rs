@@ -108,7 +108,7 @@ fn rebalance(variant: &Variant) -> Option<Wait<'_>> {
             Some(session) => {
                 format!("it waited for the session of an unresponsive member to expire ({session})")
             }
-            None => "a rebalance lasts until every member has called poll() again".to_owned(),
+            None => "a rebalance lasts until every member has sent a heartbeat and called poll()".to_owned(),
         };
         let sentence =
             format!("A rebalance of group {} took {}{with}: {why}.", group.group, format::duration(nanos));

@@ -14,6 +14,7 @@ use super::{Loaded, Streams, files, junit, new, select, shard};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, Campaign, CampaignOptions};
 use crate::scenario::Scenario;
+use crate::scenario::plan::SMALL_WINDOWS_ONLY;
 use crate::scenario::seeds::SeedSet;
 
 /// The arguments of `tribunal run`.
@@ -151,6 +152,9 @@ fn judge(
     how.output.check(folder.as_deref())?;
     if let Some(warning) = Cost::of(scenario, &options).warning() {
         writeln!(streams.err, "tribunal: {warning}")?;
+    }
+    if scenario.run.network != of_file && scenario.exceeds_turmoils_window() {
+        writeln!(streams.err, "tribunal: {SMALL_WINDOWS_ONLY}")?;
     }
     let campaign = run_campaign(scenario, &options, stop, streams.err_style.terminal);
     // The scenario of a trial is in no file, nor is one from standard input, or one on another network.

@@ -248,13 +248,15 @@ fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'sta
     let power_loss = restart + u64::from(shape.brokers) * away + 1;
     let cut = power_loss + away + 5;
     let consumer_crash = cut + away + 8;
+    // Longer than a failover, which may take a whole request timeout, so that a bad placement stands out.
+    let gone = away + 40;
     let (mut zones, mut end) = (String::new(), consumer_crash + 10);
     for (number, rack) in (1..).zip(racks.iter().collect::<BTreeSet<_>>()) {
         zones += &format!(
-            "\n[fault.zone-{number}]\nat = \"{end}s\"\naction = \"power-loss\"\ntarget = \"rack {rack}\"\nfor = \"{away}s\"\n"
+            "\n[fault.zone-{number}]\nat = \"{end}s\"\naction = \"power-loss\"\ntarget = \"rack {rack}\"\nfor = \"{gone}s\"\n"
         );
         // The rack's brokers are in sync again before the next one fails.
-        end += 2 * away + 5;
+        end += gone + away + 5;
     }
     let has_followers = shape.replicas > 1;
     let worst_moment = |seconds: u64, comment: &str| match has_followers {

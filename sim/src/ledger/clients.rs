@@ -73,7 +73,8 @@ pub(super) fn write(book: &mut Book, evidence: Evidence<'_>) {
 /// Whether a decision at a time takes records of a transaction along, and is not the outcome that its producer goes by.
 fn is_misdecided(evidence: Evidence<'_>, one: &Transaction, is_commit: bool, at: Instant) -> bool {
     let is_wrong = match is_commit {
-        true => one.asked.is_none_or(|asked| at < asked),
+        // A commit first waits for its records, and fails if the decision has made the leader reject one.
+        true => one.asked.is_none_or(|asked| at < asked) || matches!(one.end, TransactionEnd::Aborted(_)),
         false => matches!(one.end, TransactionEnd::Committed | TransactionEnd::Unknown),
     };
     // A record whose answer never came may have been written all the same.

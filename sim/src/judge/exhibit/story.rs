@@ -17,7 +17,7 @@ use crate::evidence::view::{Happening, Phase, What};
 use crate::judge::measure::{FaultRecovery, Measured, leaders_at};
 use crate::judge::promise::{Judgement, Verdict};
 use crate::run::{FaultRecord, RunOutcome};
-use crate::scenario::action::Hardware;
+use crate::scenario::action::{Hardware, settings};
 use crate::scenario::plan::{Action, Trigger};
 use crate::scenario::{Guarantee, Plan};
 
@@ -110,7 +110,9 @@ fn seconds(from: Instant, to: Instant) -> String {
 fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {
     let at = run.began(Phase::Load)?;
     let clients: u32 = plan.producers.iter().map(|producer| producer.count).sum();
-    let partitions = run.view.partitions.len() as u64;
+    let partitions =
+        run.view.partitions.keys().filter(|name| !run.view.added_partitions.contains_key(name)).count()
+            as u64;
     let leaders = leaders_at(&run.view, at);
     let first = leaders.iter().find_map(|(partition, leader)| Some((*partition, (*leader)?)));
     let leader =
@@ -125,6 +127,9 @@ fn load_began(plan: &Plan, run: &RunOutcome) -> Option<Candidate> {
 
 /// The action's name, and what it asks of hardware if that is more than sound machines do.
 fn described(action: &Action) -> String {
+    if let Action::AlterConfig(alteration) = action {
+        return format!("{}, {}", action.name(), settings(&alteration.config));
+    }
     match action.hardware() {
         Hardware::Legal => action.name().to_owned(),
         hardware => format!("{}, {}", action.name(), hardware.label()),
@@ -297,6 +302,10 @@ fn of_happening(happening: &Happening) -> Option<Candidate> {
                      {records}. Only acknowledged records count as lost."
                 ),
             )
+        }
+        What::Event(Event::GroupConverted { group, classic, .. }) => {
+            let protocol = if *classic { "classic" } else { "consumer" };
+            (70, format!("The coordinator converts group {group} to group.protocol={protocol}."))
         }
         What::Event(Event::RecoveryCut { partition, at, reason: Event::MISSING_START, .. }) => (
             85,

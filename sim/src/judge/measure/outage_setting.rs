@@ -22,7 +22,7 @@ use tribunal_engine::time::Instant;
 
 use super::down::{too_few, without_leader};
 use super::in_sync::{Gone, Step, steps};
-use super::strikes::{barrier, during, sides, writers};
+use super::strikes::{barrier, during, lets_writes_be_answered, refusing, sides, writers};
 use super::throttle::Wait;
 use super::{Span, UNDER_WAY};
 use crate::evidence::fault::Sides;
@@ -84,6 +84,9 @@ fn behind(
     let session = plan.cluster.config.broker_session_timeout;
     if stays_without_leader(run, partition, steps, outage, session) {
         return Some("the partition never got a leader again".to_owned());
+    }
+    if let Some(fault) = refusing(plan, run, &partition.topic, outage) {
+        return Some(format!("fault {} made brokers refuse the requests", fault.name));
     }
     if let Some(leader) = stalled_leader(plan, run, steps, outage) {
         return Some(format!("the disk of broker {leader} stalled, and it stayed the leader"));
@@ -461,7 +464,9 @@ fn is_out_of_reach(
     outage: Span,
 ) -> bool {
     let (writers, leader) = (writers(plan, run, topic), format!("broker {leader}"));
-    let mut cuts = lasting(run, outage).filter_map(|fault| barrier(plan, run, fault, Duration::MAX));
+    let mut cuts = lasting(run, outage)
+        .filter(|fault| !lets_writes_be_answered(plan, fault))
+        .filter_map(|fault| barrier(plan, run, fault, Duration::MAX));
     cuts.any(|cut| writers.iter().any(|writer| cut.separate(writer, &leader)))
 }
 

@@ -1,6 +1,7 @@
 //! Whom a fault struck and when, and when it was gone: that decides which of several faults an outage belongs to.
 
 use tribunal_engine::id::{NodeId, TopicName};
+use tribunal_engine::message::ApiKey;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::{AT_ONCE, Span};
@@ -8,7 +9,7 @@ use crate::evidence::fault::{Sides, Turn};
 use crate::evidence::view::{Happening, What};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
-use crate::scenario::plan::Action;
+use crate::scenario::plan::{Action, Strike};
 use crate::scenario::request_fault::{RequestFault, RequestFaultKind};
 
 /// The brokers among its targets.
@@ -53,6 +54,35 @@ pub(super) fn barrier<'a>(
         }
         _ => sides(run, fault),
     }
+}
+
+/// Whether it is a fault by request under which every Produce request gets its response in time.
+pub(super) fn lets_writes_be_answered(plan: &Plan, fault: &FaultRecord) -> bool {
+    let Some((_, Strike { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
+        return false;
+    };
+    matches!(requests.kind, RequestFaultKind::Refuse(_)) || !requests.apis.contains(&ApiKey::Produce)
+}
+
+/// The fault that refused writes to a topic for at least half of an outage.
+pub(super) fn refusing<'a>(
+    plan: &Plan,
+    run: &'a RunOutcome,
+    topic: &TopicName,
+    outage: Span,
+) -> Option<&'a FaultRecord> {
+    let writers = writers(plan, run, topic);
+    run.faults.iter().find(|fault| {
+        let Some((_, Strike { action: Action::Requests(requests), .. })) = fault.planned(plan) else {
+            return false;
+        };
+        let covered = super::active(fault, run.end())
+            .map(|it| it.end.min(outage.end).since(it.start.max(outage.start)));
+        matches!(requests.kind, RequestFaultKind::Refuse(_))
+            && requests.apis.contains(&ApiKey::Produce)
+            && covered >= Some(outage.length() / 2)
+            && writers.iter().any(|writer| fault.targets.contains(writer))
+    })
 }
 
 /// The clients that write to a topic, as faults call them.

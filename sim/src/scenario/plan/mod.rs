@@ -38,8 +38,8 @@ pub use load::{
     Commit, ConsumerPlan, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
 };
-pub(crate) use network::socket_buffer;
 pub use network::{Network, TURMOIL_HOSTS_MAX};
+pub(crate) use network::{SMALL_WINDOWS_ONLY, socket_buffer};
 pub(crate) use pace::RateCurve;
 pub use pace::{Pace, RateStep};
 pub use racks::Racks;

@@ -16,6 +16,9 @@ const DEFAULT_WINDOW: u64 = 102_400;
 /// The window of a connection without larger buffers at both ends, and the largest on the turmoil network.
 const SMALL_WINDOW: u64 = 65_535;
 
+pub(crate) const SMALL_WINDOWS_ONLY: &str =
+    "socket buffers above 64 KiB have no effect on the turmoil network";
+
 /// What carries the bytes between hosts. Links and faults are the same on both.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Network {
@@ -111,6 +114,11 @@ impl Plan {
 }
 
 impl Scenario {
+    /// Whether it runs on turmoil with buffers that are larger than the window there.
+    pub(crate) fn exceeds_turmoils_window(&self) -> bool {
+        self.run.network == Network::Turmoil && self.variants.iter().any(Plan::has_large_windows)
+    }
+
     /// Runs every variant on this network.
     pub fn use_network(&mut self, network: Network) {
         self.run.network = network;

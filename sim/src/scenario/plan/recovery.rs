@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{ConsumerPlan, Plan, ProducerPlan};
+use super::{Action, ConsumerPlan, Plan, ProducerPlan};
 
 /// Steps one after the other, each a round trip: elections, metadata, connections, fetches until all is level, a probe.
 const ROUND_TRIPS: u32 = 50;
@@ -138,8 +138,20 @@ impl Plan {
     pub fn settle_max(&self) -> Duration {
         match self.run.settle_stated {
             true => self.run.settle,
-            false => self.run.settle.max(self.bearable(self.recovery_time() + self.time_for_buffers())),
+            false => {
+                self.run.settle.max(self.bearable(
+                    self.recovery_time() + self.time_for_buffers() + self.time_for_new_partitions(),
+                ))
+            }
         }
+    }
+
+    /// A group reads a partition that a fault has added only after it has refreshed its metadata.
+    fn time_for_new_partitions(&self) -> Duration {
+        let mut strikes = self.faults.iter().flat_map(|fault| &fault.strikes);
+        let adds = strikes.any(|strike| matches!(strike.action, Action::AddPartitions { .. }));
+        let groups = self.consumers.iter().filter(|table| adds && table.group.is_some());
+        groups.map(|table| table.config.metadata_max_age).max().unwrap_or_default()
     }
 
     /// An unlimited producer ends the load with a full buffer. Each record in it is written or given up within its delivery timeout.

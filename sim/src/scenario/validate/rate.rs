@@ -45,6 +45,11 @@ pub(super) fn rate(sink: &mut Sink<'_>, section: &Section<'_>, context: Context)
             sink.wrong_type(node, &section.path_of("rate"), "a rate in quotes or a list of steps");
             return None;
         }
+        Kind::Integer(Some(-1)) => {
+            let problem = TextProblem::new(codes::BAD_RANGE, 0..0, "-1 is not a rate").label("negative");
+            sink.push(node.span, problem.help("for the highest throughput, write rate = \"unlimited\""));
+            return None;
+        }
         _ => match written(sink, section)? {
             Written::Unlimited => (Rate { records: RATE_MAX as u64, per: SECOND }, Pace::Unlimited),
             written => (in_records(sink, section, &written, context)?, Pace::Constant),

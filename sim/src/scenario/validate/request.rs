@@ -163,7 +163,7 @@ fn error(sink: &mut Sink<'_>, section: &Section<'_>, apis: &[&Api]) -> Option<Op
         format!("Kafka can return these at any time: {}", list(api.errors.iter().map(|error| error.name())));
     sink.push(
         node.span,
-        TextProblem::new(codes::UNKNOWN_WORD, 0..0, message).label("not an error of this API").help(help),
+        TextProblem::new(codes::UNKNOWN_WORD, 0..0, message).label("not available for this API").help(help),
     );
     None
 }

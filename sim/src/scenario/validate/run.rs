@@ -7,7 +7,7 @@ use super::super::diagnostic::{Sink, Span, TextProblem};
 use super::super::expect::{Claim, Expectation};
 use super::super::limits::RUN_MAX;
 use super::super::matrix::Matrix;
-use super::super::plan::{Network, Plan, RunSettings, Scenario};
+use super::super::plan::{Network, RunSettings, SMALL_WINDOWS_ONLY, Scenario};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::seeds::{SEEDS_MAX, SeedSet};
@@ -61,12 +61,8 @@ pub(super) fn choose_network(sink: &mut Sink<'_>, top: &Section<'_>, scenario: &
         }
         return;
     };
-    if scenario.run.network == Network::Turmoil && scenario.variants.iter().any(Plan::has_large_windows) {
-        let problem = TextProblem::new(
-            codes::NOT_SIMULATED,
-            0..0,
-            "socket buffers above 64 KiB have no effect on the turmoil network",
-        );
+    if scenario.exceeds_turmoils_window() {
+        let problem = TextProblem::new(codes::NOT_SIMULATED, 0..0, SMALL_WINDOWS_ONLY);
         sink.push(
             stated.node.span,
             problem

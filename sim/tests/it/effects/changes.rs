@@ -26,6 +26,18 @@ fault.grow = { at = "20s", action = "add-partitions", target = "topic parcels", 
 }
 
 #[test]
+fn a_run_waits_until_a_group_has_noticed_new_partitions_and_names_the_setting() {
+    let ran = ran(&[
+        &ORDERS.replace(r#""20/s""#, r#""20/s", keys = 50, config = { "metadata.max.age.ms" = 500 }"#),
+        r#"consumer.billing = { topics = ["orders"], members = 1, config = { "auto.offset.reset" = "earliest", "metadata.max.age.ms" = 120000 } }"#,
+        r#"fault.grow = { at = "2s", action = "add-partitions", target = "topic orders", partitions = 2 }"#,
+    ]);
+    assert_eq!(ran.run.view.groups["billing"].lag(&ran.run.view.partitions), 0);
+    let setting = &ran.variant().figures.groups[0].standstill_setting;
+    assert_eq!(setting.as_deref(), Some("metadata.max.age.ms=120000"));
+}
+
+#[test]
 fn writes_resume_when_the_operator_lowers_min_insync_replicas() {
     for (target, of_topic, of_brokers) in [
         ("topic parcels", r#""min.insync.replicas" = 2"#, ""),

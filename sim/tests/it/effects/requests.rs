@@ -26,6 +26,8 @@ fn a_refused_request_gets_the_error_and_writes_nothing() {
         );
     }
     assert!(ran.latency(4.0..6.0).1 < millis(50));
+    let outage = ran.variant().figures.longest_outage.clone().expect("an outage");
+    assert_eq!(outage.setting.as_deref(), Some("fault f made brokers refuse the requests"));
     let history = &ran.run.history;
     let stored = history.final_reads.values().flatten().filter_map(|(_, record)| *record);
     assert_eq!(stored.filter(|record| history.is_load(*record)).count() as u64, ran.variant().figures.acked);

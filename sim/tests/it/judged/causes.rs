@@ -211,6 +211,12 @@ fn with_acks_0_a_power_loss_of_all_brokers_answers_for_every_lost_record_and_nam
 }
 
 #[test]
+fn a_late_commit_explains_a_transaction_whose_own_commit_it_overtakes_and_makes_fail() {
+    let run = judged("../../../../scenarios/late-commit.toml", &[("40s", "12s")], &[5]);
+    assert_eq!(allowed_by(&run.variants[1], "transactions-atomic"), "transaction.version=1");
+}
+
+#[test]
 fn a_late_request_of_one_transaction_does_not_hide_a_known_bug() {
     let run = judged("../../../../scenarios/museum/outdated-answer-opens-transaction.toml", &[], &[1]);
     assert_eq!(verdict(&run.variants[1], "transactions-atomic").outcome, Outcome::Broken);

@@ -181,5 +181,9 @@ fn with_racks_the_real_placement_is_rehearsed_and_each_zone_is_lost() {
     for line in ["replicas = [[1, 2], [2, 3]]", r#"racks = ["a", "a", "b"]"#, r#""rack a""#, r#""rack b""#] {
         assert!(written.contains(line), "no `{line}` in: {written}");
     }
-    trial(&folder, "--topic topics-describe.txt --racks a,a,b", &["between racks per run"]);
+    trial(
+        &folder,
+        "--topic topics-describe.txt --racks a,a,b",
+        &["after fault zone-", "min.insync.replicas=2", "between racks per run"],
+    );
 }

@@ -66,7 +66,20 @@ fn of_the_whole(
         let is_it = ended.since(first.began) >= delay && ended.min(longest.end).since(longest.start) > half;
         (is_it && half <= delay).then_some(("group.initial.rebalance.delay.ms", delay))
     };
-    let cause = cause.or_else(waits_for_more).or_else(waits_for_members);
+    let waits_for_metadata = || {
+        let mut added = group.partitions.iter().filter_map(|name| run.view.added_partitions.get(name));
+        let unknown =
+            |at: &Instant| at.after(config.metadata_max_age).min(longest.end).since(longest.start.max(*at));
+        let is_unowned = |at: &Instant| {
+            group.view.is_some_and(|view| {
+                !view.assignments.iter().any(|it| *at < it.at && it.at < longest.start.after(half))
+            })
+        };
+        added
+            .any(|at| unknown(at) > half && is_unowned(at))
+            .then_some(("metadata.max.age.ms", config.metadata_max_age))
+    };
+    let cause = cause.or_else(waits_for_more).or_else(waits_for_members).or_else(waits_for_metadata);
     let cause = cause.or_else(|| {
         let (name, timeout) = session?;
         let waited = waited_for_a_dead_owner(group, longest).max(waited_for_a_dead_member(group, longest));
