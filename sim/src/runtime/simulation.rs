@@ -76,7 +76,7 @@ impl Simulation {
     ///
     /// # Panics
     /// If the simulation has begun.
-    pub fn use_turmoil_network(&mut self) {
+    pub fn use_turmoil(&mut self) {
         self.runtime.network.stacks.carry_bytes();
     }
 

@@ -27,7 +27,7 @@ impl Machines {
         let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
         simulation.record_trace(trace);
         if plan.run.network == Network::Turmoil {
-            simulation.use_turmoil_network();
+            simulation.use_turmoil();
         }
         let (machine, buffers) =
             (models::host(&plan.cluster), models::node_buffers(&plan.cluster.properties));

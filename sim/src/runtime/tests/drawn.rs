@@ -90,7 +90,7 @@ fn run_on(seed: u64, idle: usize, on_turmoil: bool, sink: Option<LineSink>) -> u
     let calls_itself = sink.is_none();
     simulation.record_trace(sink);
     if on_turmoil {
-        simulation.use_turmoil_network();
+        simulation.use_turmoil();
     }
     add_hosts(&mut simulation, idle);
     let hosts = NAMES.map(|name| simulation.add_host(name, HostSettings::default()));

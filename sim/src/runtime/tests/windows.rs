@@ -34,7 +34,7 @@ fn transfer(on_turmoil: bool, buffer: u64, (size, times, pause): (usize, usize, 
         see(&told, &platform, "read to the end");
     });
     if on_turmoil {
-        simulation.use_turmoil_network();
+        simulation.use_turmoil();
     }
     let buffers = SocketBuffers { send: Some(buffer), receive: Some(buffer) };
     for host in [SERVER, client.host()] {

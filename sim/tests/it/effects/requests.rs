@@ -101,5 +101,5 @@ fn a_fault_that_affects_no_request_has_tested_nothing() {
     let ran = with(&[ORDERS], r#"action = "refuse", api = "InitProducerId""#);
     assert_eq!(ran.run.faults[0].struck, Some(0));
     let said = headline(&ran.artifact).cause;
-    assert!(said.contains("fault f") && said.contains("request"), "{said}");
+    assert!(said.contains("Fault f: it fired but affected no request"), "{said}");
 }

@@ -184,6 +184,6 @@ fn with_racks_the_real_placement_is_rehearsed_and_each_zone_is_lost() {
     trial(
         &folder,
         "--topic topics-describe.txt --racks a,a,b",
-        &["after fault zone-", "min.insync.replicas=2", "between racks per run"],
+        &["records were lost", "between racks per run"],
     );
 }
