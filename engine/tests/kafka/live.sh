@@ -7,6 +7,7 @@
 # The programs are in `live`: Racks and Migration. Kafka's version is in pom.xml (see jars.sh). Everything runs on loopback.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=engine/tests/kafka/servers.sh
 . "$here/servers.sh"
 
 target=${1:?expected the tribunal binary or --kafka}

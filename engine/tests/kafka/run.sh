@@ -10,6 +10,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../.."
+# shellcheck source=engine/tests/kafka/servers.sh
 . "$here/servers.sh"
 
 javac -nowarn -d "$work/classes" -cp "$jars/*" "$here"/*.java 2>&1 | grep -v '^Note:' || true

@@ -1,6 +1,7 @@
+# shellcheck shell=bash
 # Starts Apache Kafka or a served cluster on loopback, and stops it when the script ends. Sourced by scripts that have set `here`
 # to this directory. Sets `jars` and `work`, a temporary directory. Both functions set `bootstrap`.
-jars=$("$here/jars.sh")
+jars=$("${here:?}/jars.sh")
 work=$(mktemp -d)
 servers=()
 trap '[ ${#servers[@]} -eq 0 ] || { kill -TERM "${servers[@]}" 2>/dev/null; wait "${servers[@]}" 2>/dev/null; } || true; rm -rf "$work"' EXIT
