@@ -55,6 +55,7 @@ higher load both spend more of their time in the engine, so the scheduler matter
 Each row shows the smallest and largest size of one dimension; `cargo bench --bench scale` also prints the sizes in between and
 the number of events. A figure is the median of three complete runs, from startup to the last verdict, but only the load phase
 counts as simulated seconds. The workload is `scenarios/steady.toml` at 40 records/s, unless the row names a file in `bench/`.
+All use the direct network.
 
 | Dimension | Size | Simulated s/s | µs/event | Workload |
 |---|--:|--:|--:|---|
@@ -67,7 +68,7 @@ CAMPAIGNS = """\
 {machine}
 
 Each command uses all cores. It ran with the release build and with the [tuned build](performance.md#a-faster-build), and both
-wrote identical results.
+wrote identical results. Scenarios ran with `--network direct`.
 
 | Command | What it runs | Seconds | Seconds, tuned | Ratio | Peak memory MiB |
 |---|---|--:|--:|--:|--:|
@@ -222,7 +223,7 @@ def timed(binary, arguments):
 
 
 def campaign(arguments, what):
-    (seconds, memory, results), (tuned, _, tuned_results) = (timed(binary, arguments) for binary in [TRIBUNAL, TUNED])
+    (seconds, memory, results), (tuned, _, tuned_results) = (timed(binary, f"{arguments} --network direct") for binary in [TRIBUNAL, TUNED])
     if results != tuned_results:
         sys.exit(f"{TRIBUNAL} and {TUNED} write different results for `{arguments}`")
     return f"| `tribunal {arguments} --no-advice` | {what} | {seconds:.0f} | {tuned:.0f} | {tuned / seconds:.2f} | {memory} |"

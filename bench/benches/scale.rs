@@ -20,7 +20,7 @@ use tribunal_sim::judge::{self, promise::Verdict};
 use tribunal_sim::run::{self, RunOptions};
 use tribunal_sim::scenario::Plan;
 use tribunal_sim::scenario::distribution::Distribution;
-use tribunal_sim::scenario::plan::{Action, TopicPlan};
+use tribunal_sim::scenario::plan::{Action, Network, TopicPlan};
 use tribunal_sim::scenario::units::{DurationRange, Rate};
 
 /// Of so many runs the median counts.
@@ -181,6 +181,8 @@ struct Point {
 fn measure(axis: &Axis, size: u16) -> Point {
     let mut plan = steady::plan(LOADS[0]);
     (axis.grow)(&mut plan, size);
+    // Most sizes have too many hosts for the turmoil network.
+    plan.run.network = Network::Direct;
     let start = Instant::now();
     let outcome = run::run(&plan, 1, RunOptions::default());
     let judgements = judge::promise::judge_all(&plan, &outcome);
