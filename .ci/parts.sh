@@ -156,6 +156,11 @@ part_clients() {
     engine/tests/clients/run.sh "$tribunal" "${clients[@]}"
 }
 
+part_metrics() {
+    build "$1"
+    quietly engine/exporter/tests/run.sh "$tribunal"
+}
+
 part_timed-clients() {
     build "$1"
     engine/tests/clients/run.sh "$tribunal" timed

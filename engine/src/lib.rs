@@ -22,6 +22,7 @@ pub mod log;
 pub mod machine;
 pub mod message;
 pub mod metadata;
+pub mod metrics;
 pub mod offset;
 pub mod quorum;
 pub mod record;

@@ -214,6 +214,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         abandoned: None,
         altered: None,
         between_racks: None,
+        metrics: crate::evidence::metrics::Samples::default(),
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tracing::{error, info, warn};
 use tribunal_engine::driver::BootError;
 use tribunal_engine::driver::real::{
-    DataDirectory, Hear, Process, ProcessEnd, ProcessSettings, Report, raise_file_limit,
+    DataDirectory, Hear, Process, ProcessEnd, ProcessSettings, Publish, Report, raise_file_limit,
 };
 use tribunal_engine::event::Event;
 use tribunal_engine::quorum::QuorumError;
@@ -157,6 +157,18 @@ impl Running {
     /// # Errors
     /// If the system refuses a thread, or enough files. What had started is stopped.
     pub fn start(open: members::Open, hear: &Hear) -> Result<Running, ServeError> {
+        Running::start_with_metrics(open, hear, None)
+    }
+
+    /// The same, and every process gives its metrics to `publish`.
+    ///
+    /// # Errors
+    /// As for [`Running::start`].
+    pub fn start_with_metrics(
+        open: members::Open,
+        hear: &Hear,
+        publish: Option<&Publish>,
+    ) -> Result<Running, ServeError> {
         let (waker, wakes) = channel();
         let (members, temporary) = open.take();
         let processes: usize = members.iter().map(|member| member.processes.len()).sum();
@@ -193,8 +205,9 @@ impl Running {
                 let tell = Arc::new(move |report| drop(waker.send(Wake::Report(report))));
                 let settings =
                     ProcessSettings { name: name.clone(), role, listener, directory: path.clone() };
-                let started = Process::start_with_listeners(settings, others, hear.clone(), tell)
-                    .map_err(ServeError::System);
+                let started =
+                    Process::start_with_metrics(settings, others, hear.clone(), tell, publish.cloned())
+                        .map_err(ServeError::System);
                 match started {
                     Ok(process) => running.processes.insert(name.clone(), process),
                     Err(error) => {

@@ -131,6 +131,11 @@ impl<S: Shard> Shards<S> {
         self.hosted.values().map(Hosted::shard).collect()
     }
 
+    /// The shards that are loaded.
+    pub(super) fn ready(&self) -> impl Iterator<Item = &S> {
+        self.hosted.values().filter_map(|hosted| hosted.shard().ok())
+    }
+
     /// The shard of a partition.
     ///
     /// # Errors

@@ -198,6 +198,7 @@ impl Broker {
             self.brokers_changed(now, effects);
         }
         if !named.is_empty() {
+            self.sensors.keep_topics_of(&self.image);
             self.topics_changed(now, Some(&named), &deleted, effects);
         }
     }

@@ -33,6 +33,7 @@ mod metadata_fetch;
 mod metadata_noted;
 mod metadata_snapshot;
 mod meter;
+mod metrics;
 mod offsets;
 mod parked;
 mod produce;
@@ -191,6 +192,7 @@ pub struct Broker {
     transactions: transactions::Transactions,
     quotas: quotas::Quotas,
     throttles: throttles::Throttles,
+    sensors: metrics::Sensors,
     lookups: offsets::Lookups,
     forwarding: forward::Forwarding,
     auto_creation: auto_create::AutoCreation,
@@ -241,6 +243,7 @@ impl Broker {
             transactions,
             quotas: quotas::Quotas::default(),
             throttles: throttles::Throttles::default(),
+            sensors: metrics::Sensors::default(),
             lookups: offsets::Lookups::default(),
             forwarding: forward::Forwarding::default(),
             auto_creation: auto_create::AutoCreation::default(),
@@ -512,6 +515,12 @@ impl Broker {
         let Some(replica) = self.replicas.get_mut(partition) else { return };
         let before = Marks::of(replica);
         let mut io = LogIo::default();
+        if let Ok(leader) = replica.leader()
+            && image.partition_epoch > replica.partition_epoch()
+            && leader.has_proposed(&image.isr)
+        {
+            self.sensors.note_isr(now.mono, image.isr.len().cmp(&leader.isr().len()));
+        }
         replica.apply_metadata(now, &image, config, &mut io, effects);
         replica.brokers_changed(now, &self.image, effects);
         self.submit(partition, io, effects);

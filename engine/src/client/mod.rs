@@ -16,6 +16,7 @@ pub mod consumer;
 mod coordinator;
 mod exactly_once;
 mod kafka;
+mod metrics;
 mod offsets;
 pub mod outcome;
 pub mod producer;
@@ -34,6 +35,7 @@ pub use exactly_once::{ExactlyOnce, Round};
 pub use kafka::Kafka;
 #[cfg(feature = "serve")]
 pub use kafka::block_on;
+pub use metrics::MetricsReader;
 pub use outcome::{ClientError, Effect, Outcome, effect};
 pub use producer::{BeginError, Headers, Producer, ProducerRecord, RecordMetadata, Transaction};
 

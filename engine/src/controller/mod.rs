@@ -23,6 +23,7 @@ mod elect_leaders;
 mod election;
 mod features;
 mod log_ends;
+mod metrics;
 mod own_settings;
 mod placement;
 mod producer_ids;
@@ -31,7 +32,7 @@ mod reassign;
 mod standby;
 mod voters;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::config::{BrokerConfig, Properties, TopicConfig};
@@ -141,6 +142,8 @@ pub struct Controller {
     unclean_at: Instant,
     /// What topics have under these settings of the cluster and of this node, as it was worked out last.
     topic_defaults: RefCell<Option<(Vec<Properties>, TopicConfig)>>,
+    /// Unclean elections that were committed while it was active.
+    unclean_elections: Cell<u64>,
     started: bool,
     stopping: bool,
     /// The committed record that cannot be applied, and why.
@@ -165,6 +168,7 @@ impl Controller {
             sessions_at: Instant::START,
             unclean_at: Instant::START,
             topic_defaults: RefCell::default(),
+            unclean_elections: Cell::new(0),
             started: false,
             stopping: false,
             unfit: None,
@@ -415,6 +419,12 @@ impl Controller {
         let isr = image.isr.clone();
         if let Some(reason) = reason {
             let (leader, epoch) = (image.leader, image.leader_epoch);
+            if self.active.is_some()
+                && leader.is_some()
+                && matches!(reason, ElectionReason::Unclean | ElectionReason::LastKnownLeader)
+            {
+                self.unclean_elections.update(|count| count + 1);
+            }
             effects.note(Event::LeaderElected { partition: partition.clone(), leader, epoch, isr, reason });
         } else {
             let partition_epoch = image.partition_epoch;

@@ -140,6 +140,17 @@ impl Leader {
         }
     }
 
+    /// Whether this is the ISR that it has proposed.
+    pub(crate) fn has_proposed(&self, isr: &[NodeId]) -> bool {
+        self.proposal.as_ref().is_some_and(|proposal| {
+            proposal.isr.len() == isr.len() && proposal.isr.iter().all(|member| isr.contains(&member.broker))
+        })
+    }
+
+    pub(crate) fn replica_count(&self) -> usize {
+        self.replicas.len()
+    }
+
     /// Asks the controller for a later epoch. That travels as a proposal, and no other is made before it is decided.
     pub(super) fn ask_for(&mut self, epoch: LeaderEpoch) {
         self.wanted_epoch = Some(epoch);

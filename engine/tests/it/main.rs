@@ -18,6 +18,7 @@ mod museum;
 mod preparing;
 mod quirks;
 mod quorum;
+mod rates;
 mod reading;
 mod reassigning;
 mod stopping;

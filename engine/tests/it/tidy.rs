@@ -19,6 +19,7 @@ const VOCABULARY: &[&str] = &[
     "event",
     "config",
     "sorted",
+    "metrics",
 ];
 const LAYERS: &[(&str, &[&str])] = &[
     ("id", &["epoch", "offset"]),
@@ -30,6 +31,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("file_range", &[]),
     ("variant", &[]),
     ("sorted", &[]),
+    ("metrics", &["id", "offset", "time"]),
     ("codec", &["id", "epoch", "offset", "time", "error", "file_range", "rng"]),
     ("message", &["id", "epoch", "offset", "time", "error", "file_range", "codec"]),
     ("event", &["id", "epoch", "offset", "message"]),

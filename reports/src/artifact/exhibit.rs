@@ -1,6 +1,6 @@
 //! The one run of a variant that the page shows in full.
 
-use super::{GroupTrack, Losses};
+use super::{GroupTrack, Losses, Metrics};
 use serde::{Deserialize, Serialize};
 
 /// One seed, with everything the charts over time need.
@@ -37,6 +37,9 @@ pub struct Exhibit {
     /// The consumer groups.
     #[serde(default)]
     pub groups: Vec<GroupTrack>,
+    /// Kafka's metrics over time.
+    #[serde(default)]
+    pub metrics: Metrics,
     /// Recovery from each fault, step by step.
     pub recoveries: Vec<Recovery>,
     /// Acknowledged records that were lost, and how.

@@ -12,6 +12,7 @@ mod exhibit;
 mod group;
 mod load;
 mod loss;
+mod metrics;
 mod stored;
 mod variant;
 mod verdict;
@@ -24,6 +25,7 @@ pub use exhibit::{
 pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBand};
 pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
+pub use metrics::{MetricSeries, Metrics};
 pub use variant::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles,
     RecoveryTime, Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,

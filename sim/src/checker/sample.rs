@@ -204,6 +204,7 @@ impl Sample {
             abandoned: None,
             altered: None,
             between_racks: None,
+            metrics: crate::evidence::metrics::Samples::default(),
         }
     }
 

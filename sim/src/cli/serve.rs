@@ -1,13 +1,16 @@
 //! `tribunal serve`: a cluster for real clients.
 
 use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
 use clap::Args;
 use tribunal_engine::config::properties::decode;
-use tribunal_engine::driver::real::FileLimit;
+use tribunal_engine::driver::real::{FileLimit, Publish};
 use tribunal_engine::id::NodeId;
+use tribunal_exporter::{Board, Server};
 
 use super::Streams;
 use crate::campaign::verdict::Exit;
@@ -26,6 +29,7 @@ Examples:
   tribunal serve --data ./cluster                    keep the data across restarts
   tribunal serve --config min.insync.replicas=2      set a Kafka broker setting (see `tribunal explain`)
   tribunal serve --brokers 6 --racks a,b,c           two brokers in each of three racks
+  tribunal serve --metrics 9404                      let Prometheus scrape 127.0.0.1:9404
   tribunal serve --judge                             use the defaults that Kafka client test suites expect
   tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
 
@@ -74,6 +78,9 @@ pub(super) struct Arguments {
     /// data directory
     #[arg(long, value_name = "ID", requires = "node")]
     cluster_id: Option<String>,
+    /// Serve metrics for Prometheus at http://ADDR/metrics. A port alone listens on 127.0.0.1
+    #[arg(long, value_name = "ADDR")]
+    metrics: Option<String>,
     /// Log level for stderr
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "info")]
     log_level: Level,
@@ -83,6 +90,12 @@ pub(super) struct Arguments {
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     use_small_pages();
     start_log(arguments.log_level, streams.err_style.colour);
+    let board = Board::default();
+    let metrics = match arguments.metrics.as_deref().map(|address| serve_metrics(address, &board)).transpose()
+    {
+        Ok(metrics) => metrics,
+        Err(problem) => return super::refuse(streams, &problem),
+    };
     let open = match open(arguments, streams)? {
         Ok(open) => open,
         Err(error) => {
@@ -93,7 +106,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let Some(open) = open else { return Ok(Exit::Usage) };
     let brokers = open.bootstrap();
     let bootstrap: Vec<String> = brokers.iter().map(ToString::to_string).collect();
-    let mut running = match Running::start(open, &hear_at(&brokers)) {
+    let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
+    let mut running = match Running::start_with_metrics(open, &hear_at(&brokers), publish.as_ref()) {
         Ok(running) => running,
         Err(error) => {
             writeln!(streams.err, "tribunal: {error}")?;
@@ -103,6 +117,9 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     stop_on_interrupt(running.waker());
     if running.wait_until_ready() {
         writeln!(streams.out, "ready: bootstrap.servers={}", bootstrap.join(","))?;
+        if let Some(address) = metrics {
+            writeln!(streams.out, "metrics: http://{address}/metrics")?;
+        }
         streams.out.flush()?;
         running.wait();
     }
@@ -110,6 +127,21 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Ending::Clean => Exit::Met,
         Ending::Failed => Exit::Usage,
         Ending::Bug => Exit::Internal,
+    })
+}
+
+/// Starts the server for `--metrics`, and answers where it listens.
+fn serve_metrics(given: &str, board: &Board) -> Result<SocketAddr, String> {
+    let bound = match given.trim_start_matches(':').parse::<u16>() {
+        Ok(port) => Server::bind((Ipv4Addr::LOCALHOST, port)),
+        Err(_) => Server::bind(given),
+    };
+    let started = bound.and_then(|server| {
+        let address = server.address();
+        server.start(board.clone()).map(|()| address)
+    });
+    started.map_err(|error| {
+        format!("cannot serve metrics on {given:?}: {error}; give --metrics a free port, such as 9404 or 0.0.0.0:9404")
     })
 }
 

@@ -4,5 +4,6 @@
 pub mod damage;
 pub mod fault;
 pub mod history;
+pub mod metrics;
 pub mod traffic;
 pub mod view;

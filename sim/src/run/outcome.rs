@@ -10,6 +10,7 @@ use tribunal_engine::time::Instant;
 use crate::checker::{Finding, FinishedRun, Known, Recovery};
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::History;
+use crate::evidence::metrics::Samples;
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, Phase};
 use crate::ledger::Ledger;
@@ -48,6 +49,8 @@ pub struct RunOutcome {
     pub altered: Option<Arc<Plan>>,
     /// What crossed racks from the start of the load until the cluster had settled, if there are racks.
     pub between_racks: Option<RackTraffic>,
+    /// Kafka's metrics over time.
+    pub metrics: Samples,
 }
 
 impl RunOutcome {

@@ -43,7 +43,7 @@ impl<'a> Run<'a> {
     pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, kept_log_bytes: u64) -> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
         let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
-        let load = Load::new(cluster.handle());
+        let load = Load::new(cluster.handle()).sampled_by(cluster.sampler());
         Run {
             plan,
             seed,
@@ -243,6 +243,7 @@ impl<'a> Run<'a> {
         self.enter(Phase::Done);
         let replica_logs = self.replica_logs();
         let (trace_hash, event_count) = self.cluster.trace();
+        let metrics = self.cluster.sampler().finish();
         let (view, mut checkers) = self.cluster.recorder().finish();
         debug_assert!(view.groups.values().all(|group| group.lag_now() == group.lag(&view.partitions)));
         let mut history = self.load.finish();
@@ -287,6 +288,7 @@ impl<'a> Run<'a> {
             abandoned,
             altered: self.altered,
             between_racks: self.between_racks,
+            metrics,
         }
     }
 

@@ -217,6 +217,7 @@ impl<'a> Sink<'a> {
             super::codes::NOT_SIMULATED,
             super::codes::NOT_BUILT,
             super::codes::UNKNOWN_WORD,
+            super::codes::BAD_EXPRESSION,
         ];
         let is_list = lists.iter().any(|code| code.id == problem.code.id);
         let help_max = if is_list { LIST_MAX } else { MESSAGE_MAX };

@@ -28,6 +28,7 @@ mod lexer;
 pub mod library;
 pub mod limits;
 mod matrix;
+pub mod metric;
 mod overlay;
 pub mod plan;
 pub mod profile;

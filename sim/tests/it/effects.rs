@@ -2,6 +2,7 @@
 
 mod changes;
 mod machines;
+mod metrics;
 mod racks;
 mod requests;
 mod targets;

@@ -395,6 +395,11 @@ impl Broker {
                 let nothing = FetchResponse { session_id: session.id(), ..FetchResponse::new(Vec::new()) };
                 return effects.respond(&context, nothing.into());
             }
+            for (wanted, fetched) in answered.iter().filter(|(_, fetched)| record_bytes(fetched) > 0) {
+                if let Some(topic) = topic(&self.image, &wanted.topic) {
+                    self.sensors.of(&topic.name).bytes_out.record(now.mono, record_bytes(fetched) as f64);
+                }
+            }
         } else if self.throttles.leader.is_limited() {
             self.note_sent(now, &answered);
         }

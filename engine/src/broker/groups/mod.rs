@@ -24,6 +24,7 @@ use crate::message::{
     Operations, Request, Response, refusal,
 };
 use crate::metadata::MetadataImage;
+use crate::metrics::GroupOffsets;
 use crate::time::{Instant, Now};
 
 /// The first version of DescribeGroups that says that a group does not exist (KIP-1043).
@@ -60,6 +61,15 @@ struct Gather {
 }
 
 impl Groups {
+    /// The committed offsets of the groups that this broker coordinates.
+    pub(super) fn offsets(&self) -> GroupOffsets {
+        let groups = self.shards.ready().flat_map(|shard| shard.stored().groups());
+        let offsets = groups.map(|(id, group)| {
+            (id.clone(), group.offsets.iter().map(|(name, at)| (name.clone(), at.offset)).collect())
+        });
+        offsets.collect()
+    }
+
     pub(super) fn next_wakeup(&self) -> Option<(Instant, Wakeup)> {
         self.shards.next_wakeup()
     }

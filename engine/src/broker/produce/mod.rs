@@ -156,9 +156,13 @@ impl Broker {
         }
         let log_append_time =
             if batch.is_log_append_time() { self.append_time(&partition, &batch) } else { Timestamp::NONE };
+        let (bytes, records) = (batch.size(), batch.record_count());
         let appended = self.append_with(partition, effects, |replica, io, effects| {
             replica.append(now, batch, io, effects)
         })?;
+        let sensors = self.sensors.of(&appended.partition.topic);
+        sensors.bytes_in.record(now.mono, bytes as f64);
+        sensors.messages_in.record(now.mono, records.into());
         Ok(Appended { log_append_time, ..appended })
     }
 

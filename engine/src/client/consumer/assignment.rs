@@ -54,6 +54,8 @@ pub(super) struct Assigned {
     pub(super) failed_in: LeaderEpoch,
     /// Counts assignments, seeks and questions: an answer to an older question is dropped.
     pub(super) generation: u64,
+    /// How far it could read, according to the last fetch.
+    pub(super) readable_end: Option<Offset>,
     fetched: Option<Fetched>,
 }
 
@@ -71,8 +73,14 @@ impl Assigned {
             not_before: now,
             failed_in: LeaderEpoch::NONE,
             generation,
+            readable_end: None,
             fetched: None,
         }
+    }
+
+    /// The records from its position to the end that the last fetch reported.
+    pub(super) fn lag(&self) -> Option<u64> {
+        Some(u64::try_from(self.readable_end?.since(self.position?.offset)).unwrap_or(0))
     }
 
     /// Where to fetch, if a fetch makes sense now: there is a position and all that was fetched is returned.

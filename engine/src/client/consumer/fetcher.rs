@@ -272,6 +272,9 @@ impl<P: Platform> Shared<P> {
             }
             return;
         }
+        let end =
+            if self.config.read_committed { fetched.last_stable_offset } else { fetched.high_watermark };
+        assigned.readable_end = Some(end).filter(|end| *end >= Offset::ZERO);
         let committed = self.config.read_committed.then(|| CommittedOnly::new(&fetched.aborted_transactions));
         if let Err(problem) = state.assignment.take_in(partition, fetched.records, committed) {
             self.take_fetch_error(state, now, broker, partition, problem.error_code());

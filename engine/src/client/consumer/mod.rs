@@ -20,6 +20,7 @@ mod event;
 mod fetcher;
 mod group;
 mod member;
+mod metrics;
 mod sessions;
 #[cfg(test)]
 mod tests;
@@ -46,6 +47,7 @@ use crate::driver::{Alarm, Platform};
 use crate::epoch::LeaderEpoch;
 use crate::id::{Endpoint, TopicPartition};
 use crate::message::{ListedOffset, OffsetSpec};
+use crate::metrics::Sensor;
 use crate::offset::Offset;
 use crate::rng::Rng;
 use crate::time::{Duration, Instant, Timestamp, earliest};
@@ -77,6 +79,8 @@ struct State {
     in_flight: Vec<InFlight>,
     events: Vec<ConsumerEvent>,
     turns: usize,
+    /// The records that polls have returned.
+    consumed: Sensor,
 }
 
 /// A consumer. Its methods may be called while no poll is under way; a poll may be dropped at any time.
@@ -132,6 +136,7 @@ impl<P: Platform> Consumer<P> {
             in_flight: Vec::new(),
             events: Vec::new(),
             turns: 0,
+            consumed: Sensor::default(),
         };
         let group = Group::new(&cluster, &config, &rng, signal.clone());
         let shared = Rc::new(Shared { cluster, config, signal, state: RefCell::new(state) });
@@ -278,6 +283,9 @@ impl<P: Platform> Shared<P> {
         let state = &mut *self.state.borrow_mut();
         self.take_answers(state, now);
         let records = state.assignment.take(self.config.max_poll_records);
+        if !records.is_empty() {
+            state.consumed.record(now, records.len() as f64);
+        }
         (records, self.send_requests(state, now))
     }
 }

@@ -247,8 +247,10 @@ impl Batch {
         }
     }
 
-    /// Tells every record that it was given up. It is unknown if this or an earlier attempt may have had an effect.
-    pub(super) fn give_up(&mut self, error: &ClientError, doubtful: bool) {
+    /// Tells every record that it was given up. It is unknown if this or an earlier attempt may have had an effect. Answers how
+    /// many were told.
+    pub(super) fn give_up(&mut self, error: &ClientError, doubtful: bool) -> usize {
+        let records = self.promises.len();
         for promise in self.promises.drain(..) {
             let outcome = match (&self.doubt, doubtful) {
                 (_, true) => Outcome::Unknown(error.clone()),
@@ -261,6 +263,7 @@ impl Batch {
             // Whoever dropped the future does not want to know.
             let _ = promise.send(outcome);
         }
+        records
     }
 }
 

@@ -18,6 +18,7 @@ mod batch;
 #[cfg(test)]
 mod idempotence_tests;
 mod identity;
+mod metrics;
 mod ownership;
 mod partitioner;
 mod queues;
@@ -180,6 +181,7 @@ struct Shared<P: Platform> {
     ack_timeout: Cell<Duration>,
     signal: Rc<Signal>,
     state: RefCell<State>,
+    sensors: RefCell<metrics::Sensors>,
     /// Of a producer with a `transactional.id`.
     ownership: Option<Ownership<P>>,
 }
@@ -227,6 +229,7 @@ impl<P: Platform> Producer<P> {
             config,
             signal,
             state: RefCell::new(state),
+            sensors: RefCell::default(),
             ownership,
         });
         platform.spawner().spawn("producer-sender", sender::run(shared.clone()));
@@ -343,6 +346,7 @@ impl<P: Platform> Shared<P> {
             None
         };
         if let Some(error) = refused {
+            self.note_failed(1);
             state.fail_transaction(&error);
             // Whoever dropped the future does not want to know.
             let _ = promise.send(Outcome::Failed(error));

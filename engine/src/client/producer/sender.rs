@@ -27,6 +27,7 @@ use crate::time::{Instant, earliest};
 /// One Produce request under way.
 struct InFlight {
     call: Call,
+    sent: Instant,
     batches: Vec<(TopicPartition, Batch)>,
     /// When the oldest batch without an outcome was made, of this request and the later ones to its broker. With librdkafka's
     /// settings these may be thousands, too many to look at in each turn.
@@ -89,7 +90,8 @@ impl<P: Platform> Sender<'_, P> {
         }
         for mut batch in state.accumulator.settle() {
             cold_path();
-            batch.give_up(&ClientError::Broker(ErrorCode::OutOfOrderSequenceNumber), false);
+            self.shared
+                .note_failed(batch.give_up(&ClientError::Broker(ErrorCode::OutOfOrderSequenceNumber), false));
             state.accumulator.complete(&mut batch);
         }
         self.identify(state);
@@ -113,20 +115,27 @@ impl<P: Platform> Sender<'_, P> {
     }
 
     fn take_answers(&mut self, state: &mut State, now: Instant) {
-        while let Some((reply, batches)) = self.next_answer() {
+        while let Some((reply, InFlight { sent, batches, .. })) = self.next_answer() {
+            if matches!(reply, Ok(Some(_))) {
+                self.shared
+                    .sensors
+                    .borrow_mut()
+                    .request_latency
+                    .record(now, now.since(sent).as_secs_f64() * 1000.0);
+            }
             self.take_answer(state, now, &reply, batches);
         }
     }
 
     /// Requests of one connection end in order, so only the oldest needs a look.
-    fn next_answer(&mut self) -> Option<(Reply, Vec<(TopicPartition, Batch)>)> {
+    fn next_answer(&mut self) -> Option<(Reply, InFlight)> {
         self.in_flight.values_mut().find_map(|requests| {
             let reply = match requests.front_mut()?.call.try_recv() {
                 Ok(reply) => reply,
                 Err(TryRecvError::Empty) => return None,
                 Err(TryRecvError::Closed) => Err(CallError { why: ConnectionError::Closed, sent: true }),
             };
-            Some((reply, requests.pop_front()?.batches))
+            Some((reply, requests.pop_front()?))
         })
     }
 
@@ -196,7 +205,7 @@ impl<P: Platform> Sender<'_, P> {
             state.accumulator.gave_up(partition, &batch, doubtful);
             state.fail_transaction(&failure.error);
             state.lose(&batch);
-            batch.give_up(&failure.error, failure.doubtful);
+            self.shared.note_failed(batch.give_up(&failure.error, failure.doubtful));
             state.accumulator.complete(&mut batch);
             return;
         }
@@ -247,7 +256,7 @@ impl<P: Platform> Sender<'_, P> {
     fn attend_transaction(&self, state: &mut State) {
         let Some(open) = &mut state.open else { return };
         if let Some(failure) = open.failure.clone() {
-            return give_up_waiting(state, &failure);
+            return give_up_waiting(self.shared, state, &failure);
         }
         let partitions = if open.is_announcing { Vec::new() } else { state.accumulator.to_announce() };
         if !partitions.is_empty() {
@@ -266,7 +275,7 @@ impl<P: Platform> Sender<'_, P> {
             state.accumulator.gave_up(&partition, &batch, batch.is_in_doubt());
             state.fail_transaction(&error);
             state.lose(&batch);
-            batch.give_up(&error, false);
+            self.shared.note_failed(batch.give_up(&error, false));
             state.accumulator.complete(&mut batch);
         }
         for request in self.in_flight.values_mut().flatten() {
@@ -276,7 +285,7 @@ impl<P: Platform> Sender<'_, P> {
                     state.accumulator.gave_up(partition, batch, true);
                     state.fail_transaction(&error);
                     state.lose(batch);
-                    batch.give_up(&error, true);
+                    self.shared.note_failed(batch.give_up(&error, true));
                     state.accumulator.complete(batch);
                 }
             }
@@ -322,6 +331,7 @@ impl<P: Platform> Sender<'_, P> {
                 }
             };
             state.fail_transaction(&error);
+            self.shared.note_failed(1);
             // Whoever dropped the future does not want to know.
             let _ = promise.send(Outcome::Failed(error));
         }
@@ -416,17 +426,19 @@ impl<P: Platform> Sender<'_, P> {
         {
             before.oldest = oldest;
         }
-        requests.push_back(InFlight { call, batches, oldest });
+        let (sent, records) = (self.shared.now(), batches.iter().map(|(_, batch)| batch.count as f64).sum());
+        self.shared.sensors.borrow_mut().sent.record(sent, records);
+        requests.push_back(InFlight { call, sent, batches, oldest });
         true
     }
 
     /// Gives up everything: the producer was dropped, or can do nothing any more.
     #[cold]
     fn abort(&mut self, state: &mut State, error: &ClientError) {
-        give_up_waiting(state, error);
+        give_up_waiting(self.shared, state, error);
         let requests = std::mem::take(&mut self.in_flight).into_iter().flat_map(|(_, requests)| requests);
         for (_, mut batch) in requests.flat_map(|request| request.batches) {
-            batch.give_up(error, true);
+            self.shared.note_failed(batch.give_up(error, true));
         }
         state.flushes.clear();
     }
@@ -434,14 +446,15 @@ impl<P: Platform> Sender<'_, P> {
 
 /// Gives up all that is not under way.
 #[cold]
-fn give_up_waiting(state: &mut State, error: &ClientError) {
+fn give_up_waiting<P: Platform>(shared: &Shared<P>, state: &mut State, error: &ClientError) {
     for blocked in state.blocked.drain(..) {
         // Whoever dropped the future does not want to know.
         let _ = blocked.promise.send(Outcome::Failed(error.clone()));
+        shared.note_failed(1);
     }
     while let Some(mut batch) = state.accumulator.take_any() {
         state.lose(&batch);
-        batch.give_up(error, false);
+        shared.note_failed(batch.give_up(error, false));
         state.accumulator.complete(&mut batch);
     }
 }

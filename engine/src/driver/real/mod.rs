@@ -28,7 +28,7 @@ pub use input::FileLimit;
 pub use limits::raise_file_limit;
 pub use links::BrokenLink;
 pub use network::{TcpNetwork, listen};
-pub use process::{Hear, Process, ProcessEnd, ProcessSettings, Report, Role, Tell};
+pub use process::{Hear, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};

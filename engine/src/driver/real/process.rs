@@ -30,6 +30,7 @@ use crate::driver::{BootError, Observer, ShutdownSignal, start_broker, start_con
 use crate::event::Event;
 use crate::id::{Endpoint, TopicPartition};
 use crate::machine::Machine as _;
+use crate::metrics::Snapshot;
 use crate::offset::Offset;
 use crate::storage::DiskError;
 use crate::time::{Duration, Instant, Now};
@@ -53,6 +54,19 @@ pub type Hear = Arc<dyn Fn(&str, Result<&Event, &str>) + Send + Sync>;
 
 /// Hears what a process reports. Called on its thread.
 pub type Tell = Arc<dyn Fn(Report) + Send + Sync>;
+
+/// Gets the metrics of a process about once a second. Called on its thread.
+pub type Publish = Arc<dyn Fn(Snapshot) + Send + Sync>;
+
+const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Who listens to a process.
+#[derive(Clone)]
+struct Audience {
+    hear: Hear,
+    tell: Tell,
+    publish: Option<Publish>,
+}
 
 /// What a process is.
 #[derive(Clone, Debug)]
@@ -142,6 +156,21 @@ impl Process {
         hear: Hear,
         tell: Tell,
     ) -> io::Result<Process> {
+        Process::start_with_metrics(settings, others, hear, tell, None)
+    }
+
+    /// The same for a process whose metrics somebody may want.
+    ///
+    /// # Errors
+    /// If the system gives no thread, or no sockets at all.
+    pub fn start_with_metrics(
+        settings: ProcessSettings,
+        others: Vec<(Endpoint, std::net::TcpListener)>,
+        hear: Hear,
+        tell: Tell,
+        publish: Option<Publish>,
+    ) -> io::Result<Process> {
+        let audience = Audience { hear, tell, publish };
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_io()
             .enable_time()
@@ -151,9 +180,9 @@ impl Process {
         let (stopped, name) = (stop.clone(), settings.name.clone());
         let thread_name = name.clone();
         let body = move || {
-            let run = || run(runtime, settings, others, &hear, &tell, &stopped);
+            let run = || run(runtime, settings, others, &audience, &stopped);
             let end = catch_unwind(AssertUnwindSafe(run)).unwrap_or(ProcessEnd::Panicked);
-            tell(Report::Ended { name, end });
+            (audience.tell)(Report::Ended { name, end });
         };
         let builder = std::thread::Builder::new().name(thread_name);
         #[expect(clippy::disallowed_methods, reason = "one process is one thread, and here it is")]
@@ -177,12 +206,11 @@ fn run(
     runtime: Runtime,
     settings: ProcessSettings,
     others: Vec<(Endpoint, std::net::TcpListener)>,
-    hear: &Hear,
-    tell: &Tell,
+    audience: &Audience,
     stop: &Notify,
 ) -> ProcessEnd {
     let disk = {
-        let (hear, name) = (hear.clone(), settings.name.clone());
+        let (hear, name) = (audience.hear.clone(), settings.name.clone());
         FileDisk::new(&settings.directory, move |words| hear(&name, Err(words)))
     };
     if matches!(settings.role, Role::Broker { .. }) {
@@ -195,8 +223,8 @@ fn run(
         let shutdown = ShutdownSignal::new();
         let mut stopped = pin!(stop.notified().fuse());
         let mut panicked = pin!(spawner.panicked().fuse());
-        let (hear, tell) = (hear.clone(), tell.clone());
-        let serving = serve(settings, others, disk.clone(), spawner.clone(), shutdown.clone(), hear, tell);
+        let serving =
+            serve(settings, others, disk.clone(), spawner.clone(), shutdown.clone(), audience.clone());
         let mut serving = spawner.spawn_loop(serving).fuse();
         let mut checking = pin!(disk.check_files().fuse());
         loop {
@@ -228,8 +256,7 @@ async fn serve(
     disk: FileDisk,
     spawner: LocalSpawner,
     shutdown: ShutdownSignal,
-    hear: Hear,
-    tell: Tell,
+    Audience { hear, tell, publish }: Audience,
 ) -> Result<(), BootError> {
     let ProcessSettings { name, role, listener, directory: _ } = settings;
     let ready_when = match &role {
@@ -252,8 +279,10 @@ async fn serve(
         told_of_backlog: Cell::new(None),
         past: Cell::new(Offset::ZERO),
         repeats: Cell::new(false),
+        published: Cell::new(None),
         hear,
         tell,
+        publish,
     });
     let platform = |advertised: &Endpoint| {
         let network = TcpNetwork::with_listener(advertised.clone(), listener).and(others).telling(trouble);
@@ -291,11 +320,23 @@ struct Witness {
     past: Cell<Offset>,
     /// A controller: it tells of what happened before it started.
     repeats: Cell<bool>,
+    /// When its metrics were last published.
+    published: Cell<Option<Instant>>,
     hear: Hear,
     tell: Tell,
+    publish: Option<Publish>,
 }
 
 impl Witness {
+    fn publish_if_due(&self, now: Instant, snapshot: impl FnOnce() -> Snapshot) {
+        if let Some(publish) = &self.publish
+            && self.published.get().is_none_or(|last| now.since(last) >= PUBLISH_INTERVAL)
+        {
+            self.published.set(Some(now));
+            publish(snapshot());
+        }
+    }
+
     fn is_ready(&self) {
         if !self.ready.replace(true) {
             (self.tell)(Report::Ready { name: self.name.clone() });
@@ -351,6 +392,7 @@ impl Observer<Broker> for Witness {
     }
 
     fn stepped(&self, now: Now, broker: &Broker) {
+        self.publish_if_due(now.mono, || broker.snapshot(now.mono));
         if !self.shrank.borrow().is_empty() {
             let logs = self.shrank.take();
             (self.hear)(&self.name, Ok(&Event::LogsShrank { logs, for_good: false }));
@@ -418,7 +460,8 @@ impl Observer<Controller> for Witness {
     }
 
     /// One that comes with an empty disk is ready when it has the metadata and counts. Before, the others alone have it.
-    fn stepped(&self, _now: Now, controller: &Controller) {
+    fn stepped(&self, now: Now, controller: &Controller) {
+        self.publish_if_due(now.mono, || controller.snapshot());
         if !self.ready.get() && controller.quorum().is_relied_on() {
             self.is_ready();
         }
@@ -449,6 +492,8 @@ mod tests {
             tell.send(fact.expect("an event").to_string()).expect("somebody listens");
         };
         let witness = Witness {
+            published: Cell::new(None),
+            publish: None,
             name: "controller-1".to_owned(),
             ready_when: None,
             ready: Cell::new(false),

@@ -6,8 +6,10 @@ use tribunal_reports::format;
 use super::expectation::Answer;
 use super::with;
 use crate::campaign::{ClaimAnswer, VariantResult};
-use crate::scenario::expr::{Comparison, Expr, Metric, Quantity, Term, Value};
+use crate::scenario::expr::{Comparison, Expr, MaxOf, Metric, Quantity, Term, Value};
 use crate::scenario::units::percent;
+
+const NOT_SAMPLED: &str = "no client or broker reported that metric";
 
 /// The answers of the seeds to a condition.
 fn answers(index: usize, result: &VariantResult) -> Vec<(u64, &ClaimAnswer)> {
@@ -87,6 +89,10 @@ pub(super) fn conditional(label: &str, index: usize, condition: &Expr, result: &
             }
             [(Quantity::LostBy(_), _)] => {
                 "the fault did not fire, no record was acknowledged, or the partitions could not be read at the end"
+            }
+            [(Quantity::Sampled(_), _)] => NOT_SAMPLED,
+            [(Quantity::Max(MaxOf::Quantity(inner)), _)] if matches!(**inner, Quantity::Sampled(_)) => {
+                NOT_SAMPLED
             }
             [(Quantity::Unavailable(_), _)] => "nothing was produced to that partition",
             [(quantity, None)] if quantity.metric() == Some(Metric::Produce) => {

@@ -7,6 +7,7 @@ mod isr_story;
 mod lag;
 mod lanes;
 mod loss;
+mod metrics;
 mod percentiles;
 mod replay;
 mod result_story;
@@ -63,6 +64,7 @@ pub fn exhibit(
         latency: windows::latency(run, window_ns),
         lag: lag::tracks(plan, run, window_ns, duration_ns),
         groups: groups::tracks(plan, run, measured.end),
+        metrics: metrics::of(&run.metrics),
         recoveries: recoveries(plan, run, measured),
         losses,
         story,

@@ -10,6 +10,7 @@ use super::{GroupFigures, Latencies, Measured, Throughput};
 use crate::evidence::view::{GroupView, PartitionView, What};
 use crate::run::RunOutcome;
 use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
+use crate::scenario::metric::KafkaMetric;
 
 /// A run and its figures, as facts.
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +61,15 @@ impl RunFacts<'_> {
         longest.or_else(|| acked.any(|(partition, _)| partition == name).then_some(Duration::ZERO))
     }
 
+    /// The sample of a metric that `choose` prefers, from the start of the load on. Counts and rates are rounded.
+    fn sampled(&self, metric: KafkaMetric, choose: fn(f64, f64) -> f64) -> Option<Value> {
+        let value = self.run.metrics.since(metric, self.measured.load.start).reduce(choose)?;
+        Some(match metric.is_latency() {
+            true => Value::Duration(Duration::from_secs_f64(value / 1000.0)),
+            false => Value::Count(value.round() as u64),
+        })
+    }
+
     /// The largest value a quantity had. Most only grow; an ISR is looked up in the happenings.
     fn largest(&self, quantity: &Quantity) -> Option<Value> {
         match quantity {
@@ -79,6 +89,7 @@ impl RunFacts<'_> {
             }
             Quantity::Lag(table) => self.group(table)?.max_lag.map(|(records, _)| Value::Count(records)),
             Quantity::Members(table) => self.run.view.group_of(table).map(most_members),
+            Quantity::Sampled(metric) => self.sampled(*metric, f64::max),
             _ => self.value(quantity, None),
         }
     }
@@ -135,6 +146,7 @@ impl Facts for RunFacts<'_> {
             Quantity::Repeated(table) => Some(Value::Count(self.group(table)?.repeated)),
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
             Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
+            Quantity::Sampled(metric) => self.sampled(*metric, |_, later| later),
             Quantity::Lost => self.measured.lost.map(Value::Count),
             Quantity::CrossRackBytes => self.run.between_racks.map(|traffic| Value::Count(traffic.total())),
             Quantity::LostBy(fault) => self.measured.lost_by_fault.get(fault).copied().map(Value::Count),

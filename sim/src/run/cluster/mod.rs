@@ -13,6 +13,7 @@ mod models;
 mod recorder;
 mod refusal;
 mod requests;
+mod sampler;
 mod speeds;
 mod witness;
 mod world;
@@ -41,6 +42,7 @@ use speeds::Speeds;
 use witness::Witness;
 pub use world::{DiskFault, Host, NetworkFault, World};
 
+pub(in crate::run) use self::sampler::Sampler;
 use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use crate::scenario::Plan;
 use crate::scenario::plan::{Action, ConsumerPlan, FIRST_CONTROLLER};
@@ -95,6 +97,7 @@ pub struct Cluster {
     ended: Rc<RefCell<Vec<String>>>,
     /// The plan with the weakest settings so far, once a fault has changed some.
     weakened: Option<Plan>,
+    sampler: Rc<Sampler>,
     speeds: Speeds,
     requests: Rc<RequestFaults>,
 }
@@ -131,6 +134,7 @@ impl Cluster {
             late_clients: plan.consumers.iter().flat_map(ConsumerPlan::late_hosts).collect(),
             ended: Rc::default(),
             weakened: None,
+            sampler: Rc::new(Sampler::new(plan.run.duration)),
             speeds: Speeds::default(),
             requests: Rc::default(),
         }
@@ -230,7 +234,8 @@ impl Cluster {
     fn pass_time(&mut self, deadline: Instant) -> Paused {
         loop {
             crate::run::go_on();
-            let piece = self.now().after(PIECE).min(deadline);
+            self.sampler.read_clients(self.now(), &self.recorder.view());
+            let piece = self.now().after(PIECE).min(deadline).min(self.sampler.next());
             let paused = self.simulation.run_until(piece);
             if paused == Paused::Attention || piece == deadline {
                 return paused;
@@ -272,6 +277,11 @@ impl Cluster {
             while self.run_until(next) == Paused::Attention {}
         }
         true
+    }
+
+    /// Takes samples of metrics.
+    pub(in crate::run) fn sampler(&self) -> Rc<Sampler> {
+        Rc::clone(&self.sampler)
     }
 
     /// What happened so far.
@@ -339,8 +349,10 @@ impl Cluster {
         let interceptor = strikes.any(|strike| matches!(strike.action, Action::Requests(_))).then(|| {
             Rc::new(AtBroker { faults: self.requests.clone(), broker: node, clock: platform.clock().clone() })
         });
-        let observer =
-            Rc::new(Witness::new(recorder, self.handle(), host, node, told, halt.clone()).with(interceptor));
+        let observer = Rc::new(
+            Witness::new(recorder, self.handle(), host, node, told, halt.clone())
+                .with(interceptor, self.sampler()),
+        );
         self.note(Some(node), What::Started);
         let (broker_stops, controller_stops) = (ShutdownSignal::new(), ShutdownSignal::new());
         let (is_broker, is_controller) = self.roles(node);

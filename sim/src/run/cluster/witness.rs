@@ -11,8 +11,8 @@ use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 
-use super::Recorder;
 use super::requests::AtBroker;
+use super::{Recorder, Sampler};
 use crate::evidence::view::{Happening, What};
 use crate::runtime::{HostId, SimHandle};
 
@@ -34,6 +34,9 @@ pub(super) struct Witness {
     halt: Rc<dyn Fn()>,
     /// There if the scenario has faults by request.
     interceptor: Option<Rc<AtBroker>>,
+    sampler: Option<Rc<Sampler>>,
+    /// When the metrics of the broker and of the controller are read next.
+    next_samples: [Cell<u64>; 2],
 }
 
 impl Witness {
@@ -56,11 +59,19 @@ impl Witness {
             recovered: RefCell::default(),
             halt,
             interceptor: None,
+            sampler: None,
+            next_samples: Default::default(),
         }
     }
 
-    pub(super) fn with(self, interceptor: Option<Rc<AtBroker>>) -> Witness {
-        Witness { interceptor, ..self }
+    pub(super) fn with(self, interceptor: Option<Rc<AtBroker>>, sampler: Rc<Sampler>) -> Witness {
+        Witness { interceptor, sampler: Some(sampler), ..self }
+    }
+
+    /// The sampler and the number of the sample, if one is due.
+    fn sample_due(&self, next: &Cell<u64>) -> Option<(&Sampler, usize)> {
+        let sampler = self.sampler.as_deref()?;
+        Some((sampler, sampler.due(self.handle.now(), next)?))
     }
 
     fn hear(&self, event: &Event) {
@@ -106,7 +117,10 @@ impl Observer<Broker> for Witness {
         self.interceptor.clone().map(|interceptor| interceptor as Rc<dyn Interceptor>)
     }
 
-    fn stepped(&self, _now: Now, broker: &Broker) {
+    fn stepped(&self, now: Now, broker: &Broker) {
+        if let Some((sampler, index)) = self.sample_due(&self.next_samples[0]) {
+            sampler.take_broker(self.node, index, &broker.metrics(now.mono));
+        }
         if let Some(interceptor) = &self.interceptor {
             let (mut ids, topics) = (interceptor.faults.topic_ids.borrow_mut(), broker.image().topics());
             if ids.len() < topics.len() {
@@ -141,5 +155,9 @@ impl Observer<Controller> for Witness {
         self.hear(event);
     }
 
-    fn stepped(&self, _now: Now, _machine: &Controller) {}
+    fn stepped(&self, _now: Now, controller: &Controller) {
+        if let Some((sampler, index)) = self.sample_due(&self.next_samples[1]) {
+            sampler.take_controller(self.node, index, controller.metrics());
+        }
+    }
 }

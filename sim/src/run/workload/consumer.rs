@@ -41,6 +41,7 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, kind: &Cons
         let reader = load.add_reader(&kind.name, partitions.clone());
         let config = config_of(&kind, &kind.name, rack.as_deref(), &members);
         let consumer = Consumer::start(platform, bootstrap.clone(), &kind.name, config, stream);
+        load.watch_consumer(&kind.name, &consumer);
         consumer.assign(partitions.clone());
         let (load, indexes) = (load.clone(), partitions.iter().cloned().zip(0..).collect());
         let work: std::pin::Pin<Box<dyn Future<Output = ()>>> = Box::pin(async move {

@@ -20,7 +20,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use tribunal_engine::client::Producer;
+use tribunal_engine::client::{Consumer, Producer};
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::Instant;
@@ -33,7 +33,7 @@ pub use operator::{
 pub(super) use unlimited::fault_without_load;
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
-use crate::run::cluster::Cluster;
+use crate::run::cluster::{Cluster, Sampler};
 use crate::runtime::{SimHandle, SimPlatform};
 use crate::scenario::Plan;
 use crate::scenario::plan::{ConsumerPlan, ProducerPlan, TopicPlan};
@@ -46,6 +46,7 @@ pub struct Load {
     /// Sends intended at or after this are not made.
     stop_at: Rc<Cell<Instant>>,
     handle: SimHandle,
+    sampler: Option<Rc<Sampler>>,
 }
 
 /// How much was done so far; cheap to ask for triggers.
@@ -108,7 +109,23 @@ impl Load {
             counts: Rc::default(),
             stop_at: Rc::new(Cell::new(Instant::from_nanos(u64::MAX))),
             handle,
+            sampler: None,
         }
+    }
+
+    /// The same load, whose clients report their metrics.
+    pub(in crate::run) fn sampled_by(self, sampler: Rc<Sampler>) -> Load {
+        Load { sampler: Some(sampler), ..self }
+    }
+
+    /// A client of a table has started.
+    fn watch_producer(&self, table: &str, producer: Producer<SimPlatform>) -> Producer<SimPlatform> {
+        self.sampler.iter().for_each(|sampler| sampler.watch_producer(table, producer.metrics_reader()));
+        producer
+    }
+
+    fn watch_consumer(&self, table: &str, consumer: &Consumer<SimPlatform>) {
+        self.sampler.iter().for_each(|sampler| sampler.watch_consumer(table, consumer.metrics_reader()));
     }
 
     /// Names of the client hosts of a plan: one for each producing and each consuming client, members of groups too.

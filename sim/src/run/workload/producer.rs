@@ -199,8 +199,10 @@ impl Client {
     }
 
     fn producer(&self, platform: &SimPlatform, rng: Rng) -> Producer<SimPlatform> {
-        Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, self.config.clone(), rng)
-            .with_ack_timeout(librdkafka::ack_timeout(&self.kind.properties))
+        let producer =
+            Producer::start(platform.clone(), self.bootstrap.clone(), &self.name, self.config.clone(), rng)
+                .with_ack_timeout(librdkafka::ack_timeout(&self.kind.properties));
+        self.load.watch_producer(&self.kind.name, producer)
     }
 
     /// The time of the record after the one that was scheduled for `last`.

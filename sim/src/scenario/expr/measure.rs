@@ -7,6 +7,7 @@ use tribunal_engine::id::TopicPartition;
 
 use super::ast::{MaxOf, Metric, ValueType, Window};
 use crate::scenario::guarantee::Guarantee;
+use crate::scenario::metric::KafkaMetric;
 
 /// Something the run says.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -69,6 +70,8 @@ pub enum Quantity {
     BytesPerSecond,
     /// The longest time from the peak of a backlog of the group until it was gone.
     CatchUp(String),
+    /// One of Kafka's metrics over all its sources, at its last sample.
+    Sampled(KafkaMetric),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -112,6 +115,21 @@ pub(super) struct Row {
     pub(super) make: Make,
     /// What it is about, if it is this one.
     pub(super) about: fn(&Quantity) -> Option<About<'_>>,
+}
+
+macro_rules! sampled {
+    ($metric:ident, $meaning:literal) => {
+        Row {
+            name: KafkaMetric::$metric.name(),
+            meaning: $meaning,
+            value: if KafkaMetric::$metric.is_latency() { ValueType::Duration } else { ValueType::Count },
+            while_running: false,
+            make: Make::Nothing(|| Quantity::Sampled(KafkaMetric::$metric)),
+            about: |quantity| {
+                (*quantity == Quantity::Sampled(KafkaMetric::$metric)).then_some(About::Nothing)
+            },
+        }
+    };
 }
 
 macro_rules! row {
@@ -288,6 +306,29 @@ pub(super) const TABLE: &[Row] = &[
         "time from the first to the last acknowledgement of a lost record"
     ),
     row!("count", Violations, Guarantee, Count, false, "number of violations of the guarantee"),
+    sampled!(RecordSendRate, "metric: records per second in produce requests, including retries"),
+    sampled!(RecordErrorRate, "metric: records per second that failed and were not retried"),
+    sampled!(
+        RequestLatencyAvg,
+        "metric: average time from a produce request to its response, of the slowest producer"
+    ),
+    sampled!(RecordsConsumedRate, "metric: records per second that polls returned"),
+    sampled!(
+        RecordsLag,
+        "metric: largest distance from a consumer's position to the end of a partition, as of its last fetch"
+    ),
+    sampled!(CommitLatencyAvg, "metric: average time of an OffsetCommit request, of the slowest consumer"),
+    sampled!(BytesInPerSec, "metric: bytes per second that producers wrote to brokers"),
+    sampled!(BytesOutPerSec, "metric: bytes per second that brokers sent to consumers"),
+    sampled!(UnderReplicatedPartitions, "metric: partitions with a leader and a replica out of sync"),
+    sampled!(
+        UnderMinIsrPartitions,
+        "metric: partitions with a leader and fewer in-sync replicas than min.insync.replicas"
+    ),
+    sampled!(IsrShrinks, "metric: times that leaders shrank an ISR since their process started"),
+    sampled!(OfflinePartitions, "metric: partitions without a leader"),
+    sampled!(ActiveControllers, "metric: controllers that consider themselves active"),
+    sampled!(GroupLag, "metric: records that all consumer groups have not committed"),
 ];
 
 /// Every measure with a name of its own: its name as it is written, with what stands in the parentheses, and what it means.

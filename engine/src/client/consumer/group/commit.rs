@@ -133,9 +133,14 @@ impl<P: Platform> Group<P> {
         let request = self.commit_request(&committer, offsets);
         let call = connection.call(request.into(), self.cluster.config().request_timeout);
         drop((connection, aside));
+        let began = self.cluster.now();
         let answered: Result<OffsetCommitResponse, _> = reply(call).await;
         match answered {
-            Ok(response) => self.take_commit(&committer, offsets, &response),
+            Ok(response) => {
+                let now = self.cluster.now();
+                self.commit_latency.borrow_mut().record(now, now.since(began).as_secs_f64() * 1000.0);
+                self.take_commit(&committer, offsets, &response)
+            }
             Err(error) => {
                 self.coordinator.forget();
                 let sent = error.sent;

@@ -44,6 +44,7 @@ use crate::config::{ConsumerConfig, MembershipConfig};
 use crate::driver::Platform;
 use crate::error::ErrorCode;
 use crate::id::{TopicName, TopicPartition};
+use crate::metrics::Sensor;
 use crate::rng::Rng;
 use crate::time::{Duration, Instant};
 use crate::variant::Guard;
@@ -102,6 +103,8 @@ pub(super) struct Group<P: Platform> {
     auto_commit_under_way: Cell<bool>,
     events: RefCell<Vec<ConsumerEvent>>,
     failure_told: Cell<bool>,
+    /// In milliseconds.
+    pub(super) commit_latency: RefCell<Sensor>,
     started: Cell<bool>,
     /// Wakes the task.
     wake: Notify,
@@ -138,6 +141,7 @@ impl<P: Platform> Group<P> {
             auto_commit_under_way: Cell::new(false),
             events: RefCell::new(Vec::new()),
             failure_told: Cell::new(false),
+            commit_latency: RefCell::default(),
             started: Cell::new(false),
             wake: Notify::new(),
             client,

@@ -143,6 +143,7 @@ async fn read_on(member: &Member, platform: SimPlatform, stream: &Rng) {
     let consumer =
         Consumer::start(platform.clone(), member.bootstrap.clone(), &member.host, member.config.clone(), rng)
             .with_variant(member.variant);
+    member.load.watch_consumer(&member.kind.name, &consumer);
     let uncommitted = Rc::new(RefCell::new(Offsets::new()));
     let listener = Listener::new(diary.clone(), uncommitted.clone());
     consumer

@@ -63,8 +63,8 @@ impl Output {
         stream: &Rng,
     ) -> Producer<SimPlatform> {
         let (config, rng) = (self.config.clone(), stream.fork("producer"));
-        Producer::start(platform.clone(), member.bootstrap.clone(), &member.host, config, rng)
-            .with_ack_timeout(self.ack_timeout)
+        let producer = Producer::start(platform.clone(), member.bootstrap.clone(), &member.host, config, rng);
+        member.load.watch_producer(&member.kind.name, producer.with_ack_timeout(self.ack_timeout))
     }
 
     /// The member's process starts, or starts again. What it gives is dropped when the process ends.
@@ -189,6 +189,7 @@ pub(super) async fn exactly_once(
         stream.fork("client"),
     )
     .with_variant(member.variant);
+    member.load.watch_consumer(&member.kind.name, &consumer);
     let producer = output.producer(member, &platform, stream);
     let mut session = ExactlyOnce::new(consumer, producer);
     let consumer = session.consumer().handle();

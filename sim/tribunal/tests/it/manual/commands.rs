@@ -99,6 +99,7 @@ tested! {
     faults: "docs/faults.md",
     lessons: "docs/lessons.md",
     many_machines: "docs/many-machines.md",
+    metrics: "docs/metrics.md",
     read_the_report: "docs/read-the-report.md",
     serve: "docs/serve.md",
     settings_files: "docs/settings-files.md",

@@ -1,0 +1,12 @@
+//! The metrics of brokers and controllers for Prometheus: what `tribunal serve --metrics` runs.
+//!
+//! Processes put snapshots on a [`Board`]. `series` gives their values the names of Strimzi's JMX exporter rules and of Kafka
+//! Exporter, `text` encodes those, and [`Server`] answers scrapes.
+
+mod board;
+mod series;
+mod server;
+mod text;
+
+pub use board::Board;
+pub use server::Server;

@@ -1,0 +1,95 @@
+//! The HTTP server that Prometheus scrapes.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use tokio::sync::Semaphore;
+
+use crate::board::Board;
+use crate::text;
+
+const CONNECTIONS_MAX: usize = 16;
+const REQUEST_BYTES_MAX: usize = 16 * 1024;
+/// A connection serves one request, within this time.
+const CONNECTION_TIME_MAX: Duration = Duration::from_secs(30);
+/// The pause after a failed accept, such as for lack of file descriptors.
+const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
+
+/// An open port for `/metrics`.
+#[derive(Debug)]
+pub struct Server {
+    listener: TcpListener,
+    address: SocketAddr,
+}
+
+impl Server {
+    /// Opens the port. Nothing is answered yet.
+    ///
+    /// # Errors
+    /// If the address cannot be resolved or listened on.
+    pub fn bind(address: impl ToSocketAddrs) -> io::Result<Server> {
+        let listener = TcpListener::bind(address)?;
+        listener.set_nonblocking(true)?;
+        Ok(Server { address: listener.local_addr()?, listener })
+    }
+
+    /// Where it listens.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Answers scrapes on a thread of its own, until the process ends.
+    ///
+    /// # Errors
+    /// If the system gives no thread.
+    pub fn start(self, board: Board) -> io::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(self.listener) })?;
+        let serve = move || runtime.block_on(accept(listener, board));
+        std::thread::Builder::new().name("metrics".to_owned()).spawn(serve).map(drop)
+    }
+}
+
+async fn accept(listener: tokio::net::TcpListener, board: Board) {
+    let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    while let Ok(place) = Arc::clone(&room).acquire_owned().await {
+        let Ok((stream, _)) = listener.accept().await else {
+            tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+            continue;
+        };
+        let board = board.clone();
+        let service =
+            service_fn(move |request| std::future::ready(Ok::<_, Infallible>(answer(&request, &board))));
+        let connection = http1::Builder::new()
+            .keep_alive(false)
+            .max_buf_size(REQUEST_BYTES_MAX)
+            .serve_connection(TokioIo::new(stream), service);
+        tokio::spawn(async move {
+            // A scraper that fails sees that itself.
+            let _ = tokio::time::timeout(CONNECTION_TIME_MAX, connection).await;
+            drop(place);
+        });
+    }
+}
+
+fn answer<B>(request: &Request<B>, board: &Board) -> Response<String> {
+    let (status, body) = match (request.method(), request.uri().path()) {
+        (&Method::GET | &Method::HEAD, "/metrics") => (StatusCode::OK, board.text()),
+        (_, "/metrics") => (StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
+        _ => (StatusCode::NOT_FOUND, "The metrics are at /metrics.\n".to_owned()),
+    };
+    let mut response = Response::new(body);
+    *response.status_mut() = status;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(text::CONTENT_TYPE));
+    response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+    response
+}

@@ -1,0 +1,145 @@
+//! Takes samples of the metrics of all processes, as a monitoring system would. It causes no event.
+//!
+//! Clients are read at the start of each interval. A broker or a controller can be seen only after a step, so it is read at its first
+//! step in the interval, and not at all while it is down or paused.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+
+use tribunal_engine::client::MetricsReader;
+use tribunal_engine::id::NodeId;
+use tribunal_engine::metrics::{BrokerMetrics, ConsumerMetrics, ControllerMetrics, ProducerMetrics};
+use tribunal_engine::time::{Duration, Instant};
+
+use crate::evidence::metrics::{self, Samples, Source};
+use crate::evidence::view::ClusterView;
+use crate::scenario::metric::KafkaMetric;
+
+/// A longer load has more than a second between two samples.
+const SAMPLES_OF_THE_LOAD_MAX: u64 = 600;
+/// Recovery may take hours. Sampling ends after so many intervals.
+const SAMPLES_MAX: u64 = 2_000;
+
+/// Shared by all who report metrics.
+#[derive(Debug)]
+pub(in crate::run) struct Sampler {
+    interval: u64,
+    samples: RefCell<Samples>,
+    /// When clients are read next, in nanoseconds.
+    next: Cell<u64>,
+    /// Each with the name of its table.
+    producers: RefCell<Vec<(Source, MetricsReader<ProducerMetrics>)>>,
+    consumers: RefCell<Vec<(Source, MetricsReader<ConsumerMetrics>)>>,
+    /// The last sample that each node has reported. A process that restarts within an interval must not count twice.
+    reported: RefCell<BTreeMap<Source, usize>>,
+}
+
+impl Sampler {
+    /// For a load of this duration.
+    pub(super) fn new(load: Duration) -> Sampler {
+        let interval = Duration::from_secs(load.as_secs().div_ceil(SAMPLES_OF_THE_LOAD_MAX).max(1));
+        Sampler {
+            interval: u64::try_from(interval.as_nanos()).unwrap_or(u64::MAX),
+            samples: RefCell::new(Samples { interval, ..Samples::default() }),
+            next: Cell::new(0),
+            producers: RefCell::default(),
+            consumers: RefCell::default(),
+            reported: RefCell::default(),
+        }
+    }
+
+    pub(in crate::run) fn watch_producer(&self, table: &str, reader: MetricsReader<ProducerMetrics>) {
+        self.producers.borrow_mut().push((Source::Table(table.to_owned()), reader));
+    }
+
+    pub(in crate::run) fn watch_consumer(&self, table: &str, reader: MetricsReader<ConsumerMetrics>) {
+        self.consumers.borrow_mut().push((Source::Table(table.to_owned()), reader));
+    }
+
+    /// The number of the interval, if a sample is due. `next` is when that is, and moves on.
+    #[inline]
+    pub(super) fn due(&self, now: Instant, next: &Cell<u64>) -> Option<usize> {
+        if now.as_nanos() < next.get() {
+            return None;
+        }
+        let index = now.as_nanos() / self.interval;
+        next.set(if index + 1 < SAMPLES_MAX { (index + 1).saturating_mul(self.interval) } else { u64::MAX });
+        usize::try_from(index).ok().filter(|_| index < SAMPLES_MAX)
+    }
+
+    /// When clients are to be read next.
+    pub(super) fn next(&self) -> Instant {
+        Instant::from_nanos(self.next.get())
+    }
+
+    /// Reads the clients and the lag of groups, if that is due.
+    pub(super) fn read_clients(&self, now: Instant, view: &ClusterView) {
+        let Some(index) = self.due(now, &self.next) else { return };
+        self.producers.borrow_mut().retain(|(source, reader)| {
+            let Some(read) = reader.read() else { return false };
+            let values = [
+                (KafkaMetric::RecordSendRate, Some(read.record_send.rate)),
+                (KafkaMetric::RecordErrorRate, Some(read.record_error.rate)),
+                (KafkaMetric::RequestLatencyAvg, read.request_latency_avg),
+            ];
+            self.add(source, index, &values);
+            true
+        });
+        self.consumers.borrow_mut().retain(|(source, reader)| {
+            let Some(read) = reader.read() else { return false };
+            let values = [
+                (KafkaMetric::RecordsConsumedRate, Some(read.records_consumed.rate)),
+                (KafkaMetric::RecordsLag, read.records_lag.values().max().map(|lag| *lag as f64)),
+                (KafkaMetric::CommitLatencyAvg, read.commit_latency_avg),
+            ];
+            self.add(source, index, &values);
+            true
+        });
+        for group in view.groups.values().filter(|group| !group.table.is_empty()) {
+            let lag = (KafkaMetric::GroupLag, Some(group.lag_now() as f64));
+            self.add(&Source::Table(group.table.clone()), index, &[lag]);
+        }
+    }
+
+    pub(super) fn take_broker(&self, node: NodeId, index: usize, read: &BrokerMetrics) {
+        let (bytes_in, bytes_out) = read
+            .topics
+            .values()
+            .fold((0.0, 0.0), |sum, topic| (sum.0 + topic.bytes_in.rate, sum.1 + topic.bytes_out.rate));
+        let values = [
+            (KafkaMetric::BytesInPerSec, bytes_in),
+            (KafkaMetric::BytesOutPerSec, bytes_out),
+            (KafkaMetric::UnderReplicatedPartitions, read.under_replicated_partitions as f64),
+            (KafkaMetric::UnderMinIsrPartitions, read.under_min_isr_partitions as f64),
+            (KafkaMetric::IsrShrinks, read.isr_shrinks.total as f64),
+        ];
+        self.add_once(&Source::Broker(node), index, &values.map(|(metric, value)| (metric, Some(value))));
+    }
+
+    pub(super) fn take_controller(&self, node: NodeId, index: usize, read: ControllerMetrics) {
+        let values = [
+            (KafkaMetric::OfflinePartitions, Some(read.offline_partitions as f64)),
+            (KafkaMetric::ActiveControllers, Some(read.is_active.into())),
+        ];
+        self.add_once(&Source::Controller(node), index, &values);
+    }
+
+    fn add_once(&self, source: &Source, index: usize, values: &[(KafkaMetric, Option<f64>)]) {
+        if self.reported.borrow_mut().insert(source.clone(), index) != Some(index) {
+            self.add(source, index, values);
+        }
+    }
+
+    fn add(&self, source: &Source, index: usize, values: &[(KafkaMetric, Option<f64>)]) {
+        let samples = &mut *self.samples.borrow_mut();
+        let all = samples.sources.entry(source.clone()).or_default();
+        for (metric, value) in values.iter().filter_map(|(metric, value)| Some((*metric, (*value)?))) {
+            metrics::add(all.entry(metric).or_default(), metric, index, value);
+        }
+    }
+
+    /// Takes the samples out.
+    pub(in crate::run) fn finish(&self) -> Samples {
+        self.samples.take()
+    }
+}
