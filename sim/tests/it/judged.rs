@@ -1294,7 +1294,7 @@ fn a_group_waits_for_an_operator_if_rot_has_emptied_the_log_of_its_offsets() {
 #[test]
 #[ignore = "slow: `.ci/full slow-tests` runs it"]
 fn a_transaction_may_stay_open_while_brokers_are_fenced_again_and_again() {
-    let artifact = judged("transaction-while-brokers-are-fenced.toml", &[], &[12]);
+    let artifact = judged("transaction-while-brokers-are-fenced.toml", &[], &[21]);
     assert_eq!(allowed_by(&artifact.variants[0], "transactions-end"), "broker.session.timeout.ms=600");
 }
 
