@@ -68,7 +68,7 @@ CAMPAIGNS = """\
 {machine}
 
 Each command uses all cores. It ran with the release build and with the [tuned build](performance.md#a-faster-build), and both
-wrote identical results. Scenarios ran with `--network direct`.
+wrote identical results. The figures are for the direct network (`--network direct`).
 
 | Command | What it runs | Seconds | Seconds, tuned | Ratio | Peak memory MiB |
 |---|---|--:|--:|--:|--:|
