@@ -159,6 +159,7 @@ part_clients() {
 part_metrics() {
     build "$1"
     quietly engine/exporter/tests/run.sh "$tribunal"
+    quietly python3 sim/alerts/tests/alerts.py "$tribunal"
 }
 
 part_timed-clients() {
@@ -178,6 +179,7 @@ part_browser() {
         in_browser acks
     else
         in_browser leader-crash
+        in_browser exactly-once --seeds 1..2 --no-advice
         in_browser rebalance-storm --seeds 1..2 --no-advice
     fi
 }

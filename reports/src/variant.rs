@@ -1,7 +1,5 @@
 //! What several kinds of sentences ask of a variant: its name, its losses and its longest outage.
 
-use std::collections::BTreeSet;
-
 use crate::artifact::{GuaranteeVerdict, Percentiles, RunArtifact, Variant};
 
 /// The guarantee people ask about first; it leads the headline when several are affected alike.
@@ -69,15 +67,7 @@ impl Variant {
     /// Acknowledged records that retention deleted, or whose fault is not known, in all runs.
     #[must_use]
     pub fn lost_otherwise(&self) -> u64 {
-        self.figures.lost.saturating_sub(self.figures.lost_by_fault.values().sum())
-    }
-
-    /// The faults for which losses are shown one by one: all that fired, if there are several and any of them lost a record.
-    #[must_use]
-    pub fn faults_that_share_losses(variants: &[Variant]) -> BTreeSet<&str> {
-        let all = || variants.iter().flat_map(|variant| &variant.figures.lost_by_fault);
-        let faults: BTreeSet<&str> = all().map(|(fault, _)| fault.as_str()).collect();
-        if faults.len() > 1 && all().any(|(_, lost)| *lost > 0) { faults } else { BTreeSet::new() }
+        self.figures.lost.saturating_sub(crate::format::total(self.figures.lost_by_fault.values().copied()))
     }
 
     /// Its verdict on the guarantee with this id.

@@ -9,4 +9,5 @@ mod server;
 mod text;
 
 pub use board::Board;
+pub use series::{Labels, metric_names, samples};
 pub use server::Server;

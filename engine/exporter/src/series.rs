@@ -6,7 +6,8 @@ use tribunal_engine::id::TopicPartition;
 use tribunal_engine::metrics::{BrokerMetrics, ControllerMetrics, PartitionMetrics, Snapshot, TopicMetrics};
 use tribunal_engine::offset::Offset;
 
-pub(crate) type Labels = Vec<(&'static str, String)>;
+/// The name and the value of each label of a series.
+pub type Labels = Vec<(&'static str, String)>;
 
 /// The values of each metric, by its name and its description. The name of a counter ends with `_total`.
 pub(crate) type Families = BTreeMap<(&'static str, &'static str), Vec<(Labels, f64)>>;
@@ -68,6 +69,25 @@ fn with_partition(first: Option<(&'static str, String)>, name: &TopicPartition) 
         .into_iter()
         .chain([("topic", name.topic.to_string()), ("partition", name.partition.to_string())])
         .collect()
+}
+
+/// The names of all metrics.
+pub fn metric_names() -> impl Iterator<Item = &'static str> {
+    fn names<T>(metrics: &'static [Metric<T>]) -> impl Iterator<Item = &'static str> {
+        metrics.iter().map(|(name, ..)| *name)
+    }
+    let of_processes =
+        names(OF_TOPICS).chain(names(OF_BROKERS)).chain(names(OF_PARTITIONS)).chain(names(OF_CONTROLLERS));
+    of_processes.chain([END.0, COMMITTED.0, LAG.0])
+}
+
+/// What one scrape of these processes gives: the metric, the labels and the value of each series.
+pub fn samples<'a>(
+    snapshots: impl Iterator<Item = &'a Snapshot>,
+) -> impl Iterator<Item = (&'static str, Labels, f64)> {
+    of(snapshots)
+        .into_iter()
+        .flat_map(|((name, _), series)| series.into_iter().map(move |(labels, value)| (name, labels, value)))
 }
 
 /// The series of these processes.

@@ -119,7 +119,17 @@ fn rust_files(directory: &Path, found: &mut Vec<PathBuf>) {
 
 fn sources() -> Vec<(PathBuf, String)> {
     let mut files = Vec::new();
-    for part in ["engine", "engine/serve", "reports", "sim", "sim/settings", "sim/tribunal", "bench"] {
+    for part in [
+        "engine",
+        "engine/exporter",
+        "engine/serve",
+        "reports",
+        "sim",
+        "sim/alerts",
+        "sim/settings",
+        "sim/tribunal",
+        "bench",
+    ] {
         for folder in ["src", "tests", "benches"] {
             rust_files(&root().join(part).join(folder), &mut files);
         }

@@ -1,6 +1,6 @@
 //! The one run of a variant that the page shows in full.
 
-use super::{GroupTrack, Losses, Metrics};
+use super::{GroupTrack, Losses, Metrics, Playback};
 use serde::{Deserialize, Serialize};
 
 /// One seed, with everything the charts over time need.
@@ -46,6 +46,9 @@ pub struct Exhibit {
     pub losses: Losses,
     /// What happened, five to nine sentences.
     pub story: Vec<StoryStep>,
+    /// The state of the cluster at these events, and at a few more.
+    #[serde(default)]
+    pub playback: Playback,
 }
 
 /// A phase of the run.

@@ -7,16 +7,19 @@
 //! Times are virtual nanoseconds since the start of the run (`_ns`). A duration carries the same suffix.
 //! Lists are ordered by whoever writes them, and the page keeps that order unless it says otherwise.
 
+mod alerts;
 mod configuration;
 mod exhibit;
 mod group;
 mod load;
 mod loss;
 mod metrics;
+mod playback;
 mod stored;
 mod variant;
 mod verdict;
 
+pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
 pub use exhibit::{
     BrokerLane, BrokerState, Exhibit, FaultBand, IsrStep, IsrTrack, LagTrack, LagWindow, LatencyWindow,
@@ -26,9 +29,10 @@ pub use group::{GroupFigures, GroupTrack, OwnerInterval, OwnerLane, RebalanceBan
 pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
+pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep};
 pub use variant::{
-    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LongestOutage, Percentiles,
-    RecoveryTime, Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LongestOutage,
+    Percentiles, RecoveryTime, Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,
 };
 pub use verdict::{
     Advice, Affected, Campaign, CampaignRow, Expectation, ExpectationStatus, FailedRun, Guarantee,
@@ -69,6 +73,9 @@ pub struct RunArtifact {
     /// What would have prevented the problems, proved by running the same seeds again.
     #[serde(default)]
     pub advice: Vec<Advice>,
+    /// What the user's alert rules did; absent unless some were given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alerts: Option<AlertTrial>,
 }
 
 /// Who ran, and how to run it again.

@@ -61,6 +61,9 @@ pub struct Figures {
     /// How many of them each fault that fired has lost, by its name; empty if none was lost. The rest has no known fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// The longest outage of each fault that fired, in the order of the scenario; empty in older files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outage_by_fault: Vec<FaultOutage>,
     /// Bytes that crossed from one rack to another; absent without racks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cross_rack_bytes: Option<CrossRackBytes>,
@@ -103,6 +106,15 @@ pub struct Figures {
     /// What writes cost, seed by seed and fault by fault; empty in older files.
     #[serde(default)]
     pub costs: Costs,
+}
+
+/// The longest time for which one fault made a partition unavailable for writes, in any run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultOutage {
+    /// The name of the fault; empty for outages without a known fault.
+    pub fault: String,
+    /// 0 if every wait was shorter than a tenth of a second.
+    pub longest_ns: u64,
 }
 
 /// What writes cost.

@@ -25,7 +25,7 @@ pub(crate) fn fault_band(run: Run<'_>, desc: &str) -> Markup {
     let faults_top = phases_top + 24;
     let height = faults_top + lanes * 24 - TOP + 2;
     let content = html! {
-        @if mark_rows > 0 { (left_label("story", f64::from(TOP) + 14.0)) }
+        @if mark_rows > 0 { (left_label("key events", f64::from(TOP) + 14.0)) }
         @for (x, number, row) in &marks {
             @let y = TOP + 10 + row * 22;
             circle.mark cx=(num(*x)) cy=(y) r="9" {}
@@ -75,7 +75,7 @@ fn fault_lane(run: Run<'_>, fault: &FaultBand, y: u32, named: bool) -> Markup {
 }
 
 /// The hatching of a family of faults: a second channel beside the words.
-fn hatching(action: &str) -> &'static str {
+pub(super) fn hatching(action: &str) -> &'static str {
     let has = |word: &str| action.contains(word);
     if has("disk") || has("fsync") {
         "hatch-disk"

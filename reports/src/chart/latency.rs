@@ -115,7 +115,7 @@ pub(super) fn axis(low: u64, high: u64, print: fn(u64) -> String) -> Axis {
     Axis { low: log10_micro(low), high: log10_micro(high).max(log10_micro(low) + 1), ticks }
 }
 
-fn time_axis(scale: TimeScale) -> Axis {
+pub(super) fn time_axis(scale: TimeScale) -> Axis {
     let ticks = scale.ticks().into_iter().map(|at| (at, format::tick(at))).collect();
     Axis { low: scale.t0_ns, high: scale.t1_ns, ticks }
 }

@@ -3,6 +3,7 @@
 //! plotters draws what is a curve over two axes; rectangles and text are written by hand, because they need
 //! classes, patterns and an exact common scale. No drawing measures text with a font of the machine.
 
+mod bars;
 mod grid;
 mod heat;
 mod ladder;
@@ -10,7 +11,9 @@ mod lanes;
 mod latency;
 mod load;
 mod log_scale;
+mod metric;
 mod outcome;
+mod overview;
 mod owners;
 mod percentile;
 mod plot;
@@ -18,13 +21,16 @@ mod step;
 mod svg;
 mod time_scale;
 
+pub(crate) use bars::latency_bars;
 pub(crate) use grid::offset_grid;
 pub(crate) use heat::heat_map;
 pub(crate) use ladder::{RUNGS_MAX, ladder};
 pub(crate) use lanes::{broker_lanes, broker_lanes_of, fault_band};
 pub(crate) use latency::{latency, latency_multiples, sentence as latency_sentence};
 pub(crate) use load::{LoadChart, Panel, line_swatch, load_charts};
+pub(crate) use metric::{METRIC_LINES_MAX, metric, metric_value};
 pub(crate) use outcome::outcomes;
+pub(crate) use overview::overview;
 pub(crate) use owners::{OWNER_LANES_MAX, owner_lanes};
 pub(crate) use percentile::{percentiles, percentiles_sentence};
 pub(crate) use step::{isr, lag_age, lag_records};

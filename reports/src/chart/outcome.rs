@@ -15,26 +15,44 @@ const STRIP: u32 = 24;
 /// Bars: more than one to a pixel would only cost bytes.
 const BARS_MAX: usize = 430;
 
-/// The panel.
-pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
+/// The bars in a plot of `height` that begins at `y`, with or without a vertical axis.
+pub(super) fn stacked_bars(run: Run<'_>, y: u32, height: u32, has_axis: bool) -> Markup {
     let windows = merge(&run.exhibit.outcomes);
     let merged = run.exhibit.outcomes.len().div_ceil(BARS_MAX).max(1) as u64;
     let length = run.exhibit.window_ns.saturating_mul(merged);
-    let highest = windows.iter().map(total).max().unwrap_or(0).max(1);
+    let mut totals: Vec<u64> = windows.iter().map(total).filter(|total| *total > 0).collect();
+    totals.sort_unstable();
+    let highest = totals.last().copied().unwrap_or(1);
     let step = round_step(highest.div_ceil(3));
-    let top = highest.div_ceil(step).saturating_mul(step);
+    // Without an axis, the burst after an outage is cut off, so that the usual rate stays visible.
+    let usual = totals.get(totals.len() / 2).copied().unwrap_or(1);
+    let top = if has_axis {
+        highest.div_ceil(step).saturating_mul(step)
+    } else {
+        highest.min(usual.saturating_mul(2))
+    };
+    let level = |value: u64| f64::from(y) + f64::from(height) * (1.0 - value.min(top) as f64 / top as f64);
+    html! {
+        @if has_axis {
+            @for number in 0..=top / step {
+                @let y = level(number * step);
+                path.grid d=(format!("M{LEFT} {}H{RIGHT}", num(y))) {}
+                (left_label(&format::count(number * step), y + 4.0))
+            }
+        }
+        path.acked d=(bars(run.scale, &windows, length, level, |_| 0, |window| window.acked)) {}
+        path.unknown d=(bars(run.scale, &windows, length, level, |window| window.acked, |window| window.unknown)) {}
+        path.failed d=(bars(
+            run.scale, &windows, length, level, |window| window.acked.saturating_add(window.unknown), |window| window.failed,
+        )) {}
+    }
+}
+
+/// The panel.
+pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
     let strip = f64::from(TOP + BARS + 10);
     let content = html! {
-        @for number in 0..=top / step {
-            @let y = level(number * step, top);
-            path.grid d=(format!("M{LEFT} {}H{RIGHT}", num(y))) {}
-            (left_label(&format::count(number * step), y + 4.0))
-        }
-        path.acked d=(bars(run.scale, &windows, length, top, |_| 0, |window| window.acked)) {}
-        path.unknown d=(bars(run.scale, &windows, length, top, |window| window.acked, |window| window.unknown)) {}
-        path.failed d=(bars(
-            run.scale, &windows, length, top, |window| window.acked.saturating_add(window.unknown), |window| window.failed,
-        )) {}
+        (stacked_bars(run, TOP, BARS, true))
         (left_label("outages", strip + 10.0))
         @for outage in &run.exhibit.outages {
             @let (from, to) = (run.scale.x(outage.start_ns), run.scale.x(outage.end_ns));
@@ -46,7 +64,7 @@ pub(crate) fn outcomes(run: Run<'_>, desc: &str) -> Markup {
 }
 
 /// Length and place of the outages, the longest first; one that would cover the label of a longer one has none.
-fn outage_labels(run: Run<'_>) -> Vec<(f64, String)> {
+pub(super) fn outage_labels(run: Run<'_>) -> Vec<(f64, String)> {
     let mut outages: Vec<_> = run.exhibit.outages.iter().collect();
     outages.sort_by_key(|outage| Reverse(outage.end_ns.saturating_sub(outage.start_ns)));
     let mut labels: Vec<(f64, String)> = Vec::new();
@@ -64,10 +82,6 @@ fn outage_labels(run: Run<'_>) -> Vec<(f64, String)> {
 
 fn total(window: &OutcomeWindow) -> u64 {
     window.acked.saturating_add(window.failed).saturating_add(window.unknown)
-}
-
-fn level(value: u64, top: u64) -> f64 {
-    f64::from(TOP) + f64::from(BARS) * (1.0 - value.min(top) as f64 / top.max(1) as f64)
 }
 
 /// Neighbouring windows added up until there are few enough.
@@ -91,14 +105,14 @@ fn bars(
     scale: TimeScale,
     windows: &[OutcomeWindow],
     length: u64,
-    top: u64,
+    level: impl Fn(u64) -> f64,
     below: impl Fn(&OutcomeWindow) -> u64,
     size: impl Fn(&OutcomeWindow) -> u64,
 ) -> String {
     let mut path = String::new();
     for window in windows.iter().filter(|window| size(window) > 0) {
         let (left, right) = (scale.x(window.start_ns), scale.x(window.start_ns.saturating_add(length)));
-        let (low, high) = (level(below(window), top), level(below(window).saturating_add(size(window)), top));
+        let (low, high) = (level(below(window)), level(below(window).saturating_add(size(window))));
         let width = (right - left - 0.4).max(0.6);
         // What happened at all must be visible.
         let height = (low - high).max(1.0);

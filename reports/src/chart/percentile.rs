@@ -1,15 +1,14 @@
 //! The whole distribution of each variant, on an axis of nines.
 
-use super::latency::push_apart;
 use super::log_scale::{DECADE, log10_micro, ratio_log10_micro, ticks};
 use super::plot::{Axis, Frame, Series, draw};
-use super::svg::{Drawing, clip, raw};
+use super::svg::{Drawing, raw};
 use super::time_scale::{LEFT, RIGHT, WIDTH};
 use crate::artifact::{Curve, Variant};
 use crate::format;
 use maud::{Markup, html};
 
-/// Colours that can be told apart; more variants share them, and each line carries its name.
+/// Colours that can be told apart; more variants share them, and their lines are thinner.
 const COLOURS: usize = 4;
 /// Lines a chart can carry before it is a thicket.
 const LINES_MAX: usize = 8;
@@ -24,7 +23,7 @@ pub(crate) fn percentiles(variants: &[Variant]) -> Option<Markup> {
         .take(LINES_MAX)
         .collect();
     let first = shown.first()?;
-    let frame = Frame { width: WIDTH, height: 330, left: LEFT, right: RIGHT - 90, top: 12, below: 28 };
+    let frame = Frame { width: WIDTH, height: 330, left: LEFT, right: RIGHT, top: 12, below: 28 };
     let lines: Vec<Vec<(u64, u64)>> =
         shown.iter().map(|variant| line(&variant.figures.latency.curve)).collect();
     let client = line(&first.figures.latency.client_thread_curve);
@@ -34,17 +33,28 @@ pub(crate) fn percentiles(variants: &[Variant]) -> Option<Markup> {
     let (x, y) = (nines(right), value_axis(low, high));
     let mut series = vec![Series { class: "s s-client".to_owned(), pieces: vec![client] }];
     for (index, points) in lines.iter().enumerate() {
-        series.push(Series { class: format!("s s-v{}", index % COLOURS), pieces: vec![points.clone()] });
+        series.push(Series {
+            class: format!("s s-v{}{}", index % COLOURS, thin(index)),
+            pieces: vec![points.clone()],
+        });
     }
     series.retain(|series| series.pieces.iter().any(|piece| !piece.is_empty()));
-    let content = html! {
-        (raw(draw(frame, x.clone(), y.clone(), &series)))
-        (end_labels(&shown, &lines, &x, &y, frame))
-    };
+    let content = raw(draw(frame, x, y, &series));
     let desc = percentiles_sentence(variants);
     let size = (frame.width * 2, frame.height * 2);
     let title = "Produce latency by percentile, log axes";
-    Some(Drawing { id: "percentiles", title, desc: &desc, size, class: "wide double" }.markup(&content))
+    Some(html! {
+        (Drawing { id: "percentiles", title, desc: &desc, size, class: "wide double" }.markup(&content))
+        ul.legend {
+            @for (index, variant) in shown.iter().enumerate().filter(|(_, variant)| !variant.label.is_empty()) {
+                li { span class=(format!("key key-{}{}", index % COLOURS, thin(index))) {} (variant.label) }
+            }
+        }
+    })
+}
+
+fn thin(index: usize) -> &'static str {
+    if index < COLOURS { "" } else { " thin" }
 }
 
 /// What the chart says.
@@ -102,27 +112,4 @@ fn value_axis(low: u64, high: u64) -> Axis {
         .map(|(at, value)| (at, format::tick(value)))
         .collect();
     Axis { low, high, ticks }
-}
-
-fn end_labels(shown: &[&Variant], lines: &[Vec<(u64, u64)>], x: &Axis, y: &Axis, frame: Frame) -> Markup {
-    let bottom = ((frame.height - frame.below) * 2).cast_signed();
-    let ends: Vec<(i32, i32)> = lines
-        .iter()
-        .filter_map(|points| points.last())
-        .map(|(at, value)| {
-            let left = x.place(*at, (frame.left * 2).cast_signed(), (frame.right * 2).cast_signed());
-            (left, y.place(*value, bottom, (frame.top * 2).cast_signed()))
-        })
-        .collect();
-    let mut labels: Vec<(usize, i32)> = ends.iter().enumerate().map(|(index, (_, y))| (index, *y)).collect();
-    push_apart(&mut labels, 28, bottom);
-    html! {
-        @for (index, y) in labels {
-            @let name = shown.get(index).map_or("", |variant| variant.label.as_str());
-            @if let Some((left, _)) = ends.get(index) {
-                path class=(format!("s s-v{}", index % COLOURS)) d=(format!("M{} {y}h40", left + 12)) {}
-                text.halo x=(left + 62) y=(y + 8) { (clip(name, 14)) }
-            }
-        }
-    }
 }

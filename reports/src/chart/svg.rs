@@ -11,6 +11,9 @@ pub(super) const AXIS: u32 = 24;
 /// Room above a plot.
 pub(super) const TOP: u32 = 8;
 
+/// More faults would tint a whole panel.
+const TINTED_FAULTS_MAX: usize = 6;
+
 /// A coordinate with one decimal at most.
 pub(super) fn num(value: f64) -> String {
     let text = format!("{value:.1}");
@@ -25,6 +28,19 @@ pub(super) fn clip(text: &str, characters: usize) -> String {
     let mut clipped: String = text.chars().take(characters.saturating_sub(1)).collect();
     clipped.push('…');
     clipped
+}
+
+/// A text in lines of at most so many characters, broken after spaces where it has some.
+pub(super) fn wrapped(text: &str, characters: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    let words: Vec<Vec<char>> = text.split_inclusive(' ').map(|word| word.chars().collect()).collect();
+    for word in words.iter().flat_map(|word| word.chunks(characters)) {
+        match lines.last_mut().filter(|line| line.chars().count() + word.len() <= characters) {
+            Some(line) => line.extend(word),
+            None => lines.push(word.iter().collect()),
+        }
+    }
+    lines
 }
 
 /// The width a text of 12 px takes, roughly: nothing here may depend on the fonts of a machine.
@@ -102,14 +118,32 @@ pub(super) fn panel_shell(
     }
 }
 
-/// The time of each fault, tinted through the panel, with a hairline at its start and end.
+/// The time of each fault, tinted through the panel, with a hairline at its start and end. Many faults, or several that
+/// cover most of the time, get only a strip at the top.
 pub(super) fn tints(scale: TimeScale, faults: &[FaultBand], top: f64, bottom: f64, zoom: f64) -> Markup {
+    let mut spans: Vec<(f64, f64)> = Vec::new();
+    for fault in faults {
+        let (start, end) = (scale.x(fault.start_ns), scale.x(fault.end_ns.max(fault.start_ns)));
+        match spans.last_mut().filter(|last| (last.0..=last.1 + 1.0).contains(&start)) {
+            Some(last) => last.1 = last.1.max(end),
+            None => spans.push((start, end)),
+        }
+    }
+    let covered: f64 = spans.iter().map(|(start, end)| end - start).sum();
+    let are_few = faults.len() <= TINTED_FAULTS_MAX;
+    let is_tinted = faults.len() == 1 || are_few && covered <= f64::from(RIGHT - LEFT) / 2.0;
+    let (class, height) = if is_tinted { ("tint", bottom - top) } else { ("strip", 3.0 * zoom) };
+    let edge = |at_ns: u64| {
+        let x = num(scale.x(at_ns) * zoom);
+        html! { line.edge x1=(x) x2=(x) y1=(num(top)) y2=(num(bottom)) {} }
+    };
     html! {
-        @for fault in faults {
-            @let (start, end) = (scale.x(fault.start_ns) * zoom, scale.x(fault.end_ns) * zoom);
-            rect.tint x=(num(start)) y=(num(top)) width=(num((end - start).max(zoom))) height=(num(bottom - top)) {}
-            line.edge x1=(num(start)) x2=(num(start)) y1=(num(top)) y2=(num(bottom)) {}
-            @if end > start { line.edge x1=(num(end)) x2=(num(end)) y1=(num(top)) y2=(num(bottom)) {} }
+        @for (start, end) in spans {
+            rect class=(class) x=(num(start * zoom)) y=(num(top)) width=(num((end - start).max(1.0) * zoom)) height=(num(height)) {}
+        }
+        @for fault in faults.iter().filter(|_| are_few) {
+            (edge(fault.start_ns))
+            @if is_tinted && fault.end_ns > fault.start_ns { (edge(fault.end_ns)) }
         }
     }
 }

@@ -7,6 +7,8 @@ use crate::format;
 use crate::group_figures::{GROUP_FIGURES, GroupFigure};
 use maud::{Markup, html};
 
+/// Variants in one table: more would not fit the page.
+const VARIANTS_MAX: usize = 4;
 /// Stretches of ownership in the table of a panel; all are in the artifact.
 const TABLE_ROWS_MAX: usize = 400;
 
@@ -29,10 +31,10 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                 h2 id="groups" { "Consumer groups" }
                 @for name in names {
                     h3 { "Group " code { (name) } }
-                    (table(&artifact.variants, name, "untitled", |figure| figure.leads))
+                    @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "untitled", |figure| figure.leads)) }
                     details {
                         summary { "More figures for this group" }
-                        (table(&artifact.variants, name, "", |figure| !figure.leads))
+                        @for some in artifact.variants.chunks(VARIANTS_MAX) { (table(some, name, "", |figure| !figure.leads)) }
                     }
                 }
                 p.muted {

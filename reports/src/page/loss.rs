@@ -9,7 +9,7 @@ use maud::{Markup, html};
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
     html! {
         section aria-labelledby="loss" {
-            h2 id="loss" { "Lost records: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
+            h2 id="loss" { "Lost records: " (parts::run_name(variant, exhibit)) }
             (body(index, exhibit))
         }
     }
@@ -19,10 +19,7 @@ pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Mar
 pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
     let losses = &exhibit.losses;
     html! {
-        @if losses.total == 0 {
-            p { span.outcome.held { "✔ none" } ": every acknowledged record of this run was still there at \
-                the end, was compacted, or was deleted by retention after all consumers had read it." }
-        } @else {
+        @if losses.total > 0 {
             p {
                 (format::plural(losses.total, "acknowledged record"))
                 @if losses.total == 1 { " was" } @else { " were" } " lost in this run. "

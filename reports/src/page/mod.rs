@@ -2,8 +2,9 @@
 //!
 //! Owns the order of the sections and the shell around them. Each section is one module that turns a part of the
 //! artifact into markup; none of them judges anything. Text of the artifact reaches the page only through maud's
-//! escaping. Nothing depends on JavaScript: the script only copies, compares and filters.
+//! escaping. Nothing depends on JavaScript: the script only copies, compares, filters and steps.
 
+mod alerts;
 mod campaign;
 mod configuration;
 mod glossary;
@@ -12,8 +13,11 @@ mod guarantees;
 mod latency;
 mod load;
 mod loss;
+mod metrics;
 mod outage;
+mod overview;
 mod parts;
+mod player;
 mod settings_read;
 mod source;
 mod story;
@@ -33,8 +37,12 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 const POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 
-const STYLE: &str = include_str!("style.css");
-const SCRIPT: &str = include_str!("script.js");
+const STYLE: &str =
+    concat!(include_str!("style.css"), include_str!("overview.css"), include_str!("player.css"));
+const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("player.js"));
+
+/// With more variants, only the open run has charts of metrics: they are a third of a run's bytes.
+const VARIANTS_WITH_METRICS_MAX: usize = 6;
 
 /// The whole page. A pure function: the same artifact gives the same bytes.
 #[must_use]
@@ -42,7 +50,7 @@ pub fn render(artifact: &RunArtifact) -> String {
     let headline = headline(artifact);
     let body = html! {
         a.skip href="#main" { "Skip to the verdict" }
-        header { (masthead(artifact)) }
+        header.masthead { (masthead(artifact)) }
         main id="main" { (sections(artifact, &headline)) }
         footer { (footer(artifact)) }
         (parts::patterns())
@@ -103,24 +111,23 @@ pub fn favicon(outcome: Outcome) -> String {
 
 fn masthead(artifact: &RunArtifact) -> Markup {
     html! {
-        p.product { "Tribunal" span.muted { " run " code { (artifact.run.id) } } }
         h1 { (artifact.scenario.name) }
-        @if !artifact.scenario.hypothesis.is_empty() {
-            p.hypothesis { span.label { "Hypothesis " } (artifact.scenario.hypothesis) }
-        }
-        @if !artifact.scenario.tags.is_empty() {
-            ul.tags aria-label="Tags" { @for tag in &artifact.scenario.tags { li { (tag) } } }
-        }
+        p.product { "Tribunal" span.muted { " run " code { (artifact.run.id) } } }
     }
 }
 
 fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
     let shown = principal(artifact);
     html! {
+        (settings_read::summary(artifact))
         (verdict::section(artifact, headline))
+        (overview::section(artifact, shown))
+        (contents(artifact))
+        (verdict::explanation(artifact, headline))
+        @if let Some(trial) = &artifact.alerts { (alerts::section(trial)) }
+        @if let Some((index, ..)) = shown { (player::section(artifact, index)) }
         (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
         (settings_read::section(artifact))
-        (contents(artifact))
         (guarantees::section(artifact))
         (variants::section(artifact))
         (groups::section(artifact))
@@ -195,7 +202,7 @@ fn lossy<'a>(artifact: &'a RunArtifact, shown: Option<Shown<'a>>) -> Option<Show
     }
     let all = artifact.variants.iter().enumerate();
     let runs = all.filter_map(|(index, variant)| Some((index, variant, variant.exhibit.as_ref()?)));
-    runs.filter(lost).max_by_key(|(_, _, exhibit)| exhibit.losses.chains.len()).or(shown)
+    runs.filter(lost).max_by_key(|(_, _, exhibit)| exhibit.losses.chains.len())
 }
 
 /// The runs of the other variants, closed: same panels, same scale.
@@ -221,7 +228,7 @@ fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Sho
                             summary { (parts::variant_name(variant)) ", seed " (exhibit.seed) ": " (exhibit.why) }
                             (story::body(index, exhibit))
                             @if !exhibit.reproduce.is_empty() { (parts::command(&exhibit.reproduce)) }
-                            (timeline::body(index, exhibit))
+                            (timeline::body(index, exhibit, artifact.variants.len() <= VARIANTS_WITH_METRICS_MAX))
                             @if lossy == Some(index) { p { a href="#loss" { "Its lost records" } " are shown above." } }
                             @else { (loss::body(index, exhibit)) }
                         }
@@ -233,18 +240,20 @@ fn other_runs(artifact: &RunArtifact, open: Option<Shown<'_>>, lossy: Option<Sho
 }
 
 fn contents(artifact: &RunArtifact) -> Markup {
-    let has_run = principal(artifact).is_some();
+    let shown = principal(artifact);
     html! {
         nav.contents aria-label="Sections" {
             ul {
+                @if artifact.alerts.is_some() { li { a href="#alerts" { "Alerts" } } }
+                @if shown.is_some_and(|(.., exhibit)| !exhibit.playback.steps.is_empty()) { li { a href="#player" { "Step by step" } } }
                 li { a href="#guarantees" { "Guarantees" } }
                 li { a href="#variants" { "Variants" } }
                 @if groups::any(artifact) { li { a href="#groups" { "Groups" } } }
-                @if has_run {
+                @if shown.is_some() {
                     li { a href="#story" { "Key events" } }
                     li { a href="#timeline" { "Timeline" } }
-                    li { a href="#loss" { "Lost records" } }
                 }
+                @if lossy(artifact, shown).is_some() { li { a href="#loss" { "Lost records" } } }
                 li { a href="#latency" { "Latency" } }
                 li { a href="#campaign" { "Seeds" } }
                 li { a href="#outages" { "Outages" } }

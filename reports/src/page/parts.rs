@@ -1,6 +1,6 @@
 //! Small pieces that every section uses.
 
-use crate::artifact::{Outcome, RunArtifact, Variant};
+use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use maud::{Markup, html};
 
 /// Glyph and word of an outcome: never colour alone.
@@ -25,6 +25,12 @@ pub(super) fn class(outcome: Outcome) -> &'static str {
 /// The label of a variant; a run without a matrix has one without a name.
 pub(super) fn variant_name(variant: &Variant) -> &str {
     if variant.label.is_empty() { "the only variant" } else { &variant.label }
+}
+
+/// `acks=1, seed 7`.
+pub(super) fn run_name(variant: &Variant, exhibit: &Exhibit) -> String {
+    let separator = if variant.label.is_empty() { "" } else { ", " };
+    format!("{}{separator}seed {}", variant.label, exhibit.seed)
 }
 
 /// The number of a line of the scenario, linked if the page shows that line.

@@ -5,6 +5,36 @@ use maud::{Markup, html};
 use super::parts::{self, words};
 use crate::artifact::RunArtifact;
 
+/// Characters of the settings that are named above the answer: about three lines.
+const SUMMARY_MAX: usize = 330;
+
+/// The settings that were tried, for the top of the page: those that differ from Kafka's defaults first.
+pub(super) fn summary(artifact: &RunArtifact) -> Markup {
+    let mut settings: Vec<_> = artifact.settings_from_files().collect();
+    let count = settings.len();
+    settings.sort_by_key(|setting| setting.default.as_ref() == Some(&setting.value));
+    let mut length = 0;
+    settings.retain(|setting| {
+        length += setting.name.len() + setting.value.len() + 4;
+        length <= SUMMARY_MAX
+    });
+    settings.sort_by_key(|setting| &setting.scope);
+    html! {
+        @if count > 0 {
+            p.tried {
+                b { "Settings tried" }
+                @for scope in settings.chunk_by(|one, other| one.scope == other.scope) {
+                    " " span.label { (scope[0].scope) ":" }
+                    @for setting in scope { " " code { (setting.name) "=" (setting.value) } }
+                }
+                " " a href="#settings-read" { @if count > settings.len() { (count - settings.len()) " more" } @else { "sources" } }
+            }
+        } @else if artifact.scenario.file == "trial" {
+            p.tried { b { "Settings tried" } " Kafka's defaults" }
+        }
+    }
+}
+
 /// Nothing if the scenario names no settings file.
 pub(super) fn section(artifact: &RunArtifact) -> Markup {
     let settings: Vec<_> = artifact.settings_from_files().collect();

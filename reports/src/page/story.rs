@@ -8,11 +8,14 @@ use maud::{Markup, html};
 /// The story of the run that is shown open.
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit, runs: &Markup) -> Markup {
     html! {
-        section aria-labelledby="story" {
-            h2 id="story" { "Key events: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
-            (runs)
-            p.muted { "Shown because it is " (exhibit.why) "." }
-            (body(index, exhibit))
+        // The player has the same events.
+        section.closed.printed aria-labelledby="story" {
+            details.said open[exhibit.playback.steps.is_empty()] {
+                summary { h2 id="story" { "Key events: " (parts::run_name(variant, exhibit)) } }
+                (runs)
+                p.muted { "Shown because it is " (exhibit.why) "." }
+                (body(index, exhibit))
+            }
         }
     }
 }

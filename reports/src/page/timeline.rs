@@ -1,7 +1,7 @@
 //! The block of panels over one virtual time axis: faults, brokers, ISR, results, latency, groups, lag.
 
-use super::groups;
 use super::parts::{self, Figure, numbers, words};
+use super::{groups, metrics};
 use crate::artifact::{BrokerState, Exhibit, IsrTrack, LagTrack, ReplicaRole, Variant};
 use crate::chart::{self, Run};
 use crate::format;
@@ -20,25 +20,25 @@ const LAG_PANELS_MAX: usize = 4;
 pub(super) fn section(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
     html! {
         section aria-labelledby="timeline" {
-            h2 id="timeline" { "Timeline: " (parts::variant_name(variant)) ", seed " (exhibit.seed) }
+            h2 id="timeline" { "Timeline: " (parts::run_name(variant, exhibit)) }
             p.muted {
-                "All panels share one virtual time axis. Tinted bands are faults, and the numbers at the top refer to "
-                "the key events."
+                "All panels share one virtual time axis. Faults are tinted bands or, if there are many, a strip at the top of each panel; "
+                "the numbers refer to the key events."
             }
-            (body(index, exhibit))
+            (body(index, exhibit, true))
         }
     }
 }
 
-/// The panels.
-pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
+/// The panels. One in which nothing happens is left out.
+pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Markup {
     let run = Run::new(index, exhibit);
     html! {
         div.timeline id=(format!("timeline-{index}")) data-run=(index) tabindex="0" role="group"
             aria-label=(format!("Panels over virtual time, seed {}", exhibit.seed)) {
             p.readout aria-live="off" {}
             (faults(run, exhibit))
-            @if !exhibit.brokers.is_empty() { (brokers(run, exhibit)) }
+            @if brokers_change(exhibit) { (brokers(run, exhibit)) }
             (partitions(run, exhibit))
             @if !exhibit.outcomes.is_empty() { (outcomes(run, exhibit)) }
             @if let Some(drawing) = chart::latency(run) { (latency(exhibit, drawing)) }
@@ -46,8 +46,18 @@ pub(super) fn body(index: usize, exhibit: &Exhibit) -> Markup {
                 (groups::panel(run, number, track))
             }
             (lags(run, exhibit))
+            @if with_metrics { (metrics::panels(run, exhibit)) }
         }
     }
+}
+
+/// Whether a broker changed its state or its role after the load began.
+fn brokers_change(exhibit: &Exhibit) -> bool {
+    let load = exhibit.phases.get(1).map_or(0, |phase| phase.start_ns);
+    exhibit.brokers.iter().any(|lane| {
+        lane.states.iter().any(|state| state.start_ns > load)
+            || lane.roles.iter().any(|role| role.start_ns > load)
+    })
 }
 
 /// The smallest ISR, and those of the other partitions on demand. They come in the order of their changes, which decides
@@ -56,6 +66,7 @@ fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     let end = exhibit.duration_ns;
     let least = |track: &IsrTrack| track.steps.iter().map(|step| step.members.len()).min();
     let mut shown: Vec<(usize, &IsrTrack)> = exhibit.isr.iter().take(ISR_PANELS_MAX).enumerate().collect();
+    shown.retain(|(_, track)| track.steps.len() > 1);
     shown.sort_by_key(|(_, track)| least(track).unwrap_or(usize::MAX));
     html! {
         @if let Some((number, track)) = shown.first() { (isr(run, *number, track, end)) }
@@ -76,6 +87,7 @@ fn partitions(run: Run<'_>, exhibit: &Exhibit) -> Markup {
 fn lags(run: Run<'_>, exhibit: &Exhibit) -> Markup {
     let behind = |track: &LagTrack| track.windows.iter().map(|window| window.records).max();
     let mut shown: Vec<(usize, &LagTrack)> = exhibit.lag.iter().take(LAG_PANELS_MAX).enumerate().collect();
+    shown.retain(|(_, track)| behind(track) > Some(0));
     shown.sort_by_key(|(_, track)| std::cmp::Reverse(behind(track)));
     html! {
         @if let Some((number, track)) = shown.first() { (lag(run, *number, track)) }
@@ -281,16 +293,13 @@ fn latency(exhibit: &Exhibit, drawing: Markup) -> Markup {
 fn lag(run: Run<'_>, number: usize, track: &LagTrack) -> Markup {
     let worst = track.windows.iter().max_by_key(|window| window.records);
     let last = track.windows.last().map_or(0, |window| window.records);
-    let says = match worst {
-        Some(worst) if worst.records > 0 => format!(
-            "The lag of {} peaked at {} at {} and was {} at the end.",
-            track.group,
-            format::plural(worst.records, "record"),
-            format::moment(worst.start_ns),
-            format::plural(last, "record")
-        ),
-        _ => format!("{} had no lag.", track.group),
-    };
+    let says = format!(
+        "The lag of {} peaked at {} at {} and was {} at the end.",
+        track.group,
+        format::plural(worst.map_or(0, |worst| worst.records), "record"),
+        format::moment(worst.map_or(0, |worst| worst.start_ns)),
+        format::plural(last, "record")
+    );
     let aged = track.windows.iter().any(|window| window.age_ns > 0);
     Figure {
         title: &format!("Consumer lag: {}", track.group),

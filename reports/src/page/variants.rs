@@ -7,9 +7,18 @@ use crate::throughput::UNLIMITED_LATENCY;
 use crate::variant::end_to_end;
 use maud::{Markup, html};
 
+/// A time or a rate within a twentieth of the best is as good, and so is a time within a tenth of a millisecond.
+const NOISE_DIVISOR: u64 = 20;
+const NOISE_NS: u64 = 100_000;
+/// Figures in one table that has a row for each variant: more would not fit the page.
+const FIGURES_MAX: usize = 6;
+
 /// Which end of a row is the good one.
 #[derive(Clone, Copy)]
 enum Best {
+    /// Of counts: every difference matters.
+    Fewest,
+    /// Of times.
     Lowest,
     Highest,
     None,
@@ -34,15 +43,15 @@ const ROWS: &[Row] = &[
         name: "failed records",
         value: |Variant { figures, .. }| Some(figures.failed),
         print: format::count,
-        best: Best::Lowest,
+        best: Best::Fewest,
     },
     Row {
         name: "records with unknown outcome",
         value: |Variant { figures, .. }| Some(figures.unknown),
         print: format::count,
-        best: Best::Lowest,
+        best: Best::Fewest,
     },
-    Row { name: "lost acknowledged records", value: Variant::lost, print: format::count, best: Best::Lowest },
+    Row { name: "lost acknowledged records", value: Variant::lost, print: format::count, best: Best::Fewest },
     Row {
         name: "committed transactions",
         value: |Variant { figures, .. }| figures.transactions.as_ref().map(|counts| counts.committed),
@@ -53,7 +62,7 @@ const ROWS: &[Row] = &[
         name: "transactions that failed to commit",
         value: |Variant { figures, .. }| figures.transactions.as_ref().map(|counts| counts.failed),
         print: format::count,
-        best: Best::Lowest,
+        best: Best::Fewest,
     },
     Row {
         name: "produce p50 outside faults",
@@ -155,19 +164,25 @@ fn table(variants: &[Variant]) -> Markup {
 
 fn variants_as_rows(variants: &[Variant]) -> Markup {
     let rows: Vec<&Row> = ROWS.iter().filter(|row| says_something(row, variants)).collect();
+    let each = rows.len().div_ceil(rows.len().div_ceil(FIGURES_MAX).max(1)).max(1);
+    html! { @for (part, rows) in rows.chunks(each).enumerate() { (some_figures(variants, rows, part == 0)) } }
+}
+
+fn some_figures(variants: &[Variant], rows: &[&Row], with_runs: bool) -> Markup {
     let columns: Vec<Vec<Cell>> = rows.iter().map(|row| cells(row, variants)).collect();
     let body = html! {
         tbody {
             @for (index, variant) in variants.iter().enumerate() {
                 tr {
                     th scope="row" { (parts::variant_name(variant)) }
-                    td.number { (format::count(variant.seeds)) }
+                    @if with_runs { td.number { (format::count(variant.seeds)) } }
                     @for column in &columns { (cell(&column[index])) }
                 }
             }
         }
     };
-    let mut names = vec![words("Variant"), numbers("runs")];
+    let mut names = vec![words("Variant")];
+    names.extend(with_runs.then(|| numbers("runs")));
     names.extend(rows.iter().map(|row| numbers(row.name)));
     parts::table("figures many untitled", "Figures by variant", &names, &body)
 }
@@ -184,19 +199,6 @@ fn variants_as_columns(variants: &[Variant]) -> Markup {
                 tr {
                     th scope="row" { (name) }
                     @for cell in cells { td.number { (cell) } }
-                }
-            }
-            @let faults = Variant::faults_that_share_losses(variants);
-            @for fault in &faults {
-                tr {
-                    th scope="row" { "records lost by fault " code { (fault) } }
-                    @for variant in variants { td.number { (format::count(variant.lost_by(fault))) } }
-                }
-            }
-            @if !faults.is_empty() && variants.iter().any(|variant| variant.lost_otherwise() > 0) {
-                tr {
-                    th scope="row" { "records lost by no known fault" }
-                    @for variant in variants { td.number { (format::count(variant.lost_otherwise())) } }
                 }
             }
         }
@@ -223,17 +225,24 @@ fn cells(row: &Row, variants: &[Variant]) -> Vec<Cell> {
     let values: Vec<Option<u64>> = variants.iter().map(row.value).collect();
     let known = || values.iter().flatten().copied();
     let (best, word) = match row.best {
-        Best::Lowest => (known().min(), "lowest"),
+        Best::Fewest | Best::Lowest => (known().min(), "lowest"),
         Best::Highest => (known().max(), "highest"),
         Best::None => (None, ""),
     };
-    let best = best.map(row.print);
-    // A mark says something only if the figures differ as they are printed.
-    let differ = known().any(|value| Some((row.print)(value)) != best);
-    let cell = |value: &Option<u64>| {
-        let text = value.map(row.print);
-        let mark = (differ && best.is_some() && text == best).then_some(word);
-        Cell { text, mark }
+    let is_as_good = |value: u64| {
+        best.is_some_and(|best| {
+            let noise = match row.best {
+                Best::Lowest => (best / NOISE_DIVISOR).max(NOISE_NS),
+                Best::Highest => best / NOISE_DIVISOR,
+                Best::Fewest | Best::None => 0,
+            };
+            value.abs_diff(best) <= noise
+        })
+    };
+    let differ = !known().all(is_as_good);
+    let cell = |value: &Option<u64>| Cell {
+        text: value.map(row.print),
+        mark: (differ && value.is_some_and(is_as_good)).then_some(word),
     };
     values.iter().map(cell).collect()
 }

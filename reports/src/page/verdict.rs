@@ -6,25 +6,62 @@ use crate::format;
 use crate::headline::{Headline, failed_run, first_unmet};
 use maud::{Markup, html};
 
-/// What came out, why, and whether it was expected.
+/// Characters that fit in one line of the answer on a wide screen, in the bold and in the regular font.
+const BOLD_LINE: usize = 94;
+const LINE: usize = 122;
+const LINES_MAX: usize = 3;
+
+/// The headline's sentence and cause, divided into what fits in the answer and the rest.
+fn divided(headline: &Headline) -> (Vec<&str>, Vec<&str>) {
+    let lines = |text: &str| (headline.word.len() + 5 + text.chars().count()).div_ceil(BOLD_LINE);
+    let sentence = headline.sentence.as_str();
+    if lines(sentence) + headline.cause.chars().count().div_ceil(LINE) <= LINES_MAX {
+        return (vec![sentence, &headline.cause], Vec::new());
+    }
+    // After a sentence if possible, otherwise after a clause.
+    let last_end = |mark: &str| {
+        let ends = sentence.match_indices(mark).map(|(at, _)| at + 1).chain([sentence.len()]);
+        ends.take_while(|end| lines(&sentence[..*end]) <= LINES_MAX).last()
+    };
+    let end = [". ", "; ", ": "].into_iter().find_map(last_end).unwrap_or(sentence.len());
+    let (first, rest) = sentence.split_at(end);
+    (vec![first], vec![rest.trim(), &headline.cause])
+}
+
+/// What came out, in at most three lines.
 pub(super) fn section(artifact: &RunArtifact, headline: &Headline) -> Markup {
+    let (answer, _) = divided(headline);
     html! {
         section.verdict.(parts::class(headline.outcome)) aria-labelledby="verdict" {
-            h2 id="verdict" { span.glyph aria-hidden="true" { (headline.glyph) } " " (headline.word) }
             @for refused in artifact.refused_by_kafka() {
                 p.refused { strong { "Does not work in Kafka: " } (refused.text) @if let Some(line) = refused.line {
                     ", line " (parts::line_link(artifact, line)) } }
             }
-            p.lead { (headline.sentence) }
-            @if !headline.cause.is_empty() { p { (headline.cause) } }
-            @if !headline.also.is_empty() { p { (headline.also) } }
-            @for advice in &artifact.advice {
-                p.advice { (advice.sentence) }
+            div.answer {
+                h2 id="verdict" { span.glyph aria-hidden="true" { (headline.glyph) } " " (headline.word) }
+                " " p.lead { (answer[0]) }
+                @for more in answer[1..].iter().filter(|text| !text.is_empty()) { p { (more) } }
             }
-            p.expected { (headline.expected) }
             @if artifact.run.partial {
                 p.partial { strong { "Partial: " } "the run was interrupted and covers only some of the seeds." }
             }
+        }
+    }
+}
+
+/// What the answer had no room for, what would help, and whether the scenario expected it.
+pub(super) fn explanation(artifact: &RunArtifact, headline: &Headline) -> Markup {
+    let (_, mut rest) = divided(headline);
+    rest.push(&headline.also);
+    let scenario = &artifact.scenario;
+    html! {
+        section aria-labelledby="explanation" {
+            h2 id="explanation" { "Explanation" }
+            @for text in rest.iter().filter(|text| !text.is_empty()) { p { (text) } }
+            @for advice in &artifact.advice { p.advice { (advice.sentence) } }
+            @if !scenario.hypothesis.is_empty() { p { span.label { "Hypothesis: " } (scenario.hypothesis) } }
+            p.expected { (headline.expected) }
+            @if !scenario.tags.is_empty() { ul.tags aria-label="Tags" { @for tag in &scenario.tags { li { (tag) } } } }
         }
     }
 }

@@ -7,6 +7,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 
+import checkScreen from "./screen.mjs";
+
 const require = createRequire(join(process.cwd(), "package.json"));
 const { chromium } = require("playwright-core");
 const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
@@ -47,13 +49,12 @@ mkdirSync(shots, { recursive: true });
 const title = /<title>([^<]*)<\/title>/.exec(readFileSync(file, "utf8"))?.[1] ?? "";
 const wide = { viewport: { width: 1280, height: 900 } };
 
-const serious = async (page) => {
+const violations = async (page) => {
   // Through the driver: the policy of the page does not stop it.
   await page.evaluate(`${axe}; undefined`);
   const result = await page.evaluate(() => globalThis.axe.run(document, { resultTypes: ["violations"] }));
   check("axe looked at something", result.passes.length > 5, `${result.passes.length} rules passed`);
   return result.violations
-    .filter((violation) => ["serious", "critical"].includes(violation.impact))
     .map((violation) => `${violation.id} (${violation.nodes.length}): ${violation.nodes[0].html.slice(0, 160)}`);
 };
 
@@ -62,10 +63,10 @@ for (const colorScheme of ["light", "dark"]) {
     check(`${colorScheme}: exactly one request`, requests.length === 1, requests.join(" "));
     check(`${colorScheme}: a title with the verdict`, (await page.title()).length > 0 && title.length > 0);
     await page.screenshot({ path: join(shots, `${colorScheme}.png`), fullPage: true });
-    const found = await serious(page);
-    check(`${colorScheme}: no serious accessibility violation`, found.length === 0, found.join("\n      "));
+    const found = await violations(page);
+    check(`${colorScheme}: no accessibility violation`, found.length === 0, found.join("\n      "));
     await page.evaluate(() => { for (const details of document.querySelectorAll("details")) details.open = true; });
-    const opened = await serious(page);
+    const opened = await violations(page);
     check(`${colorScheme}: nor with everything open`, opened.length === 0, opened.join("\n      "));
     check(`${colorScheme}: a silent console`, messages.length === 0, messages.join(" | "));
   });
@@ -124,6 +125,8 @@ await open({ ...wide, forcedColors: "active" }, async (page) => {
   const stroke = await page.$$eval(".s", (found) => (found[0] ? getComputedStyle(found[0]).stroke : "none"));
   check("forced colours reach the lines", stroke !== "");
 });
+
+await checkScreen({ open, check, shots, violations });
 
 console.log(failures ? `${failures} failed` : "all passed");
 process.exit(failures ? 1 : 0);

@@ -5,5 +5,6 @@ mod extremes;
 mod headline;
 mod html;
 mod load_test;
+mod overview;
 mod page;
 mod sample;

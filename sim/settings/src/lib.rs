@@ -13,7 +13,7 @@ mod placeholder;
 mod reader;
 mod redact;
 mod unsupported;
-mod yaml;
+pub mod yaml;
 
 pub use detect::{decode, ignored_by_java};
 pub use form::librdkafka;

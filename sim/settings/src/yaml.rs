@@ -14,20 +14,27 @@ pub const YAML_BYTES_MAX: usize = 8 << 20;
 /// No setting has a longer path.
 pub(crate) const PATH_BYTES_MAX: usize = 512;
 
-pub(crate) struct Problem {
-    pub(crate) line: usize,
-    pub(crate) message: String,
+/// Why a text cannot be read.
+pub struct Problem {
+    /// The line, from 1.
+    pub line: usize,
+    /// What is wrong there.
+    pub message: String,
 }
 
-pub(crate) struct File {
-    pub(crate) documents: Vec<Node>,
+/// A text that was read.
+pub struct File {
+    /// The root of each document.
+    pub documents: Vec<Node>,
     /// The bytes of every scalar, in order, and whether it is a key.
     pub(crate) scalars: Vec<(Range<usize>, bool)>,
 }
 
+/// A scalar, a list or a map.
 #[derive(Clone, Debug)]
-pub(crate) struct Node {
-    pub(crate) line: usize,
+pub struct Node {
+    /// Its line, from 1.
+    pub line: usize,
     pub(crate) kind: Kind,
 }
 
@@ -46,26 +53,30 @@ pub(crate) enum Kind {
 
 impl Node {
     /// The value at a path of keys that are separated by `/`.
-    pub(crate) fn get(&self, path: &str) -> Option<&Node> {
+    pub fn get(&self, path: &str) -> Option<&Node> {
         let mut keys = path.split('/').filter(|key| !key.is_empty());
         keys.try_fold(self, |node, key| {
             node.pairs().iter().rfind(|(known, _)| known == key).map(|(_, value)| value)
         })
     }
 
-    pub(crate) fn text(&self) -> Option<&str> {
+    /// Its text, if it is a scalar.
+    pub fn text(&self) -> Option<&str> {
         if let Kind::Scalar { text, .. } = &self.kind { Some(text) } else { None }
     }
 
-    pub(crate) fn text_at(&self, path: &str) -> Option<&str> {
+    /// The text of the scalar at a path.
+    pub fn text_at(&self, path: &str) -> Option<&str> {
         self.get(path)?.text()
     }
 
-    pub(crate) fn pairs(&self) -> &[(String, Node)] {
+    /// Its keys and values; none unless it is a map.
+    pub fn pairs(&self) -> &[(String, Node)] {
         if let Kind::Map(pairs) = &self.kind { pairs } else { &[] }
     }
 
-    pub(crate) fn items(&self) -> &[Node] {
+    /// Its items; none unless it is a list.
+    pub fn items(&self) -> &[Node] {
         if let Kind::List(items) = &self.kind { items } else { &[] }
     }
 
@@ -133,7 +144,8 @@ struct Builder<'t> {
     scalars: Vec<(Range<usize>, bool)>,
 }
 
-pub(crate) fn parse(text: &str) -> Result<File, Problem> {
+/// Reads all documents of a text.
+pub fn parse(text: &str) -> Result<File, Problem> {
     let breaks = (1..).zip(text.chars()).filter(|(_, c)| *c == '\n').map(|(next, _)| next);
     let mut builder = Builder {
         text,

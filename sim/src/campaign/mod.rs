@@ -12,6 +12,7 @@
 //! raised no new run begins, and the result is partial.
 
 mod advice;
+mod alerts;
 mod ended;
 mod pool;
 mod shard;
@@ -25,6 +26,7 @@ use tribunal_reports::artifact::{Advice, Exhibit};
 
 pub use crate::judge::summary::{ClaimAnswer, FaultFired, Judged, Rank, RunSummary, Seen};
 pub use advice::advise;
+pub(crate) use alerts::{ALERT_RUNS_MAX, try_alerts};
 pub use ended::{End, Ended, Gathered};
 pub(crate) use pool::run as run_pending;
 pub(crate) use shard::Pending;

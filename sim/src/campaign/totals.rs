@@ -146,6 +146,9 @@ pub struct Totals {
     /// Those that each fault lost, by its name.
     #[serde(default)]
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// The longest outage of each fault that fired, by its name; the empty name has those without a known fault.
+    #[serde(default)]
+    pub outage_by_fault: BTreeMap<String, Duration>,
     /// What crossed racks, if there are some.
     #[serde(default)]
     pub between_racks: Option<RackTraffic>,
@@ -216,7 +219,16 @@ impl Totals {
                 add_time(recovery.entry(fault.fault.clone()).or_default(), rto);
             }
         }
+        let mut outage_by_fault: BTreeMap<String, Duration> = BTreeMap::new();
+        let fired =
+            measured.recoveries.iter().map(|recovery| (recovery.fault.as_str(), recovery.label.as_str()));
+        for (fault, label) in fired.chain([("", "")]) {
+            let longest = outage_by_fault.entry(fault.to_owned()).or_default();
+            *longest =
+                measured.outage_by_firing.get(label).map(Span::length).unwrap_or_default().max(*longest);
+        }
         Totals {
+            outage_by_fault,
             costs: SeedCosts::of(&measured),
             runs: vec![RunFigures::of(&measured, summary)],
             counts: measured.counts,
@@ -268,6 +280,10 @@ impl Totals {
             self.groups.entry(id.clone()).or_default().add(figures);
         }
         self.add_loss(other);
+        for (fault, outage) in &other.outage_by_fault {
+            let longest = self.outage_by_fault.entry(fault.clone()).or_default();
+            *longest = (*outage).max(*longest);
+        }
         for (why, sends) in &other.refusals {
             *self.refusals.entry(why.clone()).or_default() += sends;
         }

@@ -4,12 +4,14 @@ use tribunal_engine::driver::real::FileLimit;
 use tribunal_reports::REPORT_BYTES_MAX;
 use tribunal_serve::ClusterPlan;
 
-use crate::campaign::Shard;
+use crate::campaign::{ALERT_RUNS_MAX, Shard};
 use crate::scenario;
 use crate::scenario::limits::Limit;
 
 /// A `report.html` or a `run.json`. Most are below one megabyte.
 pub(super) const REPORT: FileLimit = FileLimit { kind: "a report", bytes: REPORT_BYTES_MAX, streams: true };
+/// A file of Prometheus rules.
+pub(super) const ALERT_RULES: FileLimit = FileLimit { kind: "a rule file", bytes: 1 << 20, streams: false };
 /// The file of a shard. A run takes a few kilobytes.
 pub(super) const SHARD: FileLimit = FileLimit { kind: "a shard file", bytes: 64 << 30, streams: false };
 /// One gzip member of it, which is read as a whole: one run, or all runs if the file was compressed again.
@@ -30,6 +32,9 @@ pub fn all() -> Vec<Limit> {
             "Size to which the aliases of a YAML file expand",
             &format!("{} MiB", tribunal_settings::YAML_BYTES_MAX >> 20),
         ),
+        limit("Size of a rule file for `--alerts`", &ALERT_RULES.size()),
+        limit("Rules in that file", &tribunal_alerts::RULES_MAX),
+        limit("Runs of each variant on which they are evaluated", &ALERT_RUNS_MAX),
         limit("Size of a report or `run.json`, also unpacked", &REPORT.size()),
         limit("Size of a shard file", &SHARD.size()),
         limit("Unpacked size of one run in a shard file, or of a recompressed file", &SHARD_MEMBER.size()),

@@ -4,6 +4,7 @@
 //! to stderr. Files are only written under `--out`. The exit codes are those of [`Exit`]. Commands write to the
 //! streams they are given, so that they can be tested; this file opens the real ones.
 
+mod alerts;
 mod case;
 mod check;
 mod compare;
@@ -33,6 +34,7 @@ mod shard_file;
 mod shrink;
 mod starter;
 mod style;
+mod table;
 mod text;
 mod words;
 

@@ -13,7 +13,7 @@ use tribunal_reports::format;
 
 use super::progress::Trying;
 use super::style::Style;
-use super::{Loaded, Streams, files, junit, new, text};
+use super::{Loaded, Streams, alerts, files, junit, new, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
 use crate::report;
@@ -40,6 +40,9 @@ pub(super) struct Output {
     /// Do not repeat failing seeds with other settings to suggest a fix
     #[arg(long)]
     no_advice: bool,
+    /// Evaluate these Prometheus alert rules, and compare the alerts with what each fault did. Needs promtool
+    #[arg(long, value_name = "FILE")]
+    alerts: Option<PathBuf>,
     /// Open the report in a browser afterwards
     #[arg(long, value_enum, default_value = "no", value_name = "WHEN")]
     open: Open,
@@ -61,8 +64,9 @@ impl Output {
         self.jobs.map_or_else(cores, NonZeroUsize::get)
     }
 
-    /// Sees whether the files can be written: not after an hour of runs.
+    /// Sees whether the files can be written and the alert rules are valid: not after an hour of runs.
     pub(super) fn check(&self, folder: Option<&Path>) -> io::Result<()> {
+        self.alerts.as_deref().map(alerts::load).transpose()?;
         if self.no_report {
             Ok(())
         } else {
@@ -140,6 +144,14 @@ pub(super) fn judge(
             artifact.advice = advice;
         }
     }
+    let mut evaluated = Ok(());
+    if let Some(path) = output.alerts.as_deref().filter(|_| !campaign.partial) {
+        let trial = alerts::load(path).and_then(|rules| {
+            let trial = campaign::try_alerts(scenario, campaign, &rules, output.jobs(), stop);
+            trial.transpose().map_err(io::Error::other)
+        });
+        evaluated = trial.map(|trial| artifact.alerts = trial);
+    }
     if let Some(folder) = &folder {
         files::write(
             folder,
@@ -149,6 +161,7 @@ pub(super) fn judge(
     }
     suites.extend(junit::suites(&artifact, exit, replayed.as_deref()));
     shown?;
+    evaluated?;
     if output.json {
         streams.show(&artifact.to_json())?;
     } else {

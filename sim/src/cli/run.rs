@@ -24,6 +24,7 @@ Examples:
   tribunal run leader-crash
   tribunal run leader-crash --seeds 1..20 --variant acks=1
   tribunal run my-scenario.toml
+  tribunal run alerts --alerts rules.yml
   tribunal run scenarios/*.toml --no-report --junit junit.xml
   tribunal run steady --json > run.json
   tribunal run steady --seeds 1..1000 --shard 3/8 --out shards
@@ -37,7 +38,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     how: How,
     /// Run only one shard of the seeds, for `tribunal merge`: 3/8, or auto in a job array (auto/8 on Kubernetes)
-    #[arg(long, value_name = "I/N", requires = "out", conflicts_with_all = ["json", "junit", "no_report", "open"])]
+    #[arg(long, value_name = "I/N", requires = "out", conflicts_with_all = ["json", "junit", "no_report", "open", "alerts"])]
     shard: Option<Asked>,
     /// Resume an interrupted shard, skipping the runs that are already in its file
     #[arg(long, requires = "shard")]

@@ -9,7 +9,9 @@ use tribunal_reports::artifact::{
 };
 use tribunal_reports::{GROUP_FIGURES, UNLIMITED_LATENCY, first_unmet, format, headline};
 
+use super::alerts;
 use super::style::{Style, hanging, pad};
+use super::table::{self, Row};
 use crate::campaign::verdict::Exit;
 use crate::report;
 
@@ -47,6 +49,7 @@ impl Page<'_> {
             self.settings_read(style),
             self.refused(style),
             self.headline(style),
+            table::faults(self.artifact, style),
             self.expectations(style),
             self.table(style),
             self.not_tested(style),
@@ -54,9 +57,10 @@ impl Page<'_> {
         paragraphs(sections)
     }
 
-    /// The second part: advice, and what to do next.
+    /// The second part: advice, alerts, and what to do next.
     pub(super) fn conclusion(&self, style: Style) -> String {
-        let advice = paragraphs([self.advice(style)]);
+        let alerts = self.artifact.alerts.as_ref().map(|trial| alerts::text(trial, style));
+        let advice = paragraphs([self.advice(style), alerts.unwrap_or_default()]);
         let lines = self.verdict(style).lines().chain(advice.lines()).filter(|line| !line.is_empty()).count();
         advice + &self.next(style, lines > SCREEN_LINES)
     }
@@ -182,36 +186,7 @@ impl Page<'_> {
 
     fn table(&self, style: Style) -> String {
         let notes = footnotes(self.artifact);
-        let rows = rows(self.artifact, &notes);
-        let first = rows.iter().map(|row| row.name.chars().count()).max().unwrap_or(0) + 2;
-        let columns: Vec<usize> = (0..self.artifact.variants.len())
-            .map(|column| rows.iter().map(|row| row.cells[column].1.chars().count()).max().unwrap_or(0) + 2)
-            .collect();
-        let mut drawn = String::new();
-        let mut from = 0;
-        while from < columns.len() {
-            let mut width = first + columns[from];
-            let mut to = from + 1;
-            while to < columns.len() && width + columns[to] <= style.width {
-                width += columns[to];
-                to += 1;
-            }
-            if from > 0 {
-                drawn.push('\n');
-            }
-            for row in &rows {
-                let mut line = pad(&row.name, first);
-                for ((outcome, text), width) in row.cells.iter().zip(&columns).take(to).skip(from) {
-                    let padded = pad(text, *width);
-                    line.push_str(
-                        &outcome.map_or_else(|| padded.clone(), |outcome| style.outcome(outcome, &padded)),
-                    );
-                }
-                drawn.push_str(line.trim_end());
-                drawn.push('\n');
-            }
-            from = to;
-        }
+        let mut drawn = table::draw(&rows(self.artifact, &notes), style);
         for (index, note) in notes.iter().enumerate() {
             drawn.push_str(&format!("{} {note}\n", superscript(index)));
         }
@@ -276,11 +251,6 @@ impl Page<'_> {
 /// The sections that are not empty, each followed by an empty line.
 fn paragraphs(sections: impl IntoIterator<Item = String>) -> String {
     sections.into_iter().filter(|section| !section.is_empty()).map(|section| section + "\n").collect()
-}
-
-struct Row {
-    name: String,
-    cells: Vec<(Option<Outcome>, String)>,
 }
 
 /// How much it says that a guarantee held with so many seeds.
@@ -407,17 +377,6 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
             |variant: &Variant| artifact.variants.iter().position(|other| std::ptr::eq(other, variant));
         rows.push(plain(name, &|variant| {
             place(variant).map(|place| cells[place].clone()).unwrap_or_default()
-        }));
-    }
-    let faults = Variant::faults_that_share_losses(&artifact.variants);
-    for fault in &faults {
-        rows.push(plain(&format!("lost by fault {fault}"), &|variant| {
-            format::plural(variant.lost_by(fault), "record")
-        }));
-    }
-    if !faults.is_empty() && artifact.variants.iter().any(|variant| variant.lost_otherwise() > 0) {
-        rows.push(plain("lost by no known fault", &|variant| {
-            format::plural(variant.lost_otherwise(), "record")
         }));
     }
     if artifact.variants.iter().any(|variant| variant.figures.transactions.is_some()) {

@@ -52,6 +52,7 @@ pub fn artifact(scenario: &Scenario, warnings: &[Diagnostic], campaign: &Campaig
         warnings: configuration::warnings(warnings),
         coverage: coverage(campaign),
         advice: campaign.advice.clone(),
+        alerts: None,
     };
     if let Some((label, seed)) = leading_case(&artifact) {
         artifact.run.reproduce = replay_command("report.html", &label, seed);

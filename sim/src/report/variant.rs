@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use tribunal_reports::artifact::{
-    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, Figures, Latency, LimitReached, LongestOutage,
-    RecoveryTime, Refusal, Slowed, Spread, Spreads, Throughput, TransactionFigures, Variant, WorstSeed,
+    AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
+    LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, Throughput, TransactionFigures, Variant,
+    WorstSeed,
 };
 
 use crate::campaign::verdict;
@@ -103,6 +104,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .filter(|_| totals.lost > 0)
             .map(|(fault, lost)| (fault.clone(), *lost))
             .collect(),
+        outage_by_fault: faults.iter().chain(&[""]).filter_map(|fault| fault_outage(fault, totals)).collect(),
         worst_loss: totals.worst_loss.map(|(seed, records)| WorstSeed { seed, records }),
         latency: latency(&totals.latency),
         longest_outage: totals.longest_outage.as_ref().map(outage),
@@ -129,6 +131,11 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .collect(),
         costs: Costs::default(),
     }
+}
+
+fn fault_outage(fault: &str, totals: &Totals) -> Option<FaultOutage> {
+    let longest_ns = u64::try_from(totals.outage_by_fault.get(fault)?.as_nanos()).unwrap_or(u64::MAX);
+    (!fault.is_empty() || longest_ns > 0).then(|| FaultOutage { fault: fault.to_owned(), longest_ns })
 }
 
 fn throughput(measured: &measure::Throughput) -> Throughput {

@@ -18,6 +18,8 @@ pub use outcome::RunOutcome;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use tribunal_alerts::Scrapes;
+
 use crate::runtime::LineSink;
 use crate::scenario::Plan;
 
@@ -65,4 +67,9 @@ const KEPT_LOG_BYTES: u64 = 64 << 20;
 /// and the pictures take the names of records from what was read, too.
 pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
     phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play()
+}
+
+/// The same run, while its nodes are scraped. That changes no event.
+pub(crate) fn run_scraped(plan: &Plan, seed: u64, scrapes: Scrapes) -> (RunOutcome, Scrapes) {
+    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play_scraped(scrapes)
 }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use tribunal_alerts::Scrapes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::message::Acks;
 use tribunal_engine::time::{Duration, Instant};
@@ -54,6 +55,12 @@ impl<'a> Run<'a> {
             altered: None,
             between_racks: None,
         }
+    }
+
+    pub(super) fn play_scraped(self, scrapes: Scrapes) -> (RunOutcome, Scrapes) {
+        let sampler = self.cluster.sampler();
+        sampler.scrape_into(scrapes);
+        (self.play(), sampler.scrapes())
     }
 
     pub(super) fn play(mut self) -> RunOutcome {

@@ -19,6 +19,11 @@ pub enum KafkaMetric {
     OfflinePartitions,
     ActiveControllers,
     GroupLag,
+    RecordSendTotal,
+    RecordErrorTotal,
+    RecordsConsumedTotal,
+    BytesInTotal,
+    BytesOutTotal,
 }
 
 impl KafkaMetric {
@@ -40,6 +45,11 @@ impl KafkaMetric {
             KafkaMetric::OfflinePartitions => "offline-partitions",
             KafkaMetric::ActiveControllers => "active-controllers",
             KafkaMetric::GroupLag => "group-lag",
+            KafkaMetric::RecordSendTotal => "record-send-total",
+            KafkaMetric::RecordErrorTotal => "record-error-total",
+            KafkaMetric::RecordsConsumedTotal => "records-consumed-total",
+            KafkaMetric::BytesInTotal => "bytes-in-total",
+            KafkaMetric::BytesOutTotal => "bytes-out-total",
         }
     }
 

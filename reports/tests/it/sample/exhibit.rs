@@ -16,7 +16,8 @@ pub(crate) fn exhibit(shape: &Shape, windows: u64) -> Exhibit {
     let window_ns = END / windows;
     let phase = |name: &str, start_ns, end_ns| Phase { name: name.to_owned(), start_ns, end_ns };
     Exhibit {
-        metrics: tribunal_reports::artifact::Metrics::default(),
+        metrics: super::playback::metrics(),
+        playback: super::playback::playback(),
         seed: shape.seed,
         why: if shape.lost > 0 { "the run that lost most" } else { "the run with the longest outage" }
             .to_owned(),

@@ -5,6 +5,7 @@
 mod exhibit;
 mod group;
 mod loss;
+mod playback;
 mod tables;
 
 use tribunal_reports::artifact::{
@@ -70,6 +71,7 @@ pub(crate) fn with_windows(windows: u64) -> RunArtifact {
         not_tested: tables::not_tested(),
         warnings: tables::warnings(),
         coverage: tables::coverage(),
+        alerts: Some(playback::alerts()),
         advice: vec![Advice {
             variant: "acks=1".to_owned(),
             solved: "no record was lost".to_owned(),
@@ -92,6 +94,7 @@ pub(crate) fn empty() -> RunArtifact {
     artifact.warnings.clear();
     artifact.coverage.clear();
     artifact.advice.clear();
+    artifact.alerts = None;
     artifact.scenario.source.clear();
     artifact.scenario.marks.clear();
     artifact
@@ -119,7 +122,11 @@ fn figures(shape: &Shape) -> Figures {
         failed: SEEDS * 12,
         unknown: SEEDS * 31,
         lost: shape.lost * 12,
-        lost_by_fault: std::collections::BTreeMap::new(),
+        lost_by_fault: [("kill-leader".to_owned(), shape.lost * 12)].into(),
+        outage_by_fault: vec![tribunal_reports::artifact::FaultOutage {
+            fault: "kill-leader".to_owned(),
+            longest_ns: 7_200 * MS,
+        }],
         worst_loss: (shape.lost > 0).then_some(WorstSeed { seed: shape.seed, records: shape.lost }),
         latency: Latency {
             all,

@@ -28,6 +28,7 @@ pub use cause::{Cause, Removal, Strike};
 pub use grid::{GridCell, GridMoment, GridRow, OffsetGrid};
 pub use steps::ChainStep;
 use trace::Trace;
+pub(crate) use trace::log_at;
 pub use tribunal_reports::artifact::StepKind;
 
 /// The lost records of one run.

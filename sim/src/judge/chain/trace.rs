@@ -201,17 +201,17 @@ pub(super) fn holds_at(state: &PartitionView, broker: NodeId, batch: &BatchId, a
 }
 
 /// A replica's log at a time, batch by batch.
-pub(super) fn log_at(state: &PartitionView, broker: NodeId, at: Instant) -> Vec<BatchId> {
+pub(crate) fn log_at(state: &PartitionView, broker: NodeId, at: Instant) -> Vec<BatchId> {
     let mut cuts = state.cuts.iter().filter(|cut| cut.broker == broker && cut.at <= at).peekable();
     let mut log: Vec<BatchId> = Vec::new();
     for append in state.appends.iter().filter(|append| append.broker == broker && append.at <= at) {
         while let Some(cut) = cuts.next_if(|cut| cut.at <= append.at) {
-            log.retain(|batch| batch.last < cut.to);
+            log.truncate(log.partition_point(|batch| batch.last < cut.to));
         }
         log.push(append.batch);
     }
     for cut in cuts {
-        log.retain(|batch| batch.last < cut.to);
+        log.truncate(log.partition_point(|batch| batch.last < cut.to));
     }
     log
 }

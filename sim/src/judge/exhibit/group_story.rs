@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::event::LeaveReason;
-use tribunal_engine::time::Instant;
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::{Duration, Instant};
 use tribunal_reports::format;
 
 use crate::checker::group::{Group, groups};
+use crate::evidence::view::Rebalance;
 use crate::judge::measure;
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
@@ -41,11 +44,7 @@ fn told(group: &Group<'_>, load: Instant, figures: &BTreeMap<String, measure::Gr
         told.push((first.at, 78, text));
     }
     told.extend(too_slow(group));
-    let rebalances = group.view.into_iter().flat_map(|view| &view.rebalances);
-    let during_load = rebalances.filter(|one| one.began > load);
-    let ended = during_load.filter_map(|one| Some((one.ended?.since(one.began), one)));
-    let longest = ended.reduce(|best, next| if next.0 > best.0 { next } else { best });
-    if let Some((time, rebalance)) = longest {
+    if let Some((time, rebalance)) = longest_rebalance(group, load) {
         let time = format::time(time);
         let why = rebalance.why.replace('-', " ");
         let text = format!("Group {name} begins to rebalance ({why}), which takes {time}.");
@@ -53,6 +52,14 @@ fn told(group: &Group<'_>, load: Instant, figures: &BTreeMap<String, measure::Gr
     }
     told.extend(processed_again(group, figures.get(name).map_or(0, |figures| figures.repeated)));
     told
+}
+
+/// The longest rebalance that began after `load` and came to its end, and how long it took.
+pub(super) fn longest_rebalance<'a>(group: &Group<'a>, load: Instant) -> Option<(Duration, &'a Rebalance)> {
+    let rebalances = group.view.into_iter().flat_map(|view| &view.rebalances);
+    let during_load = rebalances.filter(|one| one.began > load);
+    let ended = during_load.filter_map(|one| Some((one.ended?.since(one.began), one)));
+    ended.reduce(|best, next| if next.0 > best.0 { next } else { best })
 }
 
 /// The first member that left because it had not asked for more records for `max.poll.interval.ms`, and how many did.
@@ -81,11 +88,18 @@ fn too_slow(group: &Group<'_>) -> Option<Told> {
     Some((at, 79, text))
 }
 
-/// The first record that was processed a second time, and how many there were.
-fn processed_again(group: &Group<'_>, all: u64) -> Option<Told> {
-    if all == 0 {
-        return None;
-    }
+/// A record that was processed twice.
+pub(super) struct Repeat<'a> {
+    pub(super) partition: &'a TopicPartition,
+    pub(super) offset: Offset,
+    pub(super) first_at: Instant,
+    pub(super) first_by: &'a str,
+    pub(super) at: Instant,
+    pub(super) by: &'a str,
+}
+
+/// The first record that was processed a second time.
+pub(super) fn first_repeat<'a>(group: &Group<'a>) -> Option<Repeat<'a>> {
     let mut done: Vec<_> = group
         .lives
         .iter()
@@ -97,11 +111,18 @@ fn processed_again(group: &Group<'_>, all: u64) -> Option<Told> {
     done.sort();
     let mut first = BTreeMap::new();
     // After a loss an offset may be another record's.
-    let again = done.into_iter().find_map(|(at, partition, place, member)| {
-        let before = first.insert((partition, place), member)?;
-        Some((at, partition, place.0, member, before))
-    });
-    let (at, partition, offset, member, before) = again?;
+    done.into_iter().find_map(|(at, partition, place, by)| {
+        let (first_at, first_by) = first.insert((partition, place), (at, by))?;
+        Some(Repeat { partition, offset: place.0, first_at, first_by, at, by })
+    })
+}
+
+/// That record, and how many there were.
+fn processed_again(group: &Group<'_>, all: u64) -> Option<Told> {
+    if all == 0 {
+        return None;
+    }
+    let Repeat { partition, offset, first_by: before, at, by: member, .. } = first_repeat(group)?;
     let who = if member == before { "again".to_owned() } else { format!("again, after {before}") };
     let text = format!(
         "{member} processes offset {offset} of {partition} {who}: the first of {} that group {} \

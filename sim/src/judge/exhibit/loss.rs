@@ -16,10 +16,12 @@ use crate::scenario::{Guarantee, Plan};
 const CHAINS_MAX: usize = 5;
 
 /// The losses of a run.
-pub(super) fn losses(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>]) -> Losses {
+pub(super) fn chains(plan: &Plan, run: &RunOutcome, judgements: &[Judgement<'_>]) -> chain::Losses {
     let judgement = promise::on(judgements, Guarantee::NoAckedRecordLost);
-    let Some(judgement) = judgement else { return Losses::default() };
-    let losses = chain::loss_chains(plan, run, judgement, CHAINS_MAX);
+    judgement.map(|judgement| chain::loss_chains(plan, run, judgement, CHAINS_MAX)).unwrap_or_default()
+}
+
+pub(super) fn losses(losses: &chain::Losses) -> Losses {
     Losses {
         total: losses.total,
         chains: losses.chains.iter().map(of_chain).collect(),

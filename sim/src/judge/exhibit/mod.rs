@@ -2,6 +2,7 @@
 
 mod group_story;
 mod groups;
+mod incidents;
 mod isr;
 mod isr_story;
 mod lag;
@@ -9,6 +10,7 @@ mod lanes;
 mod loss;
 mod metrics;
 mod percentiles;
+mod playback;
 mod replay;
 mod result_story;
 mod story;
@@ -27,6 +29,7 @@ use crate::scenario::plan::Action;
 use crate::scenario::{Plan, Scenario};
 
 pub use groups::figures as group_figures;
+pub(crate) use incidents::incidents;
 pub use percentiles::percentiles;
 pub(crate) use replay::command;
 pub use replay::{hash_text, quoted, replay_command};
@@ -46,8 +49,11 @@ pub fn exhibit(
 ) -> Exhibit {
     let duration_ns = measured.end.as_nanos().max(1);
     let window_ns = duration_ns.div_ceil(WINDOWS);
-    let losses = loss::losses(plan, run, judgements);
+    let losses = loss::chains(plan, run, judgements);
     let story = story::story(plan, run, measured, judgements);
+    let brokers = lanes::lanes(plan, run, measured.end);
+    let found = playback::Found { story: &story, losses: &losses, brokers: &brokers };
+    let playback = playback::playback(plan, run, judgements, &found);
     Exhibit {
         seed: run.seed,
         why: why(scenario, summary).to_owned(),
@@ -56,7 +62,7 @@ pub fn exhibit(
         duration_ns,
         phases: phases(run, measured),
         faults: faults(plan, run, measured),
-        brokers: lanes::lanes(plan, run, measured.end),
+        brokers,
         isr: isr::tracks(plan, run),
         window_ns,
         outcomes: windows::outcomes(run, window_ns),
@@ -66,8 +72,9 @@ pub fn exhibit(
         groups: groups::tracks(plan, run, measured.end),
         metrics: metrics::of(&run.metrics),
         recoveries: recoveries(plan, run, measured),
-        losses,
+        losses: loss::losses(&losses),
         story,
+        playback,
     }
 }
 

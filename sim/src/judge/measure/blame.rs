@@ -14,7 +14,7 @@ use tribunal_engine::time::Instant;
 use super::in_sync::{Step, Steps};
 use super::sends::Answers;
 use super::strikes::{barrier, ended, writers};
-use super::{AT_ONCE, Availability, FaultRecovery, Span, UNDER_WAY};
+use super::{AT_ONCE, Availability, FaultRecovery, Measured, Span, UNDER_WAY};
 use crate::ledger::{Harm, Lack};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -93,6 +93,34 @@ pub(super) fn behind<'a>(
         first.gone < middle && lasted && (has_left || in_the_way.contains(&fault.label))
     });
     Some(took_over.min_by_key(|fault| fault.began).unwrap_or(first))
+}
+
+/// The longest outage of a partition that belongs to each fault, by its label, or to none.
+pub(super) fn longest_by_firing(
+    plan: &Plan,
+    run: &RunOutcome,
+    measured: &Measured,
+    steps: &Steps<'_>,
+) -> BTreeMap<String, Span> {
+    let longest_of_all = measured.longest_outage().map(|(_, span)| span);
+    let mut longest: BTreeMap<String, Span> = BTreeMap::new();
+    for (partition, found) in &measured.partitions {
+        let steps = steps.get(partition).map_or(&[][..], Vec::as_slice);
+        for outage in found.outages.iter().copied() {
+            let label = if Some(outage) == longest_of_all {
+                measured.fault_behind(outage).map(str::to_owned)
+            } else {
+                in_the_ledger(plan, run, partition, outage).or_else(|| {
+                    Some(behind(&measured.recoveries, outage, &left_in(steps, outage), &[])?.label.clone())
+                })
+            };
+            let known = longest.entry(label.unwrap_or_default()).or_insert(outage);
+            if outage.length() > known.length() {
+                *known = outage;
+            }
+        }
+    }
+    longest
 }
 
 /// The labels of the faults of the network that no write to a partition got past in an outage: they lay between its leader and every

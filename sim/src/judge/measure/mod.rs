@@ -57,6 +57,7 @@ pub use facts::RunFacts;
 pub use group::lag;
 pub use group::{Backlog, GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
+pub(crate) use loss::by_firing as losses_by_firing;
 pub use recovery::{FaultRecovery, leaders_at};
 pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
@@ -215,6 +216,8 @@ pub struct Measured {
     pub lost_window: Option<Duration>,
     /// How many of the lost records each fault lost, by its name. Every fault that fired is there, unless `lost` is `None`.
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// The longest outage of a partition that each fault caused, by its label; the empty label has those without a known fault.
+    pub outage_by_firing: BTreeMap<String, Span>,
     /// What crossed racks, if there are some.
     pub between_racks: Option<RackTraffic>,
 }
@@ -345,7 +348,8 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
         between_racks: run.between_racks,
-        lost_by_fault: losses.map(|losses| loss::by_fault(plan, run, losses)).unwrap_or_default(),
+        lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
+        outage_by_firing: BTreeMap::new(),
     };
     if let Some((partition, span)) = measured.longest_outage() {
         let steps = steps.get(partition).map_or(&[][..], Vec::as_slice);
@@ -361,6 +365,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
             blame::in_the_way(plan, run, (partition, steps), span),
         );
     }
+    measured.outage_by_firing = blame::longest_by_firing(plan, run, &measured, &steps);
     measured
 }
 

@@ -14,6 +14,7 @@ mod recorder;
 mod refusal;
 mod requests;
 mod sampler;
+mod scraper;
 mod speeds;
 mod witness;
 mod world;

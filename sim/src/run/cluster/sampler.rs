@@ -6,11 +6,15 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
+use tribunal_alerts::Scrapes;
 use tribunal_engine::client::MetricsReader;
 use tribunal_engine::id::NodeId;
-use tribunal_engine::metrics::{BrokerMetrics, ConsumerMetrics, ControllerMetrics, ProducerMetrics};
+use tribunal_engine::metrics::{
+    BrokerMetrics, ConsumerMetrics, ControllerMetrics, ProducerMetrics, Snapshot, TopicMetrics,
+};
 use tribunal_engine::time::{Duration, Instant};
 
+use super::scraper::Scraper;
 use crate::evidence::metrics::{self, Samples, Source};
 use crate::evidence::view::ClusterView;
 use crate::scenario::metric::KafkaMetric;
@@ -32,6 +36,8 @@ pub(in crate::run) struct Sampler {
     consumers: RefCell<Vec<(Source, MetricsReader<ConsumerMetrics>)>>,
     /// The last sample that each node has reported. A process that restarts within an interval must not count twice.
     reported: RefCell<BTreeMap<Source, usize>>,
+    /// There if alerts are to be evaluated.
+    scraper: RefCell<Option<Scraper>>,
 }
 
 impl Sampler {
@@ -45,6 +51,24 @@ impl Sampler {
             producers: RefCell::default(),
             consumers: RefCell::default(),
             reported: RefCell::default(),
+            scraper: RefCell::default(),
+        }
+    }
+
+    /// Also scrapes the nodes, into this.
+    pub(in crate::run) fn scrape_into(&self, scrapes: Scrapes) {
+        self.scraper.replace(Some(Scraper::new(scrapes)));
+    }
+
+    /// Takes the scrapes out.
+    pub(in crate::run) fn scrapes(&self) -> Scrapes {
+        self.scraper.take().unwrap_or_default().scrapes
+    }
+
+    /// Keeps what a node would answer to a scrape, if anybody scrapes.
+    pub(super) fn publish(&self, snapshot: impl FnOnce() -> Snapshot) {
+        if let Some(scraper) = &mut *self.scraper.borrow_mut() {
+            scraper.publish(snapshot());
         }
     }
 
@@ -75,11 +99,16 @@ impl Sampler {
     /// Reads the clients and the lag of groups, if that is due.
     pub(super) fn read_clients(&self, now: Instant, view: &ClusterView) {
         let Some(index) = self.due(now, &self.next) else { return };
+        if let Some(scraper) = &mut *self.scraper.borrow_mut() {
+            scraper.scrape(now.as_nanos(), self.interval, view);
+        }
         self.producers.borrow_mut().retain(|(source, reader)| {
             let Some(read) = reader.read() else { return false };
             let values = [
                 (KafkaMetric::RecordSendRate, Some(read.record_send.rate)),
                 (KafkaMetric::RecordErrorRate, Some(read.record_error.rate)),
+                (KafkaMetric::RecordSendTotal, Some(read.record_send.total as f64)),
+                (KafkaMetric::RecordErrorTotal, Some(read.record_error.total as f64)),
                 (KafkaMetric::RequestLatencyAvg, read.request_latency_avg),
             ];
             self.add(source, index, &values);
@@ -89,6 +118,7 @@ impl Sampler {
             let Some(read) = reader.read() else { return false };
             let values = [
                 (KafkaMetric::RecordsConsumedRate, Some(read.records_consumed.rate)),
+                (KafkaMetric::RecordsConsumedTotal, Some(read.records_consumed.total as f64)),
                 (KafkaMetric::RecordsLag, read.records_lag.values().max().map(|lag| *lag as f64)),
                 (KafkaMetric::CommitLatencyAvg, read.commit_latency_avg),
             ];
@@ -102,13 +132,13 @@ impl Sampler {
     }
 
     pub(super) fn take_broker(&self, node: NodeId, index: usize, read: &BrokerMetrics) {
-        let (bytes_in, bytes_out) = read
-            .topics
-            .values()
-            .fold((0.0, 0.0), |sum, topic| (sum.0 + topic.bytes_in.rate, sum.1 + topic.bytes_out.rate));
+        let sum =
+            |pick: fn(&TopicMetrics) -> f64| read.topics.values().fold(0.0, |sum, topic| sum + pick(topic));
         let values = [
-            (KafkaMetric::BytesInPerSec, bytes_in),
-            (KafkaMetric::BytesOutPerSec, bytes_out),
+            (KafkaMetric::BytesInPerSec, sum(|topic| topic.bytes_in.rate)),
+            (KafkaMetric::BytesOutPerSec, sum(|topic| topic.bytes_out.rate)),
+            (KafkaMetric::BytesInTotal, sum(|topic| topic.bytes_in.total as f64)),
+            (KafkaMetric::BytesOutTotal, sum(|topic| topic.bytes_out.total as f64)),
             (KafkaMetric::UnderReplicatedPartitions, read.under_replicated_partitions as f64),
             (KafkaMetric::UnderMinIsrPartitions, read.under_min_isr_partitions as f64),
             (KafkaMetric::IsrShrinks, read.isr_shrinks.total as f64),

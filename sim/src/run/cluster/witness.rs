@@ -8,6 +8,7 @@ use tribunal_engine::controller::Controller;
 use tribunal_engine::driver::{Interceptor, Observer};
 use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::metrics::Snapshot;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 
@@ -120,6 +121,7 @@ impl Observer<Broker> for Witness {
     fn stepped(&self, now: Now, broker: &Broker) {
         if let Some((sampler, index)) = self.sample_due(&self.next_samples[0]) {
             sampler.take_broker(self.node, index, &broker.metrics(now.mono));
+            sampler.publish(|| broker.snapshot(now.mono));
         }
         if let Some(interceptor) = &self.interceptor {
             let (mut ids, topics) = (interceptor.faults.topic_ids.borrow_mut(), broker.image().topics());
@@ -158,6 +160,7 @@ impl Observer<Controller> for Witness {
     fn stepped(&self, _now: Now, controller: &Controller) {
         if let Some((sampler, index)) = self.sample_due(&self.next_samples[1]) {
             sampler.take_controller(self.node, index, controller.metrics());
+            sampler.publish(|| Snapshot::Controller { node: self.node, metrics: controller.metrics() });
         }
     }
 }

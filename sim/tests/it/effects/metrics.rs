@@ -2,6 +2,7 @@
 
 use tribunal_engine::id::NodeId;
 use tribunal_engine::metrics::Sensor;
+use tribunal_engine::record::batches;
 use tribunal_engine::time::Instant;
 use tribunal_reports::artifact::ExpectationStatus::{Met, NotMet};
 use tribunal_sim::evidence::metrics::Source;
@@ -14,6 +15,8 @@ use tribunal_sim::scenario::metric::KafkaMetric::{
 use super::{ORDERS, Ran, ran};
 
 const GROUP: &str = r#"consumer.billing = { topics = ["orders"], members = 1, config = { "auto.offset.reset" = "earliest" } }"#;
+
+const RESTING: &str = r#"config = { retries = 0, "enable.idempotence" = false }, rate = [{ from = "0s", rate = "20/s" }, { from = "8s", rate = "0/s" }]"#;
 
 /// The number of the first sample from this second of the load on.
 fn index(ran: &Ran, second: u64) -> usize {
@@ -59,6 +62,32 @@ fn the_rates_follow_from_the_history() {
     for metric in [RequestLatencyAvg, CommitLatencyAvg] {
         assert!(at(&ran, metric, 75).is_some_and(|millis| 0.0 < millis && millis < latency), "{metric:?}");
     }
+}
+
+#[test]
+fn the_totals_follow_from_the_history() {
+    // The producer rests at the end, so that nothing is under way when the samples are taken.
+    let ran = ran(&[
+        &ORDERS.replace("6s", "14s").replace(r#"rate = "20/s""#, RESTING),
+        GROUP,
+        r#"fault.f = { at = "2s", for = "2s", action = "refuse", api = "Produce", error = "NOT_ENOUGH_REPLICAS" }"#,
+    ]);
+    let (sends, deliveries) = (&ran.run.history.sends[0], &ran.run.history.members[0].deliveries);
+    let now = Instant::from_nanos(index(&ran, 12) as u64 * 1_000_000_000);
+    let failed = sends.iter().filter(|send| send.acknowledged().is_none()).count();
+    assert!(0 < failed && failed < sends.len());
+    assert_eq!(at(&ran, KafkaMetric::RecordSendTotal, 12), Some(sends.len() as f64));
+    assert_eq!(at(&ran, KafkaMetric::RecordErrorTotal, 12), Some(failed as f64));
+    assert_eq!(deliveries.iter().filter(|delivery| delivery.at <= now).count(), sends.len() - failed);
+    assert_eq!(at(&ran, KafkaMetric::RecordsConsumedTotal, 12), Some((sends.len() - failed) as f64));
+    // The log also has the batch of the probe that follows the load.
+    let log = batches(ran.run.replica_logs.values().next().expect("a log").clone()).map_while(Result::ok);
+    let of_load = log.filter(|batch| batch.last_offset().0 < (sends.len() - failed) as i64);
+    let bytes = of_load.map(|batch| batch.size()).sum::<usize>() as f64;
+    assert_eq!(
+        [KafkaMetric::BytesInTotal, KafkaMetric::BytesOutTotal].map(|total| at(&ran, total, 12)),
+        [Some(bytes); 2]
+    );
 }
 
 #[test]

@@ -1,0 +1,122 @@
+//! One run at a glance: faults, writes, outages, losses and consumers on one time axis.
+
+use maud::{Markup, html};
+
+use super::Run;
+use super::lanes::hatching;
+use super::outcome::{outage_labels, stacked_bars};
+use super::svg::{TOP, clip, left_label, num, text_width, time_panel};
+use super::time_scale::{LEFT, RIGHT};
+use crate::artifact::StepKind;
+use crate::format;
+
+const LANE: u32 = 22;
+const WRITES: u32 = 44;
+
+/// Draws a lane from this height downward.
+type Lane = fn(Run<'_>, u32) -> Option<Markup>;
+
+/// The panel. A lane in which nothing happened is left out.
+pub(crate) fn overview(run: Run<'_>, desc: &str) -> Markup {
+    let lanes: [(&str, u32, Lane); 6] = [
+        ("faults", LANE + 14, faults),
+        ("writes", WRITES + 6, writes),
+        ("unavailable", LANE + 8, outages),
+        ("lost", LANE, losses),
+        ("rebalances", LANE, rebalances),
+        ("consumer lag", LANE + 14, lag),
+    ];
+    let mut y = TOP;
+    let mut drawn = Vec::new();
+    for (name, height, lane) in lanes {
+        let Some(content) = lane(run, y) else { continue };
+        drawn.push(html! { (left_label(name, f64::from(y + height / 2 + 3))) (content) });
+        y += height;
+    }
+    let content = html! { @for lane in drawn { (lane) } };
+    time_panel(run, "overview", "Summary of the run over virtual time", desc, (y - TOP).max(1), &content)
+}
+
+fn bar(run: Run<'_>, class: &str, (start_ns, end_ns): (u64, u64), y: u32) -> Markup {
+    let (from, to) = (run.scale.x(start_ns), run.scale.x(end_ns));
+    html! { rect class=(class) x=(num(from)) y=(y + 3) width=(num((to - from).max(2.0))) height="12" {} }
+}
+
+/// A name stands above its fault where there is room.
+fn faults(run: Run<'_>, y: u32) -> Option<Markup> {
+    let mut free = f64::from(LEFT);
+    let mut drawn = Vec::new();
+    for fault in run.faults() {
+        let (from, to) = (run.scale.x(fault.start_ns), run.scale.x(fault.end_ns));
+        let name = clip(&fault.name, 40);
+        let x = from.min(f64::from(RIGHT) + 40.0 - text_width(&name));
+        let has_room = x >= free;
+        if has_room {
+            free = x + text_width(&name) + 8.0;
+        }
+        drawn.push(html! {
+            rect.fault x=(num(from)) y=(y + 19) width=(num((to - from).max(3.0))) height="12"
+                fill=(format!("url(#{})", hatching(&fault.action))) {}
+            @if has_room { text.halo x=(num(x)) y=(y + 14) { (name) } }
+        });
+    }
+    (!drawn.is_empty()).then(|| html! { @for fault in drawn { (fault) } })
+}
+
+fn writes(run: Run<'_>, y: u32) -> Option<Markup> {
+    (!run.exhibit.outcomes.is_empty()).then(|| stacked_bars(run, y + 2, WRITES, false))
+}
+
+fn outages(run: Run<'_>, y: u32) -> Option<Markup> {
+    let outages = &run.exhibit.outages;
+    (!outages.is_empty()).then(|| {
+        html! {
+            @for outage in outages { (bar(run, "unavailable", (outage.start_ns, outage.end_ns), y + 13)) }
+            @for (x, text) in outage_labels(run) { text.halo x=(num(x)) y=(y + 12) { (text) } }
+        }
+    })
+}
+
+/// The mark is at the fault that lost the first record, or else at its acknowledgment.
+fn losses(run: Run<'_>, y: u32) -> Option<Markup> {
+    let losses = &run.exhibit.losses;
+    let first = losses.chains.first()?;
+    let fault = first.steps.iter().find(|step| step.kind == StepKind::Fault);
+    let x = run.scale.x(fault.map_or(first.acked_at_ns, |step| step.at_ns.max(first.acked_at_ns)));
+    let text = format!("{} lost in this run", format::plural(losses.total, "record"));
+    let fits = x + text_width(&text) < f64::from(RIGHT);
+    Some(html! {
+        text.lost-text x=(num(x)) y=(y + 14) text-anchor="middle" { "▲" }
+        text.halo.lost-text x=(num(if fits { x + 10.0 } else { x - 10.0 })) y=(y + 14)
+            text-anchor=(if fits { "start" } else { "end" }) { (text) }
+    })
+}
+
+fn rebalances(run: Run<'_>, y: u32) -> Option<Markup> {
+    let mut all = run.exhibit.groups.iter().flat_map(|group| &group.rebalances).peekable();
+    all.peek()?;
+    Some(html! { @for band in all { (bar(run, "rebalance", (band.start_ns, band.end_ns), y)) } })
+}
+
+/// Of the consumer group that was furthest behind.
+fn lag(run: Run<'_>, y: u32) -> Option<Markup> {
+    let tracks =
+        run.exhibit.lag.iter().filter(|track| run.exhibit.groups.iter().any(|one| one.group == track.group));
+    let peaks =
+        tracks.filter_map(|track| Some((track, track.windows.iter().max_by_key(|window| window.records)?)));
+    let (track, peak) = peaks.max_by_key(|(_, peak)| peak.records).filter(|(_, peak)| peak.records > 0)?;
+    let bottom = y + LANE + 12;
+    let mut path = format!("M{LEFT} {bottom}");
+    for window in &track.windows {
+        let level = f64::from(bottom) - f64::from(LANE + 8) * window.records as f64 / peak.records as f64;
+        path.push_str(&format!("H{}V{}", num(run.scale.x(window.start_ns)), num(level)));
+    }
+    let text = format!("peak: {}", format::count(peak.records));
+    let at = run.scale.x(peak.start_ns);
+    let x = if at + 10.0 + text_width(&text) < f64::from(RIGHT) {
+        at + 10.0
+    } else {
+        at - 10.0 - text_width(&text)
+    };
+    Some(html! { path.step d=(path) {} text.halo x=(num(x)) y=(y + 13) { (text) } })
+}

@@ -1,0 +1,160 @@
+//! Variants by faults: what each fault cost each variant. The page and the terminal show the same cells.
+
+use crate::artifact::{Outcome, RunArtifact, Variant};
+use crate::format;
+use crate::variant::{OUTAGE_MIN, outage};
+
+/// With more faults, those that did no harm in any variant share a column.
+const FAULT_COLUMNS_MAX: usize = 6;
+
+const UNAVAILABLE: &str = " unavailable";
+
+/// The grid.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FaultGrid {
+    /// The names of the columns: faults, then what concerns the whole run.
+    pub columns: Vec<String>,
+    /// For each variant its label, and a cell for each column.
+    pub rows: Vec<(String, Vec<FaultCell>)>,
+}
+
+/// One cell.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FaultCell {
+    /// The outcome whose color it has; `None` for figures that are neither good nor bad by themselves.
+    pub color: Option<Outcome>,
+    /// `▲ 20 lost`. Its glyph says the same as the color.
+    pub first: String,
+    /// `2.47 s unavailable`; may be empty.
+    pub second: String,
+}
+
+impl FaultCell {
+    /// In one line, for a terminal: `▲ 20 lost, 2.47 s`.
+    #[must_use]
+    pub fn brief(&self) -> String {
+        match self.second.trim_end_matches(UNAVAILABLE) {
+            "" => self.first.clone(),
+            second => format!("{}, {second}", self.first),
+        }
+    }
+}
+
+impl FaultGrid {
+    /// What the figures are.
+    pub const LEGEND: &str =
+        "Records lost in all runs (▲), and the longest time unavailable for writes (△ from 1 s).";
+
+    /// The grid of a run.
+    #[must_use]
+    pub fn of(artifact: &RunArtifact) -> FaultGrid {
+        let variants = &artifact.variants;
+        let mut columns: Vec<(String, Vec<FaultCell>)> = Vec::new();
+        let mut add = |name: &str, cell: &dyn Fn(&Variant) -> FaultCell| {
+            columns.push((name.to_owned(), variants.iter().map(cell).collect()));
+        };
+        let faults = fault_names(variants);
+        let did_harm = |fault: &&str| {
+            variants.iter().any(|one| one.lost_by(fault) > 0 || outage_by(one, fault) >= Some(OUTAGE_MIN))
+        };
+        let (mut own, mut shared): (Vec<&str>, Vec<&str>) = faults.iter().copied().partition(did_harm);
+        if faults.len() <= FAULT_COLUMNS_MAX || shared.len() == 1 {
+            (own, shared) = (faults.clone(), Vec::new());
+        }
+        for fault in &own {
+            add(fault, &|variant| of_faults(variant, &[fault]));
+        }
+        if !shared.is_empty() {
+            let name = format!("{} {}faults", shared.len(), if own.is_empty() { "" } else { "other " });
+            add(&name, &|variant| of_faults(variant, &shared));
+        }
+        let other = |variant: &Variant| (variant.lost_otherwise(), outage_by(variant, "").unwrap_or(0));
+        if faults.is_empty() {
+            add("Whole run", &|variant| harm(variant, variant.figures.lost, outage(variant)));
+        } else if variants.iter().map(other).any(|(lost, outage)| lost > 0 || outage >= OUTAGE_MIN) {
+            add("No known fault", &|variant| harm(variant, other(variant).0, other(variant).1));
+        }
+        if variants.iter().any(|variant| !variant.figures.groups.is_empty()) {
+            add("Consumer groups", &consumers);
+        }
+        add("Guarantees", &guarantees);
+        let row = |(index, variant): (usize, &Variant)| {
+            (variant.label.clone(), columns.iter().map(|(_, cells)| cells[index].clone()).collect())
+        };
+        let rows = variants.iter().enumerate().map(row).collect();
+        FaultGrid { columns: columns.into_iter().map(|(name, _)| name).collect(), rows }
+    }
+}
+
+/// The faults that fired in some variant, in the order of the scenario.
+fn fault_names(variants: &[Variant]) -> Vec<&str> {
+    let mut names = Vec::new();
+    for outage in variants.iter().flat_map(|variant| &variant.figures.outage_by_fault) {
+        if !outage.fault.is_empty() && !names.contains(&outage.fault.as_str()) {
+            names.push(outage.fault.as_str());
+        }
+    }
+    names
+}
+
+/// `None` if the fault never fired.
+fn outage_by(variant: &Variant, fault: &str) -> Option<u64> {
+    variant.figures.outage_by_fault.iter().find(|one| one.fault == fault).map(|one| one.longest_ns)
+}
+
+fn of_faults(variant: &Variant, faults: &[&str]) -> FaultCell {
+    match faults.iter().filter_map(|fault| outage_by(variant, fault)).max() {
+        Some(outage) => harm(variant, format::total(faults.iter().map(|one| variant.lost_by(one))), outage),
+        None => FaultCell { color: None, first: "did not fire".to_owned(), second: String::new() },
+    }
+}
+
+fn harm(variant: &Variant, lost: u64, outage: u64) -> FaultCell {
+    let (color, first) = if lost > 0 {
+        (Outcome::Broken, format!("▲ {} lost", format::count(lost)))
+    } else if variant.figures.acked == 0 {
+        (Outcome::NotTested, "? none written".to_owned())
+    } else if variant.unchecked() > 0 {
+        (Outcome::NotTested, "? loss unknown".to_owned())
+    } else if outage >= OUTAGE_MIN {
+        (Outcome::Allowed, "△ 0 lost".to_owned())
+    } else {
+        (Outcome::Held, "✔ 0 lost".to_owned())
+    };
+    FaultCell { color: Some(color), first, second: format::duration(outage) + UNAVAILABLE }
+}
+
+fn consumers(variant: &Variant) -> FaultCell {
+    let groups = &variant.figures.groups;
+    let repeated = format::total(groups.iter().filter_map(|group| group.repeated));
+    let first = match format::total(groups.iter().filter_map(|group| group.skipped)) {
+        _ if groups.is_empty() => "no group".to_owned(),
+        0 => format!("{} reprocessed", format::count(repeated)),
+        skipped if repeated == 0 => format!("{} skipped", format::count(skipped)),
+        skipped => format!("{} skipped, {} reprocessed", format::count(skipped), format::count(repeated)),
+    };
+    let stopped = groups.iter().filter_map(|group| group.stopped_millionths).max();
+    let second = match variant.figures.costs.spreads.read_wait_ns.most {
+        wait if wait >= OUTAGE_MIN => Some(format!("waited up to {}", format::duration(wait))),
+        _ => stopped.map(|share| format!("stopped {}", format::millionths(share))),
+    };
+    FaultCell { color: None, first, second: second.unwrap_or_default() }
+}
+
+fn guarantees(variant: &Variant) -> FaultCell {
+    let with = |outcome: Outcome| variant.verdicts.iter().filter(|one| one.outcome == outcome).count();
+    let undecided = variant.verdicts.iter().filter(|one| one.undecided > 0).count();
+    let counts = [
+        (Outcome::Broken, with(Outcome::Broken), "broken", ""),
+        (Outcome::Allowed, with(Outcome::Allowed), "violated", "as settings allow"),
+        (Outcome::NotTested, undecided, "undecided", ""),
+        (Outcome::Held, with(Outcome::Held), "held", ""),
+    ];
+    let worst = counts.into_iter().find(|(_, count, ..)| *count > 0);
+    let (outcome, count, word, second) = worst.unwrap_or((Outcome::NotTested, 0, "tested", ""));
+    FaultCell {
+        color: Some(outcome),
+        first: format!("{} {count} {word}", outcome.glyph()),
+        second: second.to_owned(),
+    }
+}

@@ -1,0 +1,106 @@
+//! The first screen below the answer: variants by faults, their latency, and one run over time.
+
+use maud::{Markup, html};
+
+use super::parts::{self, words};
+use crate::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
+use crate::chart::{self, Run};
+use crate::fault_grid::FaultGrid;
+use crate::format;
+
+/// The grid is split after so many columns.
+const COLUMNS_MAX: usize = 8;
+
+/// The three parts; one without data is left out.
+pub(super) fn section(artifact: &RunArtifact, shown: Option<(usize, &Variant, &Exhibit)>) -> Markup {
+    html! {
+        @if !artifact.variants.is_empty() {
+            section.overview aria-label="Overview" {
+                div.side-by-side { (grid(artifact)) (latency(&artifact.variants)) }
+                @if let Some((index, variant, exhibit)) = shown { (timeline(index, variant, exhibit)) }
+            }
+        }
+    }
+}
+
+fn grid(artifact: &RunArtifact) -> Markup {
+    let grid = FaultGrid::of(artifact);
+    let has_labels = grid.rows.iter().any(|(label, _)| !label.is_empty());
+    let table = |skipped: usize, names: &[String]| {
+        let mut columns: Vec<_> = has_labels.then(|| words("Variant")).into_iter().collect();
+        columns.extend(names.iter().map(|name| words(name)));
+        let body = html! {
+            tbody {
+                @for (label, cells) in &grid.rows {
+                    tr {
+                        @if has_labels { th scope="row" { (label) } }
+                        @for cell in cells.iter().skip(skipped).take(names.len()) {
+                            td class=(cell.color.map_or("neutral", parts::class)) { b { (cell.first) } " " span { (cell.second) } }
+                        }
+                    }
+                }
+            }
+        };
+        parts::table(
+            "by-fault untitled",
+            &format!("Results of each variant: {}", names.join(", ")),
+            &columns,
+            &body,
+        )
+    };
+    let runs = artifact.variants.iter().map(|variant| variant.seeds).max().unwrap_or(0);
+    html! {
+        div.faults {
+            h2 { "What each fault cost, in " (format::plural(runs, "run")) @if has_labels { " of each variant" } }
+            @for (part, names) in grid.columns.chunks(COLUMNS_MAX).enumerate() { (table(part * COLUMNS_MAX, names)) }
+            p.small { (FaultGrid::LEGEND) }
+        }
+    }
+}
+
+/// Produce latency, unless only end-to-end latency tells the variants apart.
+fn latency(variants: &[Variant]) -> Markup {
+    let of = |pick: fn(&Variant) -> Option<Percentiles>| -> Vec<(&str, Percentiles)> {
+        let all = variants.iter().filter_map(|variant| Some((variant.label.as_str(), pick(variant)?)));
+        all.filter(|(_, latency)| latency.samples > 0).collect()
+    };
+    let differ = |rows: &[(&str, Percentiles)]| {
+        let tails = || rows.iter().map(|(_, latency)| latency.p99_ns);
+        tails().min().zip(tails().max()).is_some_and(|(least, most)| most - least > least / 5)
+    };
+    let produce = of(|variant| Some(variant.figures.latency.outside_faults));
+    let end_to_end = of(|variant| variant.figures.end_to_end.values().max_by_key(|it| it.p99_ns).copied());
+    let has_groups = variants.iter().any(|variant| !variant.figures.groups.is_empty());
+    let (title, rows) = if has_groups && !differ(&produce) && differ(&end_to_end) {
+        ("End-to-end latency, with faults", end_to_end)
+    } else if produce.is_empty() {
+        ("Produce latency, with faults", of(|variant| Some(variant.figures.latency.all)))
+    } else {
+        ("Produce latency outside faults", produce)
+    };
+    html! {
+        @if !rows.is_empty() {
+            div.bars {
+                h2 { (title) " " span.small.nowrap { span.key.key-p50 {} " p50 / " span.key.key-p99 {} " p99" } }
+                (chart::latency_bars(&rows, title))
+            }
+        }
+    }
+}
+
+fn timeline(index: usize, variant: &Variant, exhibit: &Exhibit) -> Markup {
+    let longest = exhibit.outages.iter().map(|outage| outage.end_ns.saturating_sub(outage.start_ns)).max();
+    let says = format!(
+        "{}, {} lost, unavailable for at most {}.",
+        format::plural(exhibit.faults.len() as u64, "fault"),
+        format::plural(exhibit.losses.total, "record"),
+        format::duration(longest.unwrap_or(0))
+    );
+    html! {
+        h2 {
+            "One run: " (parts::run_name(variant, exhibit))
+            @if !exhibit.playback.steps.is_empty() { " " a.small href="#player" { "Step through it" } }
+        }
+        (parts::scroll("Summary of one run", &chart::overview(Run::new(index, exhibit), &says)))
+    }
+}

@@ -1,0 +1,83 @@
+// The step player. Every step is in the page already: this only chooses which are visible.
+(() => {
+  "use strict";
+  const player = document.querySelector(".player");
+  if (!(player instanceof HTMLElement)) return;
+  /** @type {(selector: string, root?: Element) => HTMLElement[]} */
+  const all = (selector, root = player) => [...root.querySelectorAll(selector)].filter((one) => one instanceof HTMLElement);
+  const selects = all("select").filter((one) => one instanceof HTMLSelectElement);
+  const [play] = all("[data-play]");
+  const PAUSE_MS = 2500;
+
+  // Two runs are aligned at the steps at which they open, and then follow their clocks.
+  const runs = all(".pane").map((pane) => {
+    const steps = all("ol > li", pane);
+    const opens = Math.min(Number(pane.dataset.opens), steps.length - 1);
+    const times = steps.map((step) => Number(step.dataset.at) - Number(steps[opens].dataset.at));
+    return { pane, steps, opens, times, at: opens };
+  });
+  let shown = runs.slice(0, 1);
+  let timer = 0;
+
+  /** The runs whose next event in a direction comes first. @param {number} by */
+  const moving = (by) => {
+    const able = shown.filter((run) => run.steps[run.at + by]);
+    /** @type {(run: typeof runs[0]) => number} */
+    const due = (run) => (by > 0 ? run.times[run.at + 1] : -run.times[run.at]);
+    return able.filter((run) => due(run) === Math.min(...able.map(due)));
+  };
+  const draw = () => {
+    for (const run of runs) {
+      run.pane.hidden = !shown.includes(run);
+      run.pane.style.order = String(shown.indexOf(run));
+      run.steps.forEach((step, index) => step.classList.toggle("now", index === run.at));
+    }
+    for (const button of all("[data-move]")) {
+      button.setAttribute("aria-disabled", String(!moving(Number(button.dataset.move)).length));
+    }
+    play.textContent = timer ? "Pause" : "Play";
+  };
+  const stop = () => { clearInterval(timer); timer = 0; };
+  /** @param {number} by */
+  const move = (by) => {
+    for (const run of moving(by)) run.at += by;
+    if (!moving(1).length) stop();
+    draw();
+  };
+  const rewind = () => {
+    stop();
+    const chosen = selects.flatMap((select) => runs.filter((run) => run.pane.dataset.run === select.value));
+    if (chosen.length) shown = [...new Set(chosen)];
+    for (const run of shown) run.at = run.opens;
+    draw();
+  };
+
+  for (const button of all("[data-move]")) {
+    button.addEventListener("click", () => { stop(); move(Number(button.dataset.move)); });
+  }
+  play.addEventListener("click", () => {
+    if (timer) { stop(); draw(); return; }
+    const atEnd = !moving(1).length;
+    if (atEnd) rewind();
+    timer = setInterval(() => move(1), PAUSE_MS);
+    if (atEnd) draw(); else move(1);
+  });
+  for (const select of selects) select.addEventListener("change", rewind);
+  // Without a focus elsewhere, the keys work while the player is on the screen.
+  addEventListener("keydown", (event) => {
+    const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    const { target } = event;
+    const { top, bottom } = player.getBoundingClientRect();
+    const isMeant = target === document.body ? top < innerHeight && bottom > 0
+      : target instanceof Node && player.contains(target) && !(target instanceof HTMLSelectElement);
+    if (!by || !isMeant || event.altKey || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    stop();
+    move(by);
+  });
+
+  player.classList.add("on");
+  all(".controls")[0].hidden = false;
+  all(".panes")[0].setAttribute("aria-live", "polite");
+  rewind();
+})();

@@ -1,0 +1,215 @@
+//! A file of Prometheus rules, and what of each rule can be evaluated on our series.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_settings::yaml::{self, Node};
+
+use crate::Error;
+use crate::promql::{self, Selector};
+use crate::scrapes::UP;
+
+/// The most rules in a file.
+pub const RULES_MAX: usize = 2_000;
+
+/// Labels whose values are those of a real cluster. Matchers on other labels describe a deployment.
+const LABELS: [&str; 8] =
+    ["broker", "controller", "topic", "partition", "consumergroup", "alertname", "alertstate", "le"];
+/// Prometheus's own series of alerts.
+const ALERTS: [&str; 2] = ["ALERTS", "ALERTS_FOR_STATE"];
+/// Programs beside Kafka whose jobs often have its name.
+const NOT_BROKERS: [&str; 6] = ["exporter", "connect", "mirror", "bridge", "zookeeper", "registry"];
+
+/// An alerting rule or a recording rule.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Rule {
+    pub(crate) name: String,
+    pub(crate) is_alert: bool,
+    pub(crate) line: usize,
+    pub(crate) expr: String,
+    /// `for` and `keep_firing_for`, as written.
+    pub(crate) durations: BTreeMap<&'static str, String>,
+    pub(crate) for_ns: u64,
+    pub(crate) labels: BTreeMap<String, String>,
+    /// The expression without matchers that describe a deployment.
+    pub(crate) adapted: String,
+    /// Its selectors of scraped metrics: the metric, and the adapted text.
+    pub(crate) selectors: Vec<(String, String)>,
+    /// The recording rules that it reads, by name.
+    pub(crate) recorded: Vec<String>,
+    /// Its longest range and offset, or those of a recording rule that it reads.
+    pub(crate) range_ns: u64,
+    pub(crate) offset_ns: u64,
+    /// Why it cannot be evaluated.
+    pub(crate) unusable: Option<String>,
+}
+
+/// The rules of a file.
+#[derive(Clone, Debug)]
+pub struct Rules {
+    pub(crate) file: String,
+    pub(crate) all: Vec<Rule>,
+    pub(crate) ignored_matchers: BTreeSet<String>,
+}
+
+impl Rules {
+    /// Reads a rule file of Prometheus, or `PrometheusRule` resources. [`check`](crate::check) validates the expressions.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the text is neither, or has no alerting rule.
+    pub fn read(file: &str, text: &str) -> Result<Rules, Error> {
+        let invalid = |line, problem| Error::Invalid { file: file.to_owned(), line, problem };
+        let documents = yaml::parse(text.trim_start_matches('\u{feff}'))
+            .map_err(|problem| invalid(problem.line, problem.message))?
+            .documents;
+        let listed = documents.iter().filter_map(|document| document.get("items")).flat_map(Node::items);
+        let groups = documents
+            .iter()
+            .chain(listed)
+            .filter_map(|one| one.get("groups").or_else(|| one.get("spec/groups")));
+        let nodes = groups.flat_map(Node::items).filter_map(|group| group.get("rules")).flat_map(Node::items);
+        let all = nodes.map(|node| rule(node).map_err(|problem| invalid(node.line, problem)));
+        let all: Vec<Rule> = all.collect::<Result<_, _>>()?;
+        if let Some(extra) = all.get(RULES_MAX) {
+            return Err(invalid(extra.line, format!("a file can have at most {RULES_MAX} rules")));
+        }
+        if !all.iter().any(|rule| rule.is_alert) {
+            let problem =
+                "no alerting rule found; expected a Prometheus rule file with `groups:`, or a PrometheusRule";
+            return Err(invalid(1, problem.to_owned()));
+        }
+        let mut rules = Rules { file: file.to_owned(), all, ignored_matchers: BTreeSet::new() };
+        rules.adapt();
+        Ok(rules)
+    }
+
+    fn adapt(&mut self) {
+        let recordings = || self.all.iter().filter(|rule| !rule.is_alert);
+        let recorded: BTreeSet<String> = recordings().map(|rule| rule.name.clone()).collect();
+        let mut ignored = Vec::new();
+        let adapted = self.all.iter().map(|rule| {
+            // Rules add labels to what they record, also with `label_replace`.
+            let is_added = |label: &str| {
+                self.all.iter().any(|rule| rule.labels.contains_key(label))
+                    || recordings().any(|rule| rule.expr.contains(&format!("\"{label}\"")))
+            };
+            let (rule, matchers) = adapted(rule, &recorded, &is_added);
+            ignored.push(matchers);
+            rule
+        });
+        self.all = adapted.collect();
+        let own =
+            self.all.iter().enumerate().filter_map(|(index, rule)| Some((index, rule.unusable.clone()?)));
+        for (index, why) in self.with_dependents(own.collect()) {
+            self.all[index].unusable = Some(why);
+        }
+        for index in 0..self.all.len() {
+            for source in self.sources(index) {
+                self.all[index].range_ns = self.all[index].range_ns.max(self.all[source].range_ns);
+                self.all[index].offset_ns = self.all[index].offset_ns.max(self.all[source].offset_ns);
+            }
+        }
+        let usable = self.all.iter().zip(ignored).filter(|(rule, _)| rule.unusable.is_none());
+        self.ignored_matchers = usable.flat_map(|(_, matchers)| matchers).collect();
+    }
+
+    /// The recording rules that a rule reads, directly or not.
+    pub(crate) fn sources(&self, index: usize) -> BTreeSet<usize> {
+        let (mut found, mut open) = (BTreeSet::new(), vec![index]);
+        while let Some(reader) = open.pop() {
+            let names = &self.all[reader].recorded;
+            let read =
+                self.all.iter().enumerate().filter(|(_, rule)| !rule.is_alert && names.contains(&rule.name));
+            open.extend(read.map(|(index, _)| index).filter(|index| found.insert(*index)));
+        }
+        found
+    }
+
+    /// Rules that cannot be evaluated and why, together with those that read them.
+    pub(crate) fn with_dependents(&self, own: BTreeMap<usize, String>) -> BTreeMap<usize, String> {
+        let inherited = (0..self.all.len()).filter_map(|index| {
+            let (source, why) =
+                self.sources(index).into_iter().find_map(|source| Some((source, own.get(&source)?)))?;
+            Some((index, format!("it needs the recording rule {}, and {why}", self.all[source].name)))
+        });
+        let mut all: BTreeMap<usize, String> = inherited.collect();
+        all.extend(own);
+        all
+    }
+
+    /// The rules that can be evaluated, with their indexes.
+    pub(crate) fn usable(&self) -> impl Iterator<Item = (usize, &Rule)> {
+        self.all.iter().enumerate().filter(|(_, rule)| rule.unusable.is_none())
+    }
+}
+
+fn rule(node: &Node) -> Result<Rule, String> {
+    const KEYS: [&str; 7] = ["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations"];
+    if let Some((key, _)) = node.pairs().iter().find(|(key, _)| !KEYS.contains(&key.as_str())) {
+        return Err(format!("a rule has no key `{key}`; its keys are {}", KEYS.join(", ")));
+    }
+    let name = match (node.text_at("alert"), node.text_at("record")) {
+        (Some(name), None) | (None, Some(name)) => name,
+        _ => return Err("a rule needs either `alert` or `record`".to_owned()),
+    };
+    let expr = node.text_at("expr").ok_or_else(|| format!("rule {name} has no `expr`"))?;
+    let written = |key: &'static str| Some((key, node.text_at(key)?.to_owned()));
+    let durations: BTreeMap<_, _> = ["for", "keep_firing_for"].into_iter().filter_map(written).collect();
+    if let Some((key, text)) = durations.iter().find(|(_, text)| promql::duration_ns(text).is_none()) {
+        return Err(format!("rule {name}: `{key}: {text}` is not a duration such as 30s or 5m"));
+    }
+    let labels = node.get("labels").map_or(&[][..], Node::pairs).iter();
+    Ok(Rule {
+        name: name.to_owned(),
+        is_alert: node.text_at("alert").is_some(),
+        line: node.line,
+        expr: expr.to_owned(),
+        for_ns: durations.get("for").and_then(|text| promql::duration_ns(text)).unwrap_or(0),
+        durations,
+        labels: labels.filter_map(|(name, value)| Some((name.clone(), value.text()?.to_owned()))).collect(),
+        ..Rule::default()
+    })
+}
+
+/// The rule with what it reads, and the matchers that were removed from it.
+fn adapted(rule: &Rule, recorded: &BTreeSet<String>, is_added: &dyn Fn(&str) -> bool) -> (Rule, Vec<String>) {
+    let reads = promql::scan(&rule.expr);
+    let mut rule = Rule { range_ns: reads.range_ns, offset_ns: reads.offset_ns, ..rule.clone() };
+    let (mut copied, mut removed) = (0, Vec::new());
+    for Selector { at, metric, matchers } in reads.selectors {
+        let is_derived = recorded.contains(&metric) || ALERTS.contains(&metric.as_str());
+        // The JMX exporter keeps Kafka's capitals unless it is told otherwise.
+        let name = if is_derived { metric.clone() } else { metric.to_lowercase() };
+        let (kept, ignored): (Vec<_>, Vec<_>) = matchers
+            .into_iter()
+            .partition(|(label, _)| LABELS.contains(&label.as_str()) || is_derived && is_added(label));
+        let [kept, ignored] =
+            [kept, ignored].map(|all| all.into_iter().map(|(_, text)| text).collect::<Vec<_>>());
+        let text = if kept.is_empty() { name.clone() } else { format!("{name}{{{}}}", kept.join(",")) };
+        rule.adapted.extend([&rule.expr[copied..at.start], &text]);
+        copied = at.end;
+        if is_derived {
+            rule.recorded.push(name);
+        } else if name.is_empty() {
+            rule.unusable.get_or_insert_with(|| "it has a selector without a metric name".to_owned());
+        } else if name == UP && !is_about_brokers(&ignored) {
+            let why = || {
+                format!("it reads up{{{}}}, which does not seem to mean Kafka's nodes", ignored.join(", "))
+            };
+            rule.unusable.get_or_insert_with(why);
+        } else if name == UP || tribunal_exporter::metric_names().any(|known| known == name) {
+            rule.selectors.push((name, text));
+        } else {
+            rule.unusable.get_or_insert_with(|| format!("Tribunal does not have the metric {metric}"));
+        }
+        removed.extend(ignored);
+    }
+    rule.adapted.push_str(&rule.expr[copied..]);
+    (rule, removed)
+}
+
+/// Every target of Prometheus has `up`, so only its matchers tell whether Kafka is meant.
+fn is_about_brokers(matchers: &[String]) -> bool {
+    let text = matchers.concat().to_lowercase();
+    let has = |word: &str| text.contains(word);
+    matchers.is_empty() || (has("kafka") || has("broker")) && !NOT_BROKERS.into_iter().any(has)
+}

@@ -1,0 +1,177 @@
+//! Without `promtool`: `tests/alerts.py` has the tests that need it.
+
+use proptest::prelude::{ProptestConfig, proptest};
+use tribunal_engine::id::NodeId;
+use tribunal_reports::artifact::{AlertTrial, FindingKind, RuleStatus};
+
+use crate::promtool::{State, states};
+use crate::{Evaluation, Incident, Rules, Run, Scrapes, compare, promql};
+
+const SECOND: u64 = 1_000_000_000;
+const URP: &str = "kafka_server_replicamanager_underreplicatedpartitions";
+
+fn rules(rules: &[&str]) -> Rules {
+    let listed: String =
+        rules.iter().map(|rule| format!("  - {{ {} }}\n", rule.replace("URP", URP))).collect();
+    Rules::read("rules.yml", &format!("groups:\n- name: g\n  rules:\n{listed}")).unwrap()
+}
+
+fn metrics(expr: &str) -> Vec<String> {
+    promql::scan(expr).selectors.into_iter().map(|selector| selector.metric).collect()
+}
+
+#[test]
+fn functions_keywords_labels_and_strings_are_no_metrics() {
+    assert_eq!(
+        metrics("sum by (a, b) (rate(x{c=\"}y\"}[5m] offset 1h)) > bool 1e3 and on (d) group_left z:w"),
+        ["x", "z:w"]
+    );
+    assert_eq!(
+        metrics("SUM(x) WITHOUT (a) # y\n unless label_replace(z, \"a\", '$1', `b`, \"\\\"c\") < Inf"),
+        ["x", "z"]
+    );
+    assert_eq!(metrics("max_over_time(x[10m:30s]) / {job=\"a\"} @ end()"), ["x", ""]);
+    let reads = promql::scan("x[1m30s] + y[10m:1h] offset 2d");
+    assert_eq!((reads.range_ns, reads.offset_ns), (600 * SECOND, 172_800 * SECOND));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_expression_is_read(expr in "[a-c0-9é{}\\[\\]()\"'`\\\\#,=:\n ]{0,30}") {
+        let text = format!("groups: [{{ rules: [{{ alert: A, expr: {} }}] }}]", serde_json::Value::from(expr));
+        assert_eq!(Rules::read("rules.yml", &text).unwrap().all.len(), 1);
+    }
+}
+
+#[test]
+fn matchers_of_a_deployment_are_removed_and_those_of_kafka_stay() {
+    let rules = rules(&[
+        r#"alert: A, expr: 'kafka_consumergroup_lag{namespace="a", topic=~"b,c"} > 1 or Up{job="kafka"} == 0'"#,
+    ]);
+    assert_eq!(rules.all[0].adapted, r#"kafka_consumergroup_lag{topic=~"b,c"} > 1 or up == 0"#);
+    assert_eq!(Vec::from_iter(rules.ignored_matchers), [r#"job="kafka""#, r#"namespace="a""#]);
+}
+
+#[test]
+fn a_rule_on_other_metrics_or_targets_is_not_evaluated() {
+    let rules = rules(&[
+        "alert: Indirect, expr: second > 1",
+        "record: second, expr: first",
+        "record: first, expr: jvm_threads",
+        r#"alert: Exporter, expr: 'up{job="kafka-exporter"} == 0'"#,
+        r#"alert: Nameless, expr: '{__name__=~"kafka.*"}'"#,
+        "record: all, expr: sum(URP), labels: { team: data }",
+        r#"alert: Recorded, expr: 'all{team="data"} > 0'"#,
+    ]);
+    assert_eq!(rules.usable().map(|(_, rule)| rule.name.as_str()).collect::<Vec<_>>(), ["all", "Recorded"]);
+    let why = "it needs the recording rule first, and Tribunal does not have the metric jvm_threads";
+    assert_eq!(rules.all[0].unusable.as_deref(), Some(why));
+    assert_eq!(rules.all[6].adapted, r#"all{team="data"} > 0"#);
+}
+
+#[test]
+fn a_bad_file_is_refused_with_its_line() {
+    let problem = |text: &str| Rules::read("r.yml", text).unwrap_err().to_string();
+    assert!(problem("a: b").starts_with("r.yml:1: no alerting rule found"));
+    assert!(problem("groups: [").contains("invalid YAML"));
+    assert!(
+        problem("groups:\n- rules:\n  - alert: A\n    fro: 1m")
+            .starts_with("r.yml:3: a rule has no key `fro`")
+    );
+    assert!(
+        problem("spec:\n groups:\n - rules: [{ alert: A, expr: up, for: 5 }]")
+            .contains("`for: 5` is not a duration")
+    );
+}
+
+#[test]
+fn a_series_is_stale_once_when_it_stops() {
+    let mut scrapes = Scrapes::for_rules(&rules(&["alert: A, expr: up == 0"]));
+    for nodes in [&[][..], &[(NodeId(1), true)], &[(NodeId(1), false)], &[], &[]] {
+        scrapes.add((0, SECOND), nodes.iter().copied(), [].iter());
+    }
+    assert_eq!(scrapes.notation().map(|(_, values)| values).collect::<Vec<_>>(), ["_ 1 0 stale _"]);
+}
+
+#[test]
+fn a_rule_is_firing_if_any_of_its_alerts_is() {
+    let both = r#"{alertstate="firing", tribunal_rule="12"} 1E+00, {alertstate="pending", tribunal_rule="12"} 2E+00, {} 0E+00"#;
+    let read = states(&["{} 0E+00", r#""{alertstate=\"pending\", tribunal_rule=\"12\"} 1E+00""#, both]);
+    assert_eq!(Vec::from_iter(read), [(12, vec![State::Inactive, State::Pending, State::Firing])]);
+}
+
+fn fault(name: &str, from: u64, to: u64, lost: u64) -> Incident {
+    let (active_ns, recovered_ns) = (from * SECOND..to * SECOND, to * SECOND);
+    Incident {
+        fault: name.to_owned(),
+        active_ns,
+        recovered_ns,
+        lost,
+        lost_at_ns: from * SECOND,
+        ..Incident::default()
+    }
+}
+
+/// One rule, with a letter for each second: `p` while it is pending, `F` while it is firing. The load ends after 16 seconds.
+fn trial(rule: &str, incidents: &[Incident], letters: &str) -> AlertTrial {
+    let state = |letter| match letter {
+        'p' => State::Pending,
+        'F' => State::Firing,
+        _ => State::Inactive,
+    };
+    let states = [(0, letters.chars().map(state).collect())].into();
+    let evaluation =
+        Evaluation { interval_ns: SECOND, scrapes: letters.len(), states, ..Evaluation::default() };
+    let run = Run {
+        seed: 1,
+        load_end_ns: 16 * SECOND,
+        incidents: incidents.to_vec(),
+        evaluation,
+        ..Run::default()
+    };
+    compare(&rules(&[&format!("alert: A, {rule}")]), &[run])
+}
+
+fn kinds(trial: &AlertTrial) -> Vec<(&str, FindingKind)> {
+    trial.findings.iter().map(|finding| (finding.fault.as_str(), finding.kind)).collect()
+}
+
+#[test]
+fn an_alert_belongs_to_the_fault_during_which_its_condition_became_true() {
+    use FindingKind::{AlertWithoutImpact, DetectedLoss, MissedLoss, Quiet};
+    let faults = [fault("restart", 1, 3, 0), fault("crash", 8, 10, 5)];
+    let early = trial("expr: URP, for: 1s", &faults, "..pF..............");
+    assert_eq!(kinds(&early), [("restart", AlertWithoutImpact), ("crash", MissedLoss)]);
+    let late = trial("expr: URP, for: 5s", &faults, ".........pppppF...");
+    assert_eq!(kinds(&late), [("restart", Quiet), ("crash", DetectedLoss)]);
+    assert_eq!(late.findings[1].alerts[0].delay_ns, 6 * SECOND);
+    let always = trial("expr: vector(1)", &faults, "FFFFFFFFFFFFFFFFFF");
+    assert_eq!(kinds(&always), [("restart", Quiet), ("crash", MissedLoss), ("", AlertWithoutImpact)]);
+    let after_the_load = trial("expr: URP", &faults, ".................F");
+    assert_eq!((after_the_load.findings.len(), after_the_load.rules[0].status), (2, RuleStatus::Silent));
+}
+
+#[test]
+fn a_harmless_fault_does_not_get_the_alert_of_a_harmful_one() {
+    let faults = [fault("crash", 2, 10, 5), fault("restart", 4, 8, 0)];
+    let trial = trial("expr: URP", &faults, ".....FF...........");
+    assert_eq!(kinds(&trial), [("crash", FindingKind::DetectedLoss), ("restart", FindingKind::Quiet)]);
+}
+
+#[test]
+fn a_rule_that_had_no_time_is_not_tested() {
+    let faults = [fault("crash", 2, 8, 0)];
+    let short = &trial("expr: URP, for: 1m", &faults, ".....ppp..........").rules[0];
+    assert_eq!((short.status, short.needs_fault_ns), (RuleStatus::NotTested, Some(65 * SECOND)));
+    assert_eq!(
+        trial("expr: URP, for: 5s", &faults, ".....ppp..........").rules[0].status,
+        RuleStatus::Silent
+    );
+    assert!(trial("expr: URP, for: 5s", &faults, ".....ppp").rules[0].reason.contains("still pending"));
+    let unfilled = trial("expr: 'rate(URP[5m]) < 1'", &faults, ".FFFFFFFFFFFFFFFFF");
+    assert!(unfilled.rules[0].reason.contains("range"));
+    assert_eq!(kinds(&unfilled), [("crash", FindingKind::Quiet)]);
+    assert!(trial("expr: URP offset 1h", &faults, "....").rules[0].reason.contains("offset"));
+}

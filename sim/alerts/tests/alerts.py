@@ -1,0 +1,130 @@
+"""Tests `--alerts` with a real promtool: alerts.py TRIBUNAL."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+TRIBUNAL = str(Path(sys.argv[1]).resolve())
+URP = "kafka_server_replicamanager_underreplicatedpartitions"
+SCENARIO = """format = 1
+name = "One broker is away"
+run = { duration = "70s", seeds = 1 }
+topic.orders = { replicas = [[1, 2, 3]] }
+producer.shop = { topic = "orders", rate = "5/s" }
+fault.away = { at = "5s", action = "ACTION", target = "broker 3", for = "SECONDS" }
+"""
+
+
+def tribunal(*arguments, **options):
+    return subprocess.run([TRIBUNAL, *map(str, arguments)], capture_output=True, text=True, check=False, **options)
+
+
+def result(scenario, rules):
+    ran = tribunal("run", scenario, "--alerts", rules, "--no-advice", "--no-report", "--json")
+    assert ran.returncode == 0, ran.stderr
+    return json.loads(ran.stdout)
+
+
+def write(rules, action="crash", seconds=20):
+    Path("away.toml").write_text(SCENARIO.replace("ACTION", action).replace("SECONDS", f"{seconds}s"))
+    resource = {"kind": "PrometheusRule", "spec": {"groups": [{"name": "g", "rules": rules}]}}
+    Path("rules.yml").write_text(json.dumps(resource))
+
+
+def trial(rules, **fault):
+    write(rules, **fault)
+    alerts = result("away.toml", "rules.yml")["alerts"]
+    delays = {one["name"]: one["delay_ns"] / 1e9 for finding in alerts["findings"] for one in finding["alerts"]}
+    return {rule["name"]: rule for rule in alerts["rules"]}, delays
+
+
+def test_the_lesson():
+    def kinds(name):
+        findings = result("alerts", ROOT / "docs/monitoring" / name)["alerts"]["findings"]
+        return {finding["fault"]: finding["kind"] for finding in findings}
+
+    def expected(harmless, harmful):
+        return {"restart": harmless, "follower-down": harmless, "leader-crash": harmful}
+
+    assert kinds("lesson-availability.yml") == expected("quiet", "missed-loss")
+    assert kinds("lesson-impatient.yml") == expected("alert-without-impact", "detected-loss")
+    assert kinds("alerts.yml") == expected("quiet", "detected-loss")
+
+
+def test_the_samples_of_the_manual():
+    page = (ROOT / "docs/alerts.md").read_text()
+    samples = re.findall(r"```bash\ntribunal (.*)\n```\n\n```text\n((?s:.*?))```", page)
+    assert len(samples) == 3
+    for command, sample in samples:
+        printed = tribunal(*shlex.split(command), "--no-report", cwd=ROOT, env={**os.environ, "COLUMNS": "100"}).stdout
+        assert sample in printed, f"{command} prints:\n{printed}"
+
+
+def test_the_series_of_a_node_stop_while_it_is_down_or_paused():
+    rules = [
+        {"alert": "Gone", "expr": f'absent({URP}{{broker="3"}})'},
+        {"alert": "Down", "expr": 'up{job="kafka"} == 0', "for": "3s"},
+        {"alert": "Other", "expr": f'absent({URP}{{broker="2"}})'},
+    ]
+    for action in ("crash", "pause"):
+        statuses, delays = trial(rules, action=action)
+        assert delays["Gone"] <= 1 and 3 <= delays["Down"] <= 4, delays
+        assert statuses["Other"]["status"] == "silent"
+
+
+def test_the_suggested_duration_tests_the_rule():
+    rules = [{"record": "all", "expr": f"sum({URP})"}, {"alert": "Slow", "expr": "all > 0", "for": "40s"}]
+    slow = trial(rules)[0]["Slow"]
+    assert slow["status"] == "not-tested", slow
+    assert trial(rules, seconds=slow["needs_fault_ns"] // 10**9)[0]["Slow"]["status"] == "fired"
+
+
+def test_a_rule_that_cannot_be_evaluated_leaves_the_others():
+    statuses, delays = trial(
+        [
+            {"alert": "Heap", "expr": "jvm_memory_used_bytes > 1"},
+            {"alert": "Join", "expr": f"{URP} + on () {URP}"},
+            {"alert": "Topic", "expr": 'absent(kafka_topic_partition_current_offset{topic="payments"})'},
+            {"alert": "Good", "expr": f'{URP}{{namespace="prod"}} > 0'},
+        ]
+    )
+    assert list(delays) == ["Good"], delays
+    for name, why in {"Heap": "jvm_memory_used_bytes", "Join": "many-to-many", "Topic": "payments"}.items():
+        assert statuses[name]["status"] == "not-tested" and why in statuses[name]["reason"], statuses[name]
+
+
+def test_alerts_change_nothing_else_and_repeat():
+    write([{"alert": "Any", "expr": f"{URP} > 0"}])
+    scraped = result("away.toml", "rules.yml")
+    assert scraped == result("away.toml", "rules.yml")
+    del scraped["alerts"]
+    assert scraped == json.loads(tribunal("run", "away.toml", "--no-advice", "--no-report", "--json").stdout)
+
+
+def test_a_bad_expression_is_refused_before_the_run():
+    Path("bad.yml").write_text("groups:\n- name: g\n  rules:\n  - { alert: A, expr: up }\n  - { alert: B, expr: up >> 0 }")
+    ran = tribunal("run", "alerts", "--alerts", "bad.yml")
+    assert (ran.returncode, ran.stdout) == (2, "")
+    assert ran.stderr.startswith('tribunal: bad.yml:5: rule "B": could not parse expression'), ran.stderr
+
+
+def test_without_promtool_there_is_one_message():
+    ran = tribunal("trial", "--alerts", ROOT / "docs/monitoring/alerts.yml", env={"PATH": "."})
+    assert (ran.returncode, ran.stdout) == (2, "")
+    assert ran.stderr.count("needs Prometheus's promtool") == 1, ran.stderr
+
+
+if __name__ == "__main__":
+    for name, test in list(globals().items()):
+        if name.startswith("test_"):
+            with tempfile.TemporaryDirectory() as directory:
+                os.chdir(directory)
+                test()
+                os.chdir(ROOT)
+            print("ok", name)

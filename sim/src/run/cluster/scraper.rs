@@ -1,0 +1,64 @@
+//! Scrapes brokers and controllers as Prometheus would, from the start of the load. A node that is down or paused does not answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_alerts::Scrapes;
+use tribunal_engine::id::NodeId;
+use tribunal_engine::metrics::Snapshot;
+
+use crate::evidence::view::{ClusterView, Phase, What};
+
+#[derive(Debug, Default)]
+pub(super) struct Scraper {
+    pub(super) scrapes: Scrapes,
+    /// What each node that has ever run reported last: as a broker, and as a controller. It has not changed without a step.
+    latest: BTreeMap<NodeId, [Option<Snapshot>; 2]>,
+    /// The nodes that are down or paused.
+    silent: BTreeSet<NodeId>,
+    /// How many happenings were read.
+    read: usize,
+    has_begun: bool,
+}
+
+impl Scraper {
+    pub(super) fn new(scrapes: Scrapes) -> Scraper {
+        Scraper { scrapes, ..Scraper::default() }
+    }
+
+    pub(super) fn publish(&mut self, snapshot: Snapshot) {
+        let (node, role) = match snapshot {
+            Snapshot::Broker { node, .. } => (node, 0),
+            Snapshot::Controller { node, .. } => (node, 1),
+        };
+        self.latest.entry(node).or_default()[role] = Some(snapshot);
+    }
+
+    pub(super) fn scrape(&mut self, at_ns: u64, interval_ns: u64, view: &ClusterView) {
+        for happening in &view.happenings[self.read..] {
+            match (&happening.what, happening.node) {
+                (What::Phase(Phase::Load), _) => self.has_begun = true,
+                (What::Crashed | What::Stopped | What::PowerLost, Some(node)) => {
+                    self.silent.insert(node);
+                    self.latest.entry(node).and_modify(|roles| *roles = [None, None]);
+                }
+                (What::Paused, Some(node)) => drop(self.silent.insert(node)),
+                (What::Started | What::Resumed, Some(node)) => drop(self.silent.remove(&node)),
+                _ => {}
+            }
+        }
+        self.read = view.happenings.len();
+        if self.has_begun {
+            let is_up = |node: &NodeId| !self.silent.contains(node);
+            let answers = self
+                .latest
+                .iter()
+                .filter(|(node, _)| is_up(node))
+                .flat_map(|(_, roles)| roles.iter().flatten());
+            self.scrapes.add(
+                (at_ns, interval_ns),
+                self.latest.keys().map(|node| (*node, is_up(node))),
+                answers,
+            );
+        }
+    }
+}
