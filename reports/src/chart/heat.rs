@@ -1,6 +1,6 @@
 //! Seeds against variants: one small cell each, its shape tells the outcome as well as its colour.
 
-use super::svg::{Drawing, TOP, left_label, num};
+use super::svg::{Drawing, TOP, clip, num};
 use super::time_scale::{LEFT, RIGHT, WIDTH};
 use crate::artifact::{Campaign, CampaignRow, Outcome};
 use maud::{Markup, html};
@@ -9,6 +9,9 @@ use maud::{Markup, html};
 const CELL_MAX: f64 = 14.0;
 const CELL_MIN: f64 = 5.0;
 
+/// The height of the name above the cells of a variant.
+const LABEL: u32 = 16;
+
 /// The map.
 pub(crate) fn heat_map(campaign: &Campaign) -> Markup {
     let seeds = campaign.seeds.len().max(1);
@@ -16,12 +19,12 @@ pub(crate) fn heat_map(campaign: &Campaign) -> Markup {
     let cell = (room / seeds as f64).clamp(CELL_MIN, CELL_MAX);
     let per_line = ((room / cell) as usize).max(1);
     let lines = seeds.div_ceil(per_line);
-    let block = (lines as f64 * cell).ceil() as u32 + 12;
+    let block = (lines as f64 * cell).ceil() as u32 + LABEL + 8;
     let height = TOP + block * u32::try_from(campaign.rows.len()).unwrap_or(0) + 24;
     let content = html! {
         @for (number, row) in campaign.rows.iter().enumerate() {
-            @let y = f64::from(TOP + u32::try_from(number).unwrap_or(0) * block);
-            (left_label(if row.variant.is_empty() { "all" } else { &row.variant }, y + cell.max(10.0) - 1.0))
+            @let y = f64::from(TOP + LABEL + u32::try_from(number).unwrap_or(0) * block);
+            text x=(LEFT) y=(num(y - 5.0)) { (clip(&row.variant, 110)) }
             @for outcome in [Outcome::Broken, Outcome::NotTested, Outcome::Allowed, Outcome::Held] {
                 @let path = cells(row, outcome, per_line, cell, y);
                 @if !path.is_empty() { path class=(class(outcome)) d=(path) {} }

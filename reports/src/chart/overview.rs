@@ -6,7 +6,7 @@ use super::Run;
 use super::lanes::hatching;
 use super::outcome::{outage_labels, stacked_bars};
 use super::svg::{TOP, clip, left_label, num, text_width, time_panel};
-use super::time_scale::{LEFT, RIGHT};
+use super::time_scale::{LEFT, RIGHT, TimeScale};
 use crate::artifact::StepKind;
 use crate::format;
 
@@ -18,6 +18,9 @@ type Lane = fn(Run<'_>, u32) -> Option<Markup>;
 
 /// The panel. A lane in which nothing happened is left out.
 pub(crate) fn overview(run: Run<'_>, desc: &str) -> Markup {
+    // Nothing happens before the load.
+    let load = run.exhibit.phases.get(1).map_or(0, |phase| phase.start_ns).min(run.scale.t1_ns - 1);
+    let run = Run { scale: TimeScale::new(load, run.scale.t1_ns), ..run };
     let lanes: [(&str, u32, Lane); 6] = [
         ("faults", LANE + 14, faults),
         ("writes", WRITES + 6, writes),
@@ -93,7 +96,8 @@ fn losses(run: Run<'_>, y: u32) -> Option<Markup> {
 }
 
 fn rebalances(run: Run<'_>, y: u32) -> Option<Markup> {
-    let mut all = run.exhibit.groups.iter().flat_map(|group| &group.rebalances).peekable();
+    let all = run.exhibit.groups.iter().flat_map(|group| &group.rebalances);
+    let mut all = all.filter(|band| band.end_ns > run.scale.t0_ns).peekable();
     all.peek()?;
     Some(html! { @for band in all { (bar(run, "rebalance", (band.start_ns, band.end_ns), y)) } })
 }

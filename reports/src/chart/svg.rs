@@ -172,7 +172,7 @@ pub(super) fn left_label(text: &str, y: f64) -> Markup {
 
 /// What such a label has room for.
 pub(super) fn left_label_text(text: &str) -> String {
-    clip(text, 13)
+    clip(text, 17)
 }
 
 /// Markup that another writer has made; only for text of ours.

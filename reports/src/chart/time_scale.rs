@@ -3,7 +3,7 @@
 /// Width of a drawing, in its own units; a unit is a pixel on a wide screen.
 pub(crate) const WIDTH: u32 = 1_000;
 /// Left edge of the plot: room for labels before it.
-pub(crate) const LEFT: u32 = 96;
+pub(crate) const LEFT: u32 = 136;
 /// Right edge of the plot: room for the last label and for labels at line ends behind it.
 pub(crate) const RIGHT: u32 = 956;
 

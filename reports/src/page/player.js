@@ -9,12 +9,10 @@
   const [play] = all("[data-play]");
   const PAUSE_MS = 2500;
 
-  // Two runs are aligned at the steps at which they open, and then follow their clocks.
   const runs = all(".pane").map((pane) => {
     const steps = all("ol > li", pane);
     const opens = Math.min(Number(pane.dataset.opens), steps.length - 1);
-    const times = steps.map((step) => Number(step.dataset.at) - Number(steps[opens].dataset.at));
-    return { pane, steps, opens, times, at: opens };
+    return { pane, steps, opens, times: steps.map(() => 0), at: opens };
   });
   let shown = runs.slice(0, 1);
   let timer = 0;
@@ -44,11 +42,27 @@
     if (!moving(1).length) stop();
     draw();
   };
+  // Two runs meet at the fault that is nearest to where the first opens, or else where each opens. Then they follow their clocks.
+  const align = () => {
+    const [first] = shown;
+    /** @type {(step: HTMLElement) => number} */
+    const time = (step) => Number(step.dataset.at);
+    /** @type {(step: HTMLElement) => number} */
+    const distance = (step) => Math.abs(time(step) - time(first.steps[first.opens]));
+    const fault = first.steps.filter((step) => step.dataset.fault).sort((a, b) => distance(a) - distance(b))[0]?.dataset.fault;
+    const same = shown.flatMap((run) => run.steps.find((step) => fault && step.dataset.fault === fault) ?? []);
+    shown.forEach((run, index) => {
+      const origin = same.length === shown.length ? same[index] : run.steps[run.opens];
+      run.times = run.steps.map((step) => time(step) - time(origin));
+      const reached = run.times.filter((at) => at <= first.times[first.opens]).length;
+      run.at = run === first ? run.opens : Math.max(0, reached - 1);
+    });
+  };
   const rewind = () => {
     stop();
     const chosen = selects.flatMap((select) => runs.filter((run) => run.pane.dataset.run === select.value));
     if (chosen.length) shown = [...new Set(chosen)];
-    for (const run of shown) run.at = run.opens;
+    align();
     draw();
   };
 

@@ -58,7 +58,8 @@ fn steps(exhibit: &Exhibit) -> Markup {
     html! {
         ol {
             @for (number, step) in playback.steps.iter().enumerate() {
-                li data-at=(step.at_ns) {
+                @let fault = exhibit.faults.iter().find(|fault| fault.start_ns == step.at_ns).map(|fault| &fault.name);
+                li data-at=(step.at_ns) data-fault=[fault] {
                     p.caption {
                         span.small.drawn { "Step " (number + 1) " of " (playback.steps.len()) ", at " }
                         span.time.small { (format::moment(step.at_ns)) ":" } " " (step.caption)

@@ -1,6 +1,6 @@
 //! What each fault of a run really did, for the comparison with alerts.
 
-use tribunal_alerts::Incident;
+use tribunal_alerts::{CONSUMER_DELAY_MIN_NS, Incident};
 use tribunal_engine::time::Instant;
 
 use super::{WINDOWS, lag};
@@ -35,10 +35,11 @@ pub(crate) fn incidents(plan: &Plan, run: &RunOutcome, measured: &Measured) -> V
         ];
         let recovered_ns =
             ends.into_iter().flatten().fold(recovery.gone.max(span.end), Instant::max).as_nanos();
-        // A record that was due before the fault is another one's delay.
-        let delay = oldest(span.start.as_nanos(), recovered_ns + window_ns).saturating_sub(usual_age);
-        let was_delayed = oldest(span.start.as_nanos().saturating_sub(window_ns), span.start.as_nanos())
-            > usual_age + window_ns * 2;
+        let start_ns = span.start.as_nanos();
+        let delay = oldest(start_ns, recovered_ns + window_ns).saturating_sub(usual_age);
+        // A delay that an earlier fault has caused goes on growing during this one.
+        let was_delayed =
+            oldest(start_ns.saturating_sub(window_ns), start_ns) >= usual_age + CONSUMER_DELAY_MIN_NS;
         Some(Incident {
             fault: recovery.fault.clone(),
             active_ns: span.start.as_nanos()..span.end.as_nanos(),

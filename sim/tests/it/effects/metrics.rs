@@ -16,7 +16,7 @@ use super::{ORDERS, Ran, ran};
 
 const GROUP: &str = r#"consumer.billing = { topics = ["orders"], members = 1, config = { "auto.offset.reset" = "earliest" } }"#;
 
-const RESTING: &str = r#"config = { retries = 0, "enable.idempotence" = false }, rate = [{ from = "0s", rate = "20/s" }, { from = "8s", rate = "0/s" }]"#;
+const RESTING: &str = r#"config = { retries = 0, "enable.idempotence" = false }, rate = [{ from = "0s", rate = "20/s" }, { from = "8s", rate = "0/s" }, { from = "15s", rate = "20/s" }]"#;
 
 /// The number of the first sample from this second of the load on.
 fn index(ran: &Ran, second: u64) -> usize {
@@ -66,21 +66,21 @@ fn the_rates_follow_from_the_history() {
 
 #[test]
 fn the_totals_follow_from_the_history() {
-    // The producer rests at the end, so that nothing is under way when the samples are taken.
+    // The producer rests, so that nothing is under way when the samples are taken.
     let ran = ran(&[
-        &ORDERS.replace("6s", "14s").replace(r#"rate = "20/s""#, RESTING),
+        &ORDERS.replace("6s", "16s").replace(r#"rate = "20/s""#, RESTING),
         GROUP,
         r#"fault.f = { at = "2s", for = "2s", action = "refuse", api = "Produce", error = "NOT_ENOUGH_REPLICAS" }"#,
     ]);
-    let (sends, deliveries) = (&ran.run.history.sends[0], &ran.run.history.members[0].deliveries);
     let now = Instant::from_nanos(index(&ran, 12) as u64 * 1_000_000_000);
+    let sends: Vec<_> = ran.run.history.sends[0].iter().filter(|send| send.invoked <= now).collect();
+    let deliveries = &ran.run.history.members[0].deliveries;
     let failed = sends.iter().filter(|send| send.acknowledged().is_none()).count();
     assert!(0 < failed && failed < sends.len());
     assert_eq!(at(&ran, KafkaMetric::RecordSendTotal, 12), Some(sends.len() as f64));
     assert_eq!(at(&ran, KafkaMetric::RecordErrorTotal, 12), Some(failed as f64));
     assert_eq!(deliveries.iter().filter(|delivery| delivery.at <= now).count(), sends.len() - failed);
     assert_eq!(at(&ran, KafkaMetric::RecordsConsumedTotal, 12), Some((sends.len() - failed) as f64));
-    // The log also has the batch of the probe that follows the load.
     let log = batches(ran.run.replica_logs.values().next().expect("a log").clone()).map_while(Result::ok);
     let of_load = log.filter(|batch| batch.last_offset().0 < (sends.len() - failed) as i64);
     let bytes = of_load.map(|batch| batch.size()).sum::<usize>() as f64;

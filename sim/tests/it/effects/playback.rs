@@ -25,9 +25,10 @@ fn the_player_opens_just_before_a_loss_and_follows_the_record() {
         let ran = ran(&[
             &ORDERS
                 .replace("6s", "16s")
-                .replace("rate =", &format!("config = {{ acks = \"{acks}\" }}, rate =")),
-            r#"cluster.latency = "20ms""#,
-            r#"fault.f = { when = "time >= 1s and unreplicated(orders/0) >= 1", for = "12s", action = "crash", target = "broker 1" }"#,
+                .replace("20/s", "400/s")
+                .replace("rate =", &format!("config = {{ acks = \"{acks}\", \"linger.ms\" = 0 }}, rate =")),
+            r#"cluster.latency = "0.5ms..4ms""#,
+            r#"fault.f = { when = "time >= 1s and unreplicated(orders/0) >= 3", for = "12s", action = "crash", target = "broker 1" }"#,
         ]);
         let (_, steps) = playback(&ran);
         let (first, last) = (&steps[0], &steps[steps.len() - 1]);
@@ -50,7 +51,7 @@ fn the_player_opens_just_before_a_loss_and_follows_the_record() {
 
 fn with_group(action: &str) -> Ran {
     let fault = format!(
-        r#"fault.f = {{ at = "2s", for = "9s", action = "{action}", target = "consumer billing-0" }}"#
+        r#"fault.f = {{ at = "2s", for = "9s", action = "{action}", target = "any(consumer billing)" }}"#
     );
     ran(&[
         &ORDERS
@@ -73,7 +74,13 @@ fn it_opens_when_a_duplicate_is_first_processed() {
             steps[0]
         );
         let again = steps.iter().find(|step| step.caption.contains(" again")).expect("the second time");
-        assert_eq!((again.members[0].state.as_str(), again.members[1].partitions.len()), (state, 2));
+        let mut members: Vec<_> =
+            again.members.iter().map(|one| (one.state == "running", one.partitions.len())).collect();
+        members.sort_unstable();
+        assert!(
+            !members[0].0 && members[1] == (true, 2) && again.members.iter().any(|one| one.state == state),
+            "{again:?}"
+        );
     }
 }
 

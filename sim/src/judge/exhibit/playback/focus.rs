@@ -35,7 +35,10 @@ pub(super) fn of(
 ) -> Focus {
     let each_group = || groups.iter().enumerate();
     let rebalance = each_group().find_map(|(index, group)| rebalance(run, index, group));
-    let other = (losses.chains.first().map(|chain| loss(run, chain)))
+    // A record that never reached a log cannot be drawn.
+    let chain = losses.chains.iter().find(|chain| chain.offset.is_some()).or(losses.chains.first());
+    let other = chain
+        .map(|chain| loss(run, chain))
         .or_else(|| violation(run, judgements.iter().find(|one| one.verdict == Verdict::Broken)?))
         .or_else(|| each_group().find_map(|(index, group)| duplicate(index, group)))
         .or_else(|| {

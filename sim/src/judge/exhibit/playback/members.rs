@@ -10,6 +10,7 @@ use crate::checker::group::Group;
 use crate::evidence::history::{MemberLife, Ownership};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
+use crate::scenario::plan::Action;
 
 /// Members that are drawn.
 const MEMBERS_MAX: usize = 8;
@@ -69,11 +70,10 @@ pub(super) fn fill(
 }
 
 fn is_paused(plan: &Plan, run: &RunOutcome, life: &MemberLife, at: Instant) -> bool {
-    let target = format!("consumer {}", life.name);
-    let pauses = run
-        .faults
-        .iter()
-        .filter(|fault| fault.planned(plan).is_some_and(|(_, strike)| strike.action.name() == "pause"));
+    let target = format!("client {}", life.name);
+    let pauses = run.faults.iter().filter(|fault| {
+        fault.planned(plan).is_some_and(|(_, strike)| matches!(strike.action, Action::Pause))
+    });
     let mut times = pauses.filter_map(|fault| run.view.hits.time_of(fault, &target));
     times.any(|(from, until)| from <= at && until.is_none_or(|until| at < until))
 }
