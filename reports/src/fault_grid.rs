@@ -7,6 +7,8 @@ use crate::variant::{OUTAGE_MIN, outage};
 /// With more faults, those that did no harm in any variant share a column.
 const FAULT_COLUMNS_MAX: usize = 6;
 
+/// A shorter wait is latency, in nanoseconds.
+const WAIT_MIN: u64 = 100_000_000;
 const UNAVAILABLE: &str = " unavailable";
 
 /// The grid.
@@ -53,11 +55,17 @@ impl FaultGrid {
         let mut add = |name: &str, cell: &dyn Fn(&Variant) -> FaultCell| {
             columns.push((name.to_owned(), variants.iter().map(cell).collect()));
         };
-        let faults = fault_names(variants);
-        let did_harm = |fault: &&str| {
-            variants.iter().any(|one| one.lost_by(fault) > 0 || outage_by(one, fault) >= Some(OUTAGE_MIN))
+        let faults = fault_names(artifact);
+        // An axis of faults leaves some out of each variant on purpose.
+        let is_missing = |one: &Variant, fault: &str| {
+            outage_by(one, fault).is_none() && one.axes.iter().all(|axis| !axis.of_faults)
         };
-        let (mut own, mut shared): (Vec<&str>, Vec<&str>) = faults.iter().copied().partition(did_harm);
+        let is_notable = |fault: &&str| {
+            variants.iter().any(|one| {
+                one.lost_by(fault) > 0 || outage_by(one, fault) >= Some(OUTAGE_MIN) || is_missing(one, fault)
+            })
+        };
+        let (mut own, mut shared): (Vec<&str>, Vec<&str>) = faults.iter().copied().partition(is_notable);
         if faults.len() <= FAULT_COLUMNS_MAX || shared.len() == 1 {
             (own, shared) = (faults.clone(), Vec::new());
         }
@@ -70,7 +78,13 @@ impl FaultGrid {
         }
         let other = |variant: &Variant| (variant.lost_otherwise(), outage_by(variant, "").unwrap_or(0));
         if faults.is_empty() {
-            add("Whole run", &|variant| harm(variant, variant.figures.lost, outage(variant)));
+            add("Whole run", &|variant| {
+                harm(
+                    variant,
+                    variant.figures.lost,
+                    Some(outage(variant)).filter(|time| *time >= WAIT_MIN).unwrap_or(0),
+                )
+            });
         } else if variants.iter().map(other).any(|(lost, outage)| lost > 0 || outage >= OUTAGE_MIN) {
             add("No known fault", &|variant| harm(variant, other(variant).0, other(variant).1));
         }
@@ -86,18 +100,24 @@ impl FaultGrid {
     }
 }
 
-/// The faults that fired in some variant, in the order of the scenario.
-fn fault_names(variants: &[Variant]) -> Vec<&str> {
-    let mut names = Vec::new();
-    for outage in variants.iter().flat_map(|variant| &variant.figures.outage_by_fault) {
-        if !outage.fault.is_empty() && !names.contains(&outage.fault.as_str()) {
-            names.push(outage.fault.as_str());
+/// The faults that had an effect in some variant, in the order of the scenario, and then the others. None if no fault had one.
+fn fault_names(artifact: &RunArtifact) -> Vec<&str> {
+    let outages = artifact.variants.iter().flat_map(|variant| &variant.figures.outage_by_fault);
+    let mut names: Vec<&str> = Vec::new();
+    for name in outages.map(|outage| outage.fault.as_str()).filter(|name| !name.is_empty()) {
+        if !names.contains(&name) {
+            names.push(name);
         }
+    }
+    if !names.is_empty() {
+        let planned = artifact.scenario.marks.iter().filter_map(|mark| mark.what.strip_prefix("fault "));
+        let others: Vec<&str> = planned.filter(|name| !names.contains(name)).collect();
+        names.extend(others);
     }
     names
 }
 
-/// `None` if the fault never fired.
+/// `None` if the fault never fired, or affected nothing.
 fn outage_by(variant: &Variant, fault: &str) -> Option<u64> {
     variant.figures.outage_by_fault.iter().find(|one| one.fault == fault).map(|one| one.longest_ns)
 }
@@ -105,7 +125,7 @@ fn outage_by(variant: &Variant, fault: &str) -> Option<u64> {
 fn of_faults(variant: &Variant, faults: &[&str]) -> FaultCell {
     match faults.iter().filter_map(|fault| outage_by(variant, fault)).max() {
         Some(outage) => harm(variant, format::total(faults.iter().map(|one| variant.lost_by(one))), outage),
-        None => FaultCell { color: None, first: "did not fire".to_owned(), second: String::new() },
+        None => FaultCell { color: None, first: "? not tested".to_owned(), second: String::new() },
     }
 }
 
@@ -127,18 +147,19 @@ fn harm(variant: &Variant, lost: u64, outage: u64) -> FaultCell {
 fn consumers(variant: &Variant) -> FaultCell {
     let groups = &variant.figures.groups;
     let repeated = format::total(groups.iter().filter_map(|group| group.repeated));
-    let first = match format::total(groups.iter().filter_map(|group| group.skipped)) {
+    let skipped = format::total(groups.iter().filter_map(|group| group.skipped));
+    let first = match skipped {
         _ if groups.is_empty() => "no group".to_owned(),
         0 => format!("{} reprocessed", format::count(repeated)),
-        skipped if repeated == 0 => format!("{} skipped", format::count(skipped)),
-        skipped => format!("{} skipped, {} reprocessed", format::count(skipped), format::count(repeated)),
+        skipped if repeated == 0 => format!("▲ {} skipped", format::count(skipped)),
+        skipped => format!("▲ {} skipped, {} reprocessed", format::count(skipped), format::count(repeated)),
     };
     let stopped = groups.iter().filter_map(|group| group.stopped_millionths).max();
     let second = match variant.figures.costs.spreads.read_wait_ns.most {
-        wait if wait >= OUTAGE_MIN => Some(format!("waited up to {}", format::duration(wait))),
-        _ => stopped.map(|share| format!("stopped {}", format::millionths(share))),
+        wait if wait >= OUTAGE_MIN => Some(format!("stalled up to {}", format::duration(wait))),
+        _ => stopped.map(|share| format!("stopped {} of the time", format::millionths(share))),
     };
-    FaultCell { color: None, first, second: second.unwrap_or_default() }
+    FaultCell { color: (skipped > 0).then_some(Outcome::Broken), first, second: second.unwrap_or_default() }
 }
 
 fn guarantees(variant: &Variant) -> FaultCell {

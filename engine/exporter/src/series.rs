@@ -53,7 +53,16 @@ const OF_CONTROLLERS: &[Metric<ControllerMetrics>] = &[
     ("kafka_controller_controllerstats_uncleanleaderelections_total", "Unclean leader elections.", |it| it.unclean_leader_elections as f64),
 ];
 
-const END: (&str, &str) = ("kafka_topic_partition_current_offset", "High watermark of the partition.");
+/// Kafka Exporter's, without a label for the broker.
+#[rustfmt::skip]
+const OF_THE_CLUSTERS_PARTITIONS: &[Metric<PartitionMetrics>] = &[
+    ("kafka_topic_partition_current_offset", "High watermark of the partition.", |it| it.high_watermark.0 as f64),
+    ("kafka_topic_partition_replicas", "Replicas of the partition.", |it| it.replication_factor as f64),
+    ("kafka_topic_partition_in_sync_replica", "In-sync replicas of the partition.", |it| it.in_sync_replicas as f64),
+    ("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync.", |it| it.is_under_replicated().into()),
+];
+
+const BROKERS: (&str, &str) = ("kafka_brokers", "Brokers that are not fenced.");
 const COMMITTED: (&str, &str) = ("kafka_consumergroup_current_offset", "Committed offset of the group.");
 const LAG: (&str, &str) =
     ("kafka_consumergroup_lag", "Records from the committed offset to the high watermark.");
@@ -78,7 +87,7 @@ pub fn metric_names() -> impl Iterator<Item = &'static str> {
     }
     let of_processes =
         names(OF_TOPICS).chain(names(OF_BROKERS)).chain(names(OF_PARTITIONS)).chain(names(OF_CONTROLLERS));
-    of_processes.chain([END.0, COMMITTED.0, LAG.0])
+    of_processes.chain(names(OF_THE_CLUSTERS_PARTITIONS)).chain([BROKERS.0, COMMITTED.0, LAG.0])
 }
 
 /// What one scrape of these processes gives: the metric, the labels and the value of each series.
@@ -94,12 +103,16 @@ pub fn samples<'a>(
 pub(crate) fn of<'a>(snapshots: impl Iterator<Item = &'a Snapshot>) -> Families {
     let mut families = Families::new();
     // During a failover, two brokers may report the same partition or group.
-    let mut ends: BTreeMap<&TopicPartition, Offset> = BTreeMap::new();
+    let mut led: BTreeMap<&TopicPartition, &PartitionMetrics> = BTreeMap::new();
     let mut committed: BTreeMap<(&String, &TopicPartition), Offset> = BTreeMap::new();
     for snapshot in snapshots {
         match snapshot {
             Snapshot::Controller { node, metrics } => {
                 add(&mut families, OF_CONTROLLERS, &vec![("controller", node.to_string())], metrics);
+                // Any controller will do while none is active.
+                if metrics.is_active || !families.contains_key(&BROKERS) {
+                    families.insert(BROKERS, vec![(Labels::new(), metrics.active_brokers as f64)]);
+                }
             }
             Snapshot::Broker { node, metrics, partitions, groups } => {
                 let broker = || ("broker", node.to_string());
@@ -109,7 +122,10 @@ pub(crate) fn of<'a>(snapshots: impl Iterator<Item = &'a Snapshot>) -> Families 
                 }
                 for (name, partition) in partitions {
                     add(&mut families, OF_PARTITIONS, &with_partition(Some(broker()), name), partition);
-                    raise(&mut ends, name, partition.high_watermark);
+                    let known = led.entry(name).or_insert(partition);
+                    if partition.high_watermark > known.high_watermark {
+                        *known = partition;
+                    }
                 }
                 for (group, offsets) in groups {
                     offsets.iter().for_each(|(name, offset)| raise(&mut committed, (group, name), *offset));
@@ -117,12 +133,14 @@ pub(crate) fn of<'a>(snapshots: impl Iterator<Item = &'a Snapshot>) -> Families 
             }
         }
     }
-    for (name, end) in &ends {
-        families.entry(END).or_default().push((with_partition(None, name), end.0 as f64));
+    for (name, partition) in &led {
+        add(&mut families, OF_THE_CLUSTERS_PARTITIONS, &with_partition(None, name), *partition);
     }
     for ((group, name), offset) in committed {
         let labels = with_partition(Some(("consumergroup", group.clone())), name);
-        if let Some(end) = ends.get(name).filter(|_| offset >= Offset::ZERO) {
+        if let Some(end) =
+            led.get(name).map(|partition| partition.high_watermark).filter(|_| offset >= Offset::ZERO)
+        {
             families
                 .entry(LAG)
                 .or_default()

@@ -5,13 +5,11 @@ use serde::{Deserialize, Serialize};
 /// The result of `--alerts`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertTrial {
-    /// The name of the rule file, without its directory.
-    pub file: String,
     /// The time between two scrapes, and between two evaluations.
     pub interval_ns: u64,
     /// The runs on which the rules were evaluated, of all variants.
     pub runs: u64,
-    /// Label matchers that describe a deployment, and were taken to match: `namespace="kafka"`.
+    /// Label matchers that describe a deployment, and were ignored: `namespace="kafka"`.
     pub ignored_matchers: Vec<String>,
     /// The alerting rules, in the order of the file.
     pub rules: Vec<AlertRule>,
@@ -24,6 +22,8 @@ pub struct AlertTrial {
 pub struct AlertRule {
     /// Its name.
     pub name: String,
+    /// The name of its file, without the directory.
+    pub file: String,
     /// Its line in the file.
     pub line: u32,
     /// What it did in all runs together.
@@ -117,7 +117,7 @@ impl AlertTrial {
     pub fn method(&self) -> String {
         let ignored = match self.ignored_matchers.as_slice() {
             [] => String::new(),
-            all => format!(" These label matchers were taken to match: {}.", all.join(", ")),
+            all => format!(" These label matchers were ignored: {}.", all.join(", ")),
         };
         format!(
             "{} on {}, scraped and evaluated every {}. Longer intervals make alerts later.{ignored}",

@@ -61,7 +61,7 @@ pub struct Figures {
     /// How many of them each fault that fired has lost, by its name; empty if none was lost. The rest has no known fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lost_by_fault: BTreeMap<String, u64>,
-    /// The longest outage of each fault that fired, in the order of the scenario; empty in older files.
+    /// The longest outage of each fault that fired and affected something, in the order of the scenario; empty in older files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outage_by_fault: Vec<FaultOutage>,
     /// Bytes that crossed from one rack to another; absent without racks.

@@ -115,7 +115,7 @@ fn lag(run: Run<'_>, y: u32) -> Option<Markup> {
         let level = f64::from(bottom) - f64::from(LANE + 8) * window.records as f64 / peak.records as f64;
         path.push_str(&format!("H{}V{}", num(run.scale.x(window.start_ns)), num(level)));
     }
-    let text = format!("peak: {}", format::count(peak.records));
+    let text = format!("peak in this run: {}", format::count(peak.records));
     let at = run.scale.x(peak.start_ns);
     let x = if at + 10.0 + text_width(&text) < f64::from(RIGHT) {
         at + 10.0

@@ -2,8 +2,25 @@
 
 use maud::{Markup, html};
 
-use super::parts::{self, numbers, words};
-use crate::artifact::{AlertTrial, RuleStatus};
+use super::parts::{self, words};
+use crate::artifact::{AlertTrial, FindingKind, RuleStatus};
+
+/// For the first screen: how often each kind of finding was made, the most serious first.
+pub(super) fn summary(trial: &AlertTrial) -> Markup {
+    let mut kinds: Vec<FindingKind> = trial.findings.iter().map(|finding| finding.kind).collect();
+    kinds.sort_unstable();
+    let untested = trial.rules.iter().filter(|rule| rule.status == RuleStatus::NotTested).count();
+    html! {
+        p.small {
+            a href="#alerts" { "Alerts" } ": "
+            @for alike in kinds.chunk_by(|one, other| one.shown() == other.shown()) {
+                @let (outcome, word) = alike[0].shown();
+                span.outcome.(parts::class(outcome)) { (outcome.glyph()) " " (word) ": " (alike.len()) } " · "
+            }
+            (untested) " of " (trial.rules.len()) " rules not tested"
+        }
+    }
+}
 
 /// The findings, then the rules.
 pub(super) fn section(trial: &AlertTrial) -> Markup {
@@ -28,7 +45,7 @@ pub(super) fn section(trial: &AlertTrial) -> Markup {
             @for rule in &trial.rules {
                 tr {
                     th scope="row" { code { (rule.name) } }
-                    td.number { (rule.line) }
+                    td.small { (rule.file) ":" (rule.line) }
                     td {
                         @match rule.status {
                             RuleStatus::Fired => "fired",
@@ -42,10 +59,10 @@ pub(super) fn section(trial: &AlertTrial) -> Markup {
     };
     html! {
         section aria-labelledby="alerts" {
-            h2 id="alerts" { "Alerts in " code { (trial.file) } }
+            h2 id="alerts" { "Alerts" }
             p.muted { (trial.method()) }
             @if !trial.findings.is_empty() { (parts::table("untitled", "Alerts by fault", &columns, &findings)) }
-            (parts::table("untitled", "Alerting rules", &[words("Rule"), numbers("Line"), words("Result")], &rules))
+            (parts::table("untitled", "Alerting rules", &[words("Rule"), words("Source"), words("Result")], &rules))
         }
     }
 }

@@ -125,7 +125,7 @@ fn sections(artifact: &RunArtifact, headline: &Headline) -> Markup {
         (contents(artifact))
         (verdict::explanation(artifact, headline))
         @if let Some(trial) = &artifact.alerts { (alerts::section(trial)) }
-        @if let Some((index, ..)) = shown { (player::section(artifact, index)) }
+        @if let Some((index, ..)) = shown { (player::section(artifact, index, &headline.sentence)) }
         (verdict::next_steps(artifact, shown.map(|(_, variant, exhibit)| (variant, exhibit))))
         (settings_read::section(artifact))
         (guarantees::section(artifact))

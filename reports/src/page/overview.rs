@@ -2,13 +2,14 @@
 
 use maud::{Markup, html};
 
+use super::alerts;
 use super::parts::{self, words};
 use crate::artifact::{Exhibit, Percentiles, RunArtifact, Variant};
 use crate::chart::{self, Run};
 use crate::fault_grid::FaultGrid;
 use crate::format;
 
-/// The grid is split after so many columns.
+/// The grid is split after so many columns, of which the names of variants take two.
 const COLUMNS_MAX: usize = 8;
 
 /// The three parts; one without data is left out.
@@ -48,12 +49,15 @@ fn grid(artifact: &RunArtifact) -> Markup {
             &body,
         )
     };
+    let most = if has_labels { COLUMNS_MAX - 2 } else { COLUMNS_MAX };
+    let each = grid.columns.len().div_ceil(grid.columns.len().div_ceil(most));
     let runs = artifact.variants.iter().map(|variant| variant.seeds).max().unwrap_or(0);
     html! {
         div.faults {
             h2 { "What each fault cost, in " (format::plural(runs, "run")) @if has_labels { " of each variant" } }
-            @for (part, names) in grid.columns.chunks(COLUMNS_MAX).enumerate() { (table(part * COLUMNS_MAX, names)) }
+            @for (part, names) in grid.columns.chunks(each).enumerate() { (table(part * each, names)) }
             p.small { (FaultGrid::LEGEND) }
+            @if let Some(trial) = &artifact.alerts { (alerts::summary(trial)) }
         }
     }
 }

@@ -13,12 +13,12 @@ const RUNS_MAX: usize = 12;
 /// Partitions that are named in one line.
 const PARTITIONS_MAX: usize = 12;
 
-/// The player, with the run of the variant at `open` first.
-pub(super) fn section(artifact: &RunArtifact, open: usize) -> Markup {
+/// The player, with the run of the variant at `open` first, and then those that the `answer` names.
+pub(super) fn section(artifact: &RunArtifact, open: usize, answer: &str) -> Markup {
     let all = artifact.variants.iter().enumerate();
     let mut runs: Vec<_> = all.filter_map(|(index, one)| Some((index, one, one.exhibit.as_ref()?))).collect();
     runs.retain(|(.., exhibit)| !exhibit.playback.steps.is_empty());
-    runs.sort_by_key(|(index, ..)| *index != open);
+    runs.sort_by_key(|(index, variant, _)| (*index != open, !answer.contains(&variant.label)));
     runs.truncate(RUNS_MAX);
     let options = html! {
         @for (index, variant, _) in &runs { option value=(index) { (parts::variant_name(variant)) } }
@@ -33,7 +33,7 @@ pub(super) fn section(artifact: &RunArtifact, open: usize) -> Markup {
                     button type="button" data-move="1" { "Next →" }
                     @if runs.len() > 1 {
                         label { "Variant " select data-pane="0" { (options) } }
-                        label { "Beside it " select data-pane="1" { option value="" { "nothing" } (options) } }
+                        label { "Compare with " select data-pane="1" { option value="" { "nothing" } (options) } }
                     }
                 }
                 div.panes {
@@ -46,7 +46,7 @@ pub(super) fn section(artifact: &RunArtifact, open: usize) -> Markup {
                 }
                 p.small.drawn {
                     "A box is a record, with its offset and leader epoch. It is filled if it is below the replica's high \
-                    watermark (HW), and has ▲ if it is acknowledged and will be lost. The arrow keys also move through the steps."
+                    watermark (HW), and has ▲ if it is acknowledged and will be lost. An outlined partition is new to its member. The arrow keys also move through the steps."
                 }
             }
         }

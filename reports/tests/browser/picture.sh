@@ -13,5 +13,5 @@ env -u COLUMNS "$tribunal" demo --out demo >printed
 flags=(--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update
     --disable-sync --hide-scrollbars "--user-data-dir=$work/profile")
 [ "$(id -u)" != 0 ] || flags+=(--no-sandbox)
-"${CHROMIUM:-chromium}" "${flags[@]}" --window-size=1240,750 --screenshot="$root/docs/report.png" "file://$work/demo/report.html"
+"${CHROMIUM:-chromium}" "${flags[@]}" --window-size=1240,660 --screenshot="$root/docs/report.png" "file://$work/demo/report.html"
 sed -n '/ANSWER/,/^$/{/^$/q;p}' printed >"$here/picture.txt"

@@ -58,7 +58,7 @@ const player = async (page, check, shots, violations) => {
   await page.clock.runFor(9000);
   await isAt("it advances until Pause", opens + 1);
   if (await page.$("select[data-pane]")) {
-    await page.getByLabel("Beside it").selectOption({ index: 2 });
+    await page.getByLabel("Compare with").selectOption({ index: 2 });
     const boxes = await page.$$eval(".pane:not([hidden])", (panes) => panes.map((pane) => pane.getBoundingClientRect().toJSON()));
     check("two variants are side by side", boxes.length === 2 && boxes[0].top === boxes[1].top && boxes[0].right <= boxes[1].left);
     await press("Play");

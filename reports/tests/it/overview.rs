@@ -11,6 +11,7 @@ const SECOND: u64 = 1_000_000_000;
 fn with_faults(faults: &[(&str, u64, u64)]) -> RunArtifact {
     let mut artifact = sample::artifact();
     artifact.variants.truncate(1);
+    artifact.scenario.marks.clear();
     let variant = &mut artifact.variants[0];
     variant.verdicts.clear();
     let figures = &mut variant.figures;
@@ -50,6 +51,13 @@ fn a_cell_says_without_color_what_its_fault_did() {
 fn of_many_faults_the_harmless_ones_share_a_column() {
     let faults = ["a", "b", "c", "d", "e", "f", "g"].map(|name| (name, u64::from(name == "c"), 0));
     assert_eq!(cells(&with_faults(&faults)), ["c: ▲ 1 lost, 0 s", "6 other faults: ✔ 0 lost, 0 s"]);
+}
+
+#[test]
+fn a_fault_without_effect_is_not_shown_as_harmless() {
+    let mut artifact = with_faults(&[("kill-leader", 0, 0)]);
+    artifact.scenario.marks = sample::artifact().scenario.marks;
+    assert_eq!(cells(&artifact), ["kill-leader: ✔ 0 lost, 0 s", "slow-disk: ? not tested"]);
 }
 
 #[test]

@@ -20,7 +20,9 @@ pub struct Incident {
     pub fault: String,
     /// When the fault was active.
     pub active_ns: Range<u64>,
-    /// When the cluster and its clients had recovered.
+    /// When it had ended, and so had the losses, the outage and the growing delay that it caused.
+    pub impact_until_ns: u64,
+    /// When the cluster had recovered.
     pub recovered_ns: u64,
     /// Acknowledged records that it lost.
     pub lost: u64,
@@ -76,28 +78,49 @@ impl Run {
         chunks.filter_map(stretch).collect()
     }
 
-    /// The alerts of all rules but the `unusable` ones, without those that the end of the load caused.
+    /// The times in which a rule was firing.
+    fn all_alerts(&self, rules: &Rules, rule: usize) -> impl Iterator<Item = Alert> {
+        let waited = rules.all[rule].for_ns.next_multiple_of(self.evaluation.interval_ns.max(1));
+        let alert = move |firing_ns: Range<u64>| Alert {
+            rule,
+            onset_ns: firing_ns.start.saturating_sub(waited),
+            firing_ns,
+        };
+        self.stretches(rule, State::Firing).into_iter().map(alert)
+    }
+
+    /// Whether an alert has no fault, and ended before the range of its rule was full of samples.
+    fn is_premature(&self, rules: &Rules, alert: &Alert) -> bool {
+        let filled = self.evaluation.start_ns.saturating_add(rules.all[alert.rule].range_ns);
+        alert.firing_ns.end <= filled && self.cause(alert.onset_ns).is_none()
+    }
+
+    /// Whether a rule was still firing prematurely when the first fault began.
+    pub(crate) fn starts_firing(&self, rules: &Rules, rule: usize) -> bool {
+        let first_fault = self.incidents.first().map_or(0, |incident| incident.active_ns.start);
+        self.all_alerts(rules, rule)
+            .any(|alert| self.is_premature(rules, &alert) && alert.firing_ns.end > first_fault)
+    }
+
+    /// The alerts of all rules but the `unusable` ones, without those that the start or the end of the load caused.
     pub(crate) fn alerts(&self, rules: &Rules, unusable: &BTreeSet<usize>) -> Vec<Alert> {
         let active = self.evaluation.states.keys().filter(|rule| !unusable.contains(rule));
-        let alerts = active.flat_map(|rule| {
-            let interval = self.evaluation.interval_ns;
-            let waited = rules.all.get(*rule).map_or(0, |rule| rule.for_ns).next_multiple_of(interval);
-            let alert = move |firing_ns: Range<u64>| Alert {
-                rule: *rule,
-                onset_ns: firing_ns.start.saturating_sub(waited),
-                firing_ns,
-            };
-            self.stretches(*rule, State::Firing).into_iter().map(alert)
-        });
+        let alerts = active
+            .flat_map(|rule| self.all_alerts(rules, *rule))
+            .filter(|alert| !self.is_premature(rules, alert));
         alerts
             .filter(|alert| alert.onset_ns <= self.load_end_ns || self.cause(alert.onset_ns).is_some())
             .collect()
     }
 
-    /// Whether an incident can be the reason why a condition became true at this time. One that was true in the first scrape
-    /// has none. A scrape has values of the interval before it.
+    /// Whether an incident can be the reason why a condition became true at this time: during its impact, or during the
+    /// recovery unless another fault has begun since. A scrape has values of the interval before it. A condition that was true
+    /// in the first scrape has no such reason.
     pub(crate) fn explains(&self, incident: &Incident, onset_ns: u64) -> bool {
-        let until = incident.recovered_ns.saturating_add(2 * self.evaluation.interval_ns);
+        let later = self.incidents.partition_point(|other| other.active_ns.start <= incident.active_ns.end);
+        let is_superseded = self.incidents.get(later).is_some_and(|next| next.active_ns.start < onset_ns);
+        let recovered = if is_superseded { 0 } else { incident.recovered_ns };
+        let until = incident.impact_until_ns.max(recovered).saturating_add(2 * self.evaluation.interval_ns);
         onset_ns > self.evaluation.start_ns && (incident.active_ns.start..=until).contains(&onset_ns)
     }
 
@@ -116,7 +139,7 @@ impl Run {
     ) -> (FindingKind, Vec<&'a Alert>) {
         let incident = &self.incidents[index];
         let is_own = |(alert, cause): &&(Alert, Option<usize>)| {
-            let overlaps = alert.firing_ns.start <= incident.recovered_ns
+            let overlaps = alert.firing_ns.start <= incident.impact_until_ns
                 && incident.active_ns.start < alert.firing_ns.end;
             *cause == Some(index)
                 || incident.has_impact()

@@ -51,7 +51,7 @@ fn of_variant(rules: &Rules, runs: &[Run], unusable: &BTreeSet<usize>) -> Vec<Al
         findings.extend(told.map(|alike| finding(rules, unusable, alike, cases.len())));
     }
     findings.extend(
-        without_fault.iter().filter_map(|(rule, seeds)| outside_faults(&rules.all[*rule].name, seeds, runs)),
+        without_fault.iter().filter_map(|(rule, seeds)| outside_faults(&rules.title(*rule), seeds, runs)),
     );
     findings
 }
@@ -149,7 +149,7 @@ fn harmless(outage_ns: u64) -> String {
 fn fired(rules: &Rules, cases: &[Case<'_>]) -> Vec<FiredAlert> {
     let mut by_rule: BTreeMap<usize, FiredAlert> = BTreeMap::new();
     for (case, alert) in cases.iter().flat_map(|case| case.alerts.iter().map(move |alert| (case, alert))) {
-        let new = || FiredAlert { name: rules.all[alert.rule].name.clone(), times: 0, delay_ns: 0 };
+        let new = || FiredAlert { name: rules.title(alert.rule), times: 0, delay_ns: 0 };
         let known = by_rule.entry(alert.rule).or_insert_with(new);
         known.times += 1;
         known.delay_ns =
@@ -184,7 +184,7 @@ fn pending(rules: &Rules, unusable: &BTreeSet<usize>, cases: &[Case<'_>]) -> Str
             stretches.map(|stretch| stretch.end - stretch.start).max().filter(|time| *time <= rule.for_ns)?;
         Some(format!(
             " {} was pending for {}, and needs {}.",
-            rule.name,
+            rules.title(index),
             format::tick(longest),
             rule.durations.get("for")?
         ))

@@ -47,9 +47,7 @@ pub enum Error {
 #[must_use]
 pub fn compare(rules: &Rules, runs: &[Run]) -> AlertTrial {
     let statuses = status::of(rules, runs);
-    let file = std::path::Path::new(&rules.file).file_name().unwrap_or_default();
     AlertTrial {
-        file: file.to_string_lossy().into_owned(),
         interval_ns: runs.first().map_or(0, |run| run.evaluation.interval_ns),
         runs: runs.len() as u64,
         ignored_matchers: rules.ignored_matchers.iter().cloned().collect(),

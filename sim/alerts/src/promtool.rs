@@ -54,9 +54,7 @@ pub fn check(rules: &Rules) -> Result<(), Error> {
         Some((rules.all.get(number.parse::<usize>().ok()?.checked_sub(1)?)?, rest))
     });
     Err(match problem {
-        Some((rule, rest)) => {
-            Error::Invalid { file: rules.file.clone(), line: rule.line, problem: format!("rule {rest}") }
-        }
+        Some((rule, rest)) => rule.invalid(format!("rule {rest}")),
         None => unexpected(&printed),
     })
 }
@@ -158,6 +156,10 @@ fn definition(rule: &Rule, expr: &str, index: Option<usize>) -> Value {
     labels.extend(index.filter(|_| rule.is_alert).map(|index| (INDEX.to_owned(), index.to_string())));
     let kind = if rule.is_alert { "alert" } else { "record" };
     let mut definition = json!({ kind: rule.name, "expr": expr, "labels": labels });
+    // They are only validated: nothing shows them.
+    if index.is_none() {
+        definition["annotations"] = json!(rule.annotations);
+    }
     for (key, text) in &rule.durations {
         definition[*key] = text.as_str().into();
     }

@@ -6,9 +6,9 @@ use tribunal_settings::yaml::{self, Node};
 
 use crate::Error;
 use crate::promql::{self, Selector};
-use crate::scrapes::UP;
+use crate::scrapes::{ROLE, UP};
 
-/// The most rules in a file.
+/// The most rules in all files together.
 pub const RULES_MAX: usize = 2_000;
 
 /// Labels whose values are those of a real cluster. Matchers on other labels describe a deployment.
@@ -24,12 +24,14 @@ const NOT_BROKERS: [&str; 6] = ["exporter", "connect", "mirror", "bridge", "zook
 pub(crate) struct Rule {
     pub(crate) name: String,
     pub(crate) is_alert: bool,
+    pub(crate) file: String,
     pub(crate) line: usize,
     pub(crate) expr: String,
     /// `for` and `keep_firing_for`, as written.
     pub(crate) durations: BTreeMap<&'static str, String>,
     pub(crate) for_ns: u64,
     pub(crate) labels: BTreeMap<String, String>,
+    pub(crate) annotations: BTreeMap<String, String>,
     /// The expression without matchers that describe a deployment.
     pub(crate) adapted: String,
     /// Its selectors of scraped metrics: the metric, and the adapted text.
@@ -43,41 +45,43 @@ pub(crate) struct Rule {
     pub(crate) unusable: Option<String>,
 }
 
-/// The rules of a file.
+impl Rule {
+    pub(crate) fn invalid(&self, problem: String) -> Error {
+        Error::Invalid { file: self.file.clone(), line: self.line, problem }
+    }
+}
+
+/// The rules of some files.
 #[derive(Clone, Debug)]
 pub struct Rules {
-    pub(crate) file: String,
     pub(crate) all: Vec<Rule>,
     pub(crate) ignored_matchers: BTreeSet<String>,
 }
 
 impl Rules {
-    /// Reads a rule file of Prometheus, or `PrometheusRule` resources. [`check`](crate::check) validates the expressions.
+    /// Reads rule files of Prometheus, or `PrometheusRule` resources, each with its name and its text.
+    /// [`check`](crate::check) validates the expressions.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if the text is neither, or has no alerting rule.
-    pub fn read(file: &str, text: &str) -> Result<Rules, Error> {
-        let invalid = |line, problem| Error::Invalid { file: file.to_owned(), line, problem };
-        let documents = yaml::parse(text.trim_start_matches('\u{feff}'))
-            .map_err(|problem| invalid(problem.line, problem.message))?
-            .documents;
-        let listed = documents.iter().filter_map(|document| document.get("items")).flat_map(Node::items);
-        let groups = documents
-            .iter()
-            .chain(listed)
-            .filter_map(|one| one.get("groups").or_else(|| one.get("spec/groups")));
-        let nodes = groups.flat_map(Node::items).filter_map(|group| group.get("rules")).flat_map(Node::items);
-        let all = nodes.map(|node| rule(node).map_err(|problem| invalid(node.line, problem)));
-        let all: Vec<Rule> = all.collect::<Result<_, _>>()?;
+    /// [`Error::Invalid`] if a text is neither, or none has an alerting rule.
+    pub fn read(files: &[(&str, &str)]) -> Result<Rules, Error> {
+        let mut all = Vec::new();
+        for (file, text) in files {
+            all.extend(of_file(file, text).map_err(|(line, problem)| Error::Invalid {
+                file: (*file).to_owned(),
+                line,
+                problem,
+            })?);
+        }
         if let Some(extra) = all.get(RULES_MAX) {
-            return Err(invalid(extra.line, format!("a file can have at most {RULES_MAX} rules")));
+            return Err(extra.invalid(format!("at most {RULES_MAX} rules can be evaluated")));
         }
-        if !all.iter().any(|rule| rule.is_alert) {
-            let problem =
-                "no alerting rule found; expected a Prometheus rule file with `groups:`, or a PrometheusRule";
-            return Err(invalid(1, problem.to_owned()));
+        if let Some(first) = all.first().filter(|_| all.iter().all(|rule| !rule.is_alert)) {
+            return Err(first.invalid(
+                "there are only recording rules; pass the alerting rules with another --alerts".to_owned(),
+            ));
         }
-        let mut rules = Rules { file: file.to_owned(), all, ignored_matchers: BTreeSet::new() };
+        let mut rules = Rules { all, ignored_matchers: BTreeSet::new() };
         rules.adapt();
         Ok(rules)
     }
@@ -136,17 +140,54 @@ impl Rules {
         all
     }
 
+    /// The name of a rule, with its line if another has the same.
+    pub(crate) fn title(&self, index: usize) -> String {
+        let rule = &self.all[index];
+        let namesakes = self.all.iter().filter(|other| other.name == rule.name).count();
+        if namesakes > 1 { format!("{} (line {})", rule.name, rule.line) } else { rule.name.clone() }
+    }
+
     /// The rules that can be evaluated, with their indexes.
     pub(crate) fn usable(&self) -> impl Iterator<Item = (usize, &Rule)> {
         self.all.iter().enumerate().filter(|(_, rule)| rule.unusable.is_none())
     }
 }
 
-fn rule(node: &Node) -> Result<Rule, String> {
+/// An error has its line.
+fn of_file(file: &str, text: &str) -> Result<Vec<Rule>, (usize, String)> {
+    let documents = yaml::parse(text.trim_start_matches('\u{feff}'))
+        .map_err(|problem| (problem.line, problem.message))?
+        .documents;
+    let listed = documents.iter().filter_map(|document| document.get("items")).flat_map(Node::items);
+    let groups =
+        documents.iter().chain(listed).filter_map(|one| one.get("groups").or_else(|| one.get("spec/groups")));
+    let nodes = groups.flat_map(Node::items).filter_map(|group| group.get("rules")).flat_map(Node::items);
+    let rules = nodes.map(|node| rule(file, node).map_err(|problem| (node.line, problem)));
+    let rules: Vec<Rule> = rules.collect::<Result<_, _>>()?;
+    if rules.is_empty() {
+        return Err((
+            1,
+            "no rule found; expected a Prometheus rule file with `groups:`, or a PrometheusRule".to_owned(),
+        ));
+    }
+    Ok(rules)
+}
+
+fn rule(file: &str, node: &Node) -> Result<Rule, String> {
     const KEYS: [&str; 7] = ["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations"];
     if let Some((key, _)) = node.pairs().iter().find(|(key, _)| !KEYS.contains(&key.as_str())) {
         return Err(format!("a rule has no key `{key}`; its keys are {}", KEYS.join(", ")));
     }
+    let maps = ["labels", "annotations"].map(|key| node.get(key).map_or(&[][..], Node::pairs));
+    let scalars = node.pairs().iter().filter(|(key, _)| key != "labels" && key != "annotations");
+    let mut scalars = scalars.chain(maps.into_iter().flatten());
+    if let Some((key, _)) = scalars.find(|(_, value)| !value.pairs().is_empty() || !value.items().is_empty())
+    {
+        return Err(format!("the value of `{key}` must be text; if the file is a template, render it first"));
+    }
+    let [labels, annotations] = maps.map(|pairs| {
+        pairs.iter().filter_map(|(name, value)| Some((name.clone(), value.text()?.to_owned()))).collect()
+    });
     let name = match (node.text_at("alert"), node.text_at("record")) {
         (Some(name), None) | (None, Some(name)) => name,
         _ => return Err("a rule needs either `alert` or `record`".to_owned()),
@@ -157,7 +198,6 @@ fn rule(node: &Node) -> Result<Rule, String> {
     if let Some((key, text)) = durations.iter().find(|(_, text)| promql::duration_ns(text).is_none()) {
         return Err(format!("rule {name}: `{key}: {text}` is not a duration such as 30s or 5m"));
     }
-    let labels = node.get("labels").map_or(&[][..], Node::pairs).iter();
     Ok(Rule {
         name: name.to_owned(),
         is_alert: node.text_at("alert").is_some(),
@@ -165,7 +205,9 @@ fn rule(node: &Node) -> Result<Rule, String> {
         expr: expr.to_owned(),
         for_ns: durations.get("for").and_then(|text| promql::duration_ns(text)).unwrap_or(0),
         durations,
-        labels: labels.filter_map(|(name, value)| Some((name.clone(), value.text()?.to_owned()))).collect(),
+        labels,
+        annotations,
+        file: file.to_owned(),
         ..Rule::default()
     })
 }
@@ -182,8 +224,10 @@ fn adapted(rule: &Rule, recorded: &BTreeSet<String>, is_added: &dyn Fn(&str) -> 
         let (kept, ignored): (Vec<_>, Vec<_>) = matchers
             .into_iter()
             .partition(|(label, _)| LABELS.contains(&label.as_str()) || is_derived && is_added(label));
-        let [kept, ignored] =
+        let [mut kept, ignored] =
             [kept, ignored].map(|all| all.into_iter().map(|(_, text)| text).collect::<Vec<_>>());
+        let role = (name == UP).then(|| role(&ignored));
+        kept.extend(role.flatten().map(|role| format!("{ROLE}=~\".*{role}.*\"")));
         let text = if kept.is_empty() { name.clone() } else { format!("{name}{{{}}}", kept.join(",")) };
         rule.adapted.extend([&rule.expr[copied..at.start], &text]);
         copied = at.end;
@@ -191,9 +235,9 @@ fn adapted(rule: &Rule, recorded: &BTreeSet<String>, is_added: &dyn Fn(&str) -> 
             rule.recorded.push(name);
         } else if name.is_empty() {
             rule.unusable.get_or_insert_with(|| "it has a selector without a metric name".to_owned());
-        } else if name == UP && !is_about_brokers(&ignored) {
+        } else if role == Some(None) {
             let why = || {
-                format!("it reads up{{{}}}, which does not seem to mean Kafka's nodes", ignored.join(", "))
+                format!("it reads up{{{}}}, which does not appear to select Kafka nodes", ignored.join(", "))
             };
             rule.unusable.get_or_insert_with(why);
         } else if name == UP || tribunal_exporter::metric_names().any(|known| known == name) {
@@ -207,9 +251,16 @@ fn adapted(rule: &Rule, recorded: &BTreeSet<String>, is_added: &dyn Fn(&str) -> 
     (rule, removed)
 }
 
-/// Every target of Prometheus has `up`, so only its matchers tell whether Kafka is meant.
-fn is_about_brokers(matchers: &[String]) -> bool {
+/// Every target of Prometheus has `up`, so only its matchers tell which are meant: brokers, controllers, all nodes (the empty
+/// text), or something else.
+fn role(matchers: &[String]) -> Option<&'static str> {
     let text = matchers.concat().to_lowercase();
     let has = |word: &str| text.contains(word);
-    matchers.is_empty() || (has("kafka") || has("broker")) && !NOT_BROKERS.into_iter().any(has)
+    match (has("kafka"), has("broker"), has("controller")) {
+        _ if NOT_BROKERS.into_iter().any(has) => None,
+        (_, true, true) => Some(""),
+        (true, false, true) => Some("controller"),
+        (true, _, false) | (_, true, false) => Some("broker"),
+        (false, false, _) => matchers.is_empty().then_some(""),
+    }
 }

@@ -10,6 +10,8 @@ use crate::Rules;
 
 /// Whether a node answered the scrape.
 pub(crate) const UP: &str = "up";
+/// The label of `up` that has a node's `process.roles`.
+pub(crate) const ROLE: &str = "process_roles";
 
 /// Scrapes at regular intervals, of the metrics that some rules read.
 #[derive(Clone, Debug, Default)]
@@ -30,18 +32,18 @@ impl Scrapes {
         Scrapes { wanted: wanted.collect(), ..Scrapes::default() }
     }
 
-    /// Adds the next scrape: every node with whether it answers, and what those report that do.
+    /// Adds the next scrape: every node with its roles and whether it answers, and what those report that do.
     pub fn add<'a>(
         &mut self,
         (at_ns, interval_ns): (u64, u64),
-        nodes: impl Iterator<Item = (NodeId, bool)>,
+        nodes: impl Iterator<Item = (NodeId, &'a str, bool)>,
         snapshots: impl Iterator<Item = &'a Snapshot>,
     ) {
         if self.count == 0 {
             (self.start_ns, self.interval_ns) = (at_ns, interval_ns);
         }
-        for (node, is_up) in nodes {
-            self.put(UP, &[], Some(&node.to_string()), is_up.into());
+        for (node, roles, is_up) in nodes {
+            self.put(UP, &[(ROLE, roles.to_owned())], Some(&node.to_string()), is_up.into());
         }
         for (metric, labels, value) in tribunal_exporter::samples(snapshots) {
             let node = labels.iter().find(|(name, _)| ["broker", "controller"].contains(name));

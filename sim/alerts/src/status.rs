@@ -7,7 +7,7 @@ use tribunal_reports::format;
 
 use crate::promtool::State;
 use crate::rules::Rule;
-use crate::{Rules, Run};
+use crate::{Incident, Rules, Run};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -42,6 +42,7 @@ pub(crate) fn of(rules: &Rules, runs: &[Run]) -> Statuses {
         let (reason, needs_fault_ns) = untested.unwrap_or_default();
         AlertRule {
             name: rule.name.clone(),
+            file: file_name(&rule.file),
             line: u32::try_from(rule.line).unwrap_or(u32::MAX),
             status,
             reason,
@@ -71,16 +72,9 @@ fn without_meaning(rules: &Rules, runs: &[Run], index: usize, rule: &Rule) -> Op
     if rule.offset_ns >= longest {
         return Some(format!("its offset of {} is longer than the run", format::tick(rule.offset_ns)));
     }
-    let others: BTreeSet<usize> = (0..rules.all.len()).filter(|other| *other != index).collect();
-    let fires_early = |run: &Run| {
-        let filled = run.evaluation.start_ns.saturating_add(rule.range_ns);
-        run.alerts(rules, &others)
-            .iter()
-            .any(|alert| alert.onset_ns < filled && run.cause(alert.onset_ns).is_none())
-    };
-    runs.iter().any(fires_early).then(|| {
+    runs.iter().any(|run| run.starts_firing(rules, index)).then(|| {
         let range = format::tick(rule.range_ns);
-        format!("it fires without a fault before its range of {range} has filled with samples")
+        format!("it fires until its range of {range} has enough samples; a first fault after {range} of load would test it")
     })
 }
 
@@ -90,6 +84,16 @@ fn too_short(runs: &[Run], index: usize, rule: &Rule) -> Option<(String, Option<
     let Some(longest) = faults.map(|incident| incident.active_ns.end - incident.active_ns.start).max() else {
         return Some(("no fault fired".to_owned(), None));
     };
+    let longest_text = format::duration(longest);
+    if rule.range_ns > longest.max(rule.for_ns) {
+        let needs = rule.range_ns.saturating_add(rule.for_ns).div_ceil(SECOND);
+        let reason = format!(
+            "it never fired, but its range of {} is longer than the longest fault, which lasted {longest_text}; if its condition \
+             has to hold for the whole range, it needs a fault of more than {needs}s",
+            format::tick(rule.range_ns)
+        );
+        return Some((reason, Some(needs.saturating_mul(SECOND))));
+    }
     let written = rule.durations.get("for").filter(|_| rule.for_ns > 0)?;
     let pending = runs.iter().flat_map(|run| {
         let stretches = run.stretches(index, State::Pending).into_iter();
@@ -97,19 +101,24 @@ fn too_short(runs: &[Run], index: usize, rule: &Rule) -> Option<(String, Option<
     });
     let pending: Vec<_> = pending.collect();
     if rule.for_ns > longest {
-        // The condition becomes true only after a while, as when a session has to expire first.
-        let delays =
-            pending.iter().filter(|(_, incident, stretch)| incident.active_ns.contains(&stretch.start));
-        let delay = delays
-            .map(|(run, incident, stretch)| {
-                stretch.start - incident.active_ns.start + 2 * run.evaluation.interval_ns
-            })
-            .max();
-        let needs = rule.for_ns.saturating_add(delay.unwrap_or(0)).div_ceil(SECOND);
-        let at_least = if delay.is_some() { "" } else { "more than " };
+        // The condition may become true only after a while, as when a session has to expire first.
+        let mut delays: BTreeMap<&str, u64> = BTreeMap::new();
+        for (run, Incident { fault, active_ns, .. }, stretch) in &pending {
+            if active_ns.contains(&stretch.start) && stretch.end >= active_ns.end {
+                let delay = delays.entry(fault).or_default();
+                *delay = (stretch.start - active_ns.start + 2 * run.evaluation.interval_ns).max(*delay);
+            }
+        }
+        let soonest = delays.into_iter().min_by_key(|(_, delay)| *delay);
+        let needs = rule.for_ns.saturating_add(soonest.map_or(0, |(_, delay)| delay)).div_ceil(SECOND);
+        let remedy = match soonest {
+            Some((fault, _)) => {
+                format!("fault {fault} would test it if it lasted {needs}s and kept the condition true")
+            }
+            None => format!("it needs a fault that keeps its condition true for more than {needs}s"),
+        };
         let reason = format!(
-            "`for: {written}` is longer than the longest fault, which lasted {}; a fault of {at_least}{needs}s would test it",
-            format::duration(longest)
+            "`for: {written}` is longer than the longest fault, which lasted {longest_text}; {remedy}"
         );
         return Some((reason, Some(needs.saturating_mul(SECOND))));
     }
@@ -123,4 +132,9 @@ fn too_short(runs: &[Run], index: usize, rule: &Rule) -> Option<(String, Option<
             None,
         )
     })
+}
+
+/// An artifact has no path of the machine that wrote it.
+fn file_name(path: &str) -> String {
+    std::path::Path::new(path).file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

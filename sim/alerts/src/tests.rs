@@ -13,7 +13,7 @@ const URP: &str = "kafka_server_replicamanager_underreplicatedpartitions";
 fn rules(rules: &[&str]) -> Rules {
     let listed: String =
         rules.iter().map(|rule| format!("  - {{ {} }}\n", rule.replace("URP", URP))).collect();
-    Rules::read("rules.yml", &format!("groups:\n- name: g\n  rules:\n{listed}")).unwrap()
+    Rules::read(&[("rules.yml", &format!("groups:\n- name: g\n  rules:\n{listed}"))]).unwrap()
 }
 
 fn metrics(expr: &str) -> Vec<String> {
@@ -41,7 +41,7 @@ proptest! {
     #[test]
     fn any_expression_is_read(expr in "[a-c0-9é{}\\[\\]()\"'`\\\\#,=:\n ]{0,30}") {
         let text = format!("groups: [{{ rules: [{{ alert: A, expr: {} }}] }}]", serde_json::Value::from(expr));
-        assert_eq!(Rules::read("rules.yml", &text).unwrap().all.len(), 1);
+        assert_eq!(Rules::read(&[("rules.yml", &text)]).unwrap().all.len(), 1);
     }
 }
 
@@ -50,7 +50,10 @@ fn matchers_of_a_deployment_are_removed_and_those_of_kafka_stay() {
     let rules = rules(&[
         r#"alert: A, expr: 'kafka_consumergroup_lag{namespace="a", topic=~"b,c"} > 1 or Up{job="kafka"} == 0'"#,
     ]);
-    assert_eq!(rules.all[0].adapted, r#"kafka_consumergroup_lag{topic=~"b,c"} > 1 or up == 0"#);
+    assert_eq!(
+        rules.all[0].adapted,
+        r#"kafka_consumergroup_lag{topic=~"b,c"} > 1 or up{process_roles=~".*broker.*"} == 0"#
+    );
     assert_eq!(Vec::from_iter(rules.ignored_matchers), [r#"job="kafka""#, r#"namespace="a""#]);
 }
 
@@ -73,8 +76,12 @@ fn a_rule_on_other_metrics_or_targets_is_not_evaluated() {
 
 #[test]
 fn a_bad_file_is_refused_with_its_line() {
-    let problem = |text: &str| Rules::read("r.yml", text).unwrap_err().to_string();
-    assert!(problem("a: b").starts_with("r.yml:1: no alerting rule found"));
+    let problem = |text: &str| Rules::read(&[("r.yml", text)]).unwrap_err().to_string();
+    assert!(problem("a: b").starts_with("r.yml:1: no rule found"));
+    assert!(
+        problem("groups: [{ rules: [{ alert: A, expr: up, for: {{ .Values.for }} }] }]")
+            .contains("render it first")
+    );
     assert!(problem("groups: [").contains("invalid YAML"));
     assert!(
         problem("groups:\n- rules:\n  - alert: A\n    fro: 1m")
@@ -89,7 +96,7 @@ fn a_bad_file_is_refused_with_its_line() {
 #[test]
 fn a_series_is_stale_once_when_it_stops() {
     let mut scrapes = Scrapes::for_rules(&rules(&["alert: A, expr: up == 0"]));
-    for nodes in [&[][..], &[(NodeId(1), true)], &[(NodeId(1), false)], &[], &[]] {
+    for nodes in [&[][..], &[(NodeId(1), "broker", true)], &[(NodeId(1), "broker", false)], &[], &[]] {
         scrapes.add((0, SECOND), nodes.iter().copied(), [].iter());
     }
     assert_eq!(scrapes.notation().map(|(_, values)| values).collect::<Vec<_>>(), ["_ 1 0 stale _"]);
@@ -108,6 +115,7 @@ fn fault(name: &str, from: u64, to: u64, lost: u64) -> Incident {
         fault: name.to_owned(),
         active_ns,
         recovered_ns,
+        impact_until_ns: recovered_ns,
         lost,
         lost_at_ns: from * SECOND,
         ..Incident::default()
@@ -174,4 +182,24 @@ fn a_rule_that_had_no_time_is_not_tested() {
     assert!(unfilled.rules[0].reason.contains("range"));
     assert_eq!(kinds(&unfilled), [("crash", FindingKind::Quiet)]);
     assert!(trial("expr: URP offset 1h", &faults, "....").rules[0].reason.contains("offset"));
+}
+
+#[test]
+fn the_recovery_from_a_fault_does_not_claim_the_alert_of_the_next() {
+    let faults =
+        [Incident { recovered_ns: 14 * SECOND, ..fault("crash", 1, 3, 5) }, fault("restart", 8, 12, 0)];
+    let kinds_with = |letters| {
+        trial("expr: URP", &faults, letters).findings.iter().map(|one| one.kind).collect::<Vec<_>>()
+    };
+    assert_eq!(kinds_with(".......F.........."), [FindingKind::DetectedLoss, FindingKind::Quiet]);
+    assert_eq!(kinds_with(".........F........"), [FindingKind::MissedLoss, FindingKind::AlertWithoutImpact]);
+}
+
+#[test]
+fn a_range_matters_only_while_it_is_not_full_or_if_it_outlasts_the_faults() {
+    let faults = [fault("crash", 6, 12, 5)];
+    let settled = trial("expr: 'rate(URP[4s]) == 0'", &faults, ".FF.......FF......");
+    assert_eq!(kinds(&settled), [("crash", FindingKind::DetectedLoss)]);
+    let long = &trial("expr: 'changes(URP[10m]) == 0'", &faults, "..................").rules[0];
+    assert_eq!((long.status, long.needs_fault_ns), (RuleStatus::NotTested, Some(600 * SECOND)));
 }

@@ -70,12 +70,16 @@ def test_the_series_of_a_node_stop_while_it_is_down_or_paused():
     rules = [
         {"alert": "Gone", "expr": f'absent({URP}{{broker="3"}})'},
         {"alert": "Down", "expr": 'up{job="kafka"} == 0', "for": "3s"},
+        {"alert": "TooFew", "expr": 'count(up{job="kafka-broker"} == 1) < 3'},
+        {"alert": "Controller", "expr": 'up{job="kafka-controller"} == 0'},
+        {"alert": "Brokers", "expr": "kafka_brokers < 3 and on () min(kafka_topic_partition_in_sync_replica) == 2"},
         {"alert": "Other", "expr": f'absent({URP}{{broker="2"}})'},
     ]
     for action in ("crash", "pause"):
         statuses, delays = trial(rules, action=action)
         assert delays["Gone"] <= 1 and 3 <= delays["Down"] <= 4, delays
-        assert statuses["Other"]["status"] == "silent"
+        assert delays["TooFew"] <= 1 and 7 <= delays["Brokers"] <= 12, delays
+        assert statuses["Other"]["status"] == statuses["Controller"]["status"] == "silent"
 
 
 def test_the_suggested_duration_tests_the_rule():
@@ -97,6 +101,16 @@ def test_a_rule_that_cannot_be_evaluated_leaves_the_others():
     assert list(delays) == ["Good"], delays
     for name, why in {"Heap": "jvm_memory_used_bytes", "Join": "many-to-many", "Topic": "payments"}.items():
         assert statuses[name]["status"] == "not-tested" and why in statuses[name]["reason"], statuses[name]
+
+
+def test_each_fault_of_a_trial_gets_its_own_alerts():
+    write([{"record": "lag", "expr": "sum(kafka_consumergroup_lag)"}])
+    os.rename("rules.yml", "recorded.yml")
+    write([{"alert": "Replicas", "expr": f"{URP} > 0", "for": "8s"}, {"alert": "Lag", "expr": "lag > 800"}])
+    ran = tribunal("trial", "--seed", 1, "--alerts", "recorded.yml", "--alerts", "rules.yml", "--no-advice", "--json")
+    found = {one["fault"]: (one["kind"], [it["name"] for it in one["alerts"]]) for one in json.loads(ran.stdout)["alerts"]["findings"]}
+    assert "Replicas" not in found["leader-crash"][1] and found["rolling-restart"] == ("alert-without-impact", ["Replicas"]), found
+    assert found["consumer-crash"] == ("detected-outage", ["Lag"]) and "" not in found, found
 
 
 def test_alerts_change_nothing_else_and_repeat():

@@ -2,7 +2,7 @@
 //!
 //! Adding is commutative: sums, added histograms, and extremes in which the earlier seed wins a tie.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -220,8 +220,16 @@ impl Totals {
             }
         }
         let mut outage_by_fault: BTreeMap<String, Duration> = BTreeMap::new();
+        let affected =
+            summary.faults.iter().filter(|one| one.struck != Some(0)).map(|one| one.fault.as_str());
+        let affected: BTreeSet<&str> = affected.collect();
         let fired =
             measured.recoveries.iter().map(|recovery| (recovery.fault.as_str(), recovery.label.as_str()));
+        let fired = fired.filter(|(fault, label)| {
+            affected.contains(fault)
+                || measured.outage_by_firing.contains_key(*label)
+                || measured.lost_by_fault.get(*fault) > Some(&0)
+        });
         for (fault, label) in fired.chain([("", "")]) {
             let longest = outage_by_fault.entry(fault.to_owned()).or_default();
             *longest =

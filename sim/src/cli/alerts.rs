@@ -1,7 +1,7 @@
 //! `--alerts`: reading the rule file, and the result as text.
 
 use std::io;
-use std::path::Path;
+use std::path::PathBuf;
 
 use tribunal_alerts::Rules;
 use tribunal_reports::artifact::{AlertTrial, Outcome, RuleStatus};
@@ -9,12 +9,18 @@ use tribunal_reports::artifact::{AlertTrial, Outcome, RuleStatus};
 use super::limits;
 use super::style::{Style, hanging};
 
-/// The rules of a file, if `promtool` is installed and accepts them.
-pub(super) fn load(path: &Path) -> io::Result<Rules> {
-    let name = path.display().to_string();
-    let text =
-        limits::ALERT_RULES.read_text(path).map_err(|error| io::Error::other(format!("{name}: {error}")))?;
-    let rules = Rules::read(&name, &text).map_err(io::Error::other)?;
+/// The rules of these files, if `promtool` is installed and accepts them.
+pub(super) fn load(paths: &[PathBuf]) -> io::Result<Rules> {
+    let read = |path: &PathBuf| {
+        let name = path.display().to_string();
+        let text = limits::ALERT_RULES
+            .read_text(path)
+            .map_err(|error| io::Error::other(format!("{name}: {error}")))?;
+        Ok((name, text))
+    };
+    let files: Vec<(String, String)> = paths.iter().map(read).collect::<io::Result<_>>()?;
+    let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
+    let rules = Rules::read(&files).map_err(io::Error::other)?;
     tribunal_alerts::check(&rules).map_err(io::Error::other)?;
     Ok(rules)
 }
@@ -26,8 +32,7 @@ pub(super) fn text(trial: &AlertTrial, style: Style) -> String {
         let wrapped = hanging(&format!("{mark} {sentence}"), 2, style.width);
         format!("{}\n", wrapped.replacen(&mark, &style.outcome(outcome, &mark), 1))
     };
-    let mut drawn =
-        format!("{}\n", hanging(&format!("Alerts in {}: {}", trial.file, trial.method()), 2, style.width));
+    let mut drawn = format!("{}\n", hanging(&format!("Alerts: {}", trial.method()), 2, style.width));
     for findings in trial.findings.chunk_by(|one, other| one.variant == other.variant) {
         if !findings[0].variant.is_empty() {
             drawn.push_str(&format!("{}\n", style.bold(&format!("With {}:", findings[0].variant))));
@@ -42,7 +47,7 @@ pub(super) fn text(trial: &AlertTrial, style: Style) -> String {
         line(
             Outcome::NotTested,
             "not tested",
-            &format!("{} (line {}): {}.", rule.name, rule.line, rule.reason),
+            &format!("{} ({}:{}): {}.", rule.name, rule.file, rule.line, rule.reason),
         )
     }));
     let silent: Vec<&str> = with(RuleStatus::Silent).map(|rule| rule.name.as_str()).collect();

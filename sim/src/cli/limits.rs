@@ -33,7 +33,7 @@ pub fn all() -> Vec<Limit> {
             &format!("{} MiB", tribunal_settings::YAML_BYTES_MAX >> 20),
         ),
         limit("Size of a rule file for `--alerts`", &ALERT_RULES.size()),
-        limit("Rules in that file", &tribunal_alerts::RULES_MAX),
+        limit("Rules in all such files", &tribunal_alerts::RULES_MAX),
         limit("Runs of each variant on which they are evaluated", &ALERT_RUNS_MAX),
         limit("Size of a report or `run.json`, also unpacked", &REPORT.size()),
         limit("Size of a shard file", &SHARD.size()),

@@ -40,9 +40,9 @@ pub(super) struct Output {
     /// Do not repeat failing seeds with other settings to suggest a fix
     #[arg(long)]
     no_advice: bool,
-    /// Evaluate these Prometheus alert rules, and compare the alerts with what each fault did. Needs promtool
+    /// Evaluate these Prometheus alert rules, and compare the alerts with what each fault did. Needs promtool. Can be repeated
     #[arg(long, value_name = "FILE")]
-    alerts: Option<PathBuf>,
+    alerts: Vec<PathBuf>,
     /// Open the report in a browser afterwards
     #[arg(long, value_enum, default_value = "no", value_name = "WHEN")]
     open: Open,
@@ -66,7 +66,9 @@ impl Output {
 
     /// Sees whether the files can be written and the alert rules are valid: not after an hour of runs.
     pub(super) fn check(&self, folder: Option<&Path>) -> io::Result<()> {
-        self.alerts.as_deref().map(alerts::load).transpose()?;
+        if !self.alerts.is_empty() {
+            alerts::load(&self.alerts)?;
+        }
         if self.no_report {
             Ok(())
         } else {
@@ -145,8 +147,8 @@ pub(super) fn judge(
         }
     }
     let mut evaluated = Ok(());
-    if let Some(path) = output.alerts.as_deref().filter(|_| !campaign.partial) {
-        let trial = alerts::load(path).and_then(|rules| {
+    if !output.alerts.is_empty() && !campaign.partial {
+        let trial = alerts::load(&output.alerts).and_then(|rules| {
             let trial = campaign::try_alerts(scenario, campaign, &rules, output.jobs(), stop);
             trial.transpose().map_err(io::Error::other)
         });

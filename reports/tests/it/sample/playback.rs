@@ -63,12 +63,12 @@ pub(crate) fn metrics() -> Metrics {
 pub(crate) fn alerts() -> AlertTrial {
     let reason = "no series of this scenario matches checkout".to_owned();
     AlertTrial {
-        file: "rules.yml".to_owned(),
         interval_ns: S,
         runs: 15,
         ignored_matchers: vec!["job=\"checkout\"".to_owned()],
         rules: vec![AlertRule {
             name: "Lag".to_owned(),
+            file: "rules.yml".to_owned(),
             line: 4,
             status: RuleStatus::NotTested,
             reason,

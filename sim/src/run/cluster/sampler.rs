@@ -24,6 +24,25 @@ const SAMPLES_OF_THE_LOAD_MAX: u64 = 600;
 /// Recovery may take hours. Sampling ends after so many intervals.
 const SAMPLES_MAX: u64 = 2_000;
 
+type Totals = Vec<(KafkaMetric, u64)>;
+type Others = [(KafkaMetric, Option<f64>); 3];
+
+/// One life of a client.
+#[derive(Debug)]
+struct Client<M> {
+    table: Source,
+    /// `None` once it has ended.
+    reader: Option<MetricsReader<M>>,
+    /// As they were read last.
+    totals: Totals,
+}
+
+impl<M> Client<M> {
+    fn new(table: &str, reader: MetricsReader<M>) -> Client<M> {
+        Client { table: Source::Table(table.to_owned()), reader: Some(reader), totals: Vec::new() }
+    }
+}
+
 /// Shared by all who report metrics.
 #[derive(Debug)]
 pub(in crate::run) struct Sampler {
@@ -31,9 +50,8 @@ pub(in crate::run) struct Sampler {
     samples: RefCell<Samples>,
     /// When clients are read next, in nanoseconds.
     next: Cell<u64>,
-    /// Each with the name of its table.
-    producers: RefCell<Vec<(Source, MetricsReader<ProducerMetrics>)>>,
-    consumers: RefCell<Vec<(Source, MetricsReader<ConsumerMetrics>)>>,
+    producers: RefCell<Vec<Client<ProducerMetrics>>>,
+    consumers: RefCell<Vec<Client<ConsumerMetrics>>>,
     /// The last sample that each node has reported. A process that restarts within an interval must not count twice.
     reported: RefCell<BTreeMap<Source, usize>>,
     /// There if alerts are to be evaluated.
@@ -73,11 +91,11 @@ impl Sampler {
     }
 
     pub(in crate::run) fn watch_producer(&self, table: &str, reader: MetricsReader<ProducerMetrics>) {
-        self.producers.borrow_mut().push((Source::Table(table.to_owned()), reader));
+        self.producers.borrow_mut().push(Client::new(table, reader));
     }
 
     pub(in crate::run) fn watch_consumer(&self, table: &str, reader: MetricsReader<ConsumerMetrics>) {
-        self.consumers.borrow_mut().push((Source::Table(table.to_owned()), reader));
+        self.consumers.borrow_mut().push(Client::new(table, reader));
     }
 
     /// The number of the interval, if a sample is due. `next` is when that is, and moves on.
@@ -102,32 +120,54 @@ impl Sampler {
         if let Some(scraper) = &mut *self.scraper.borrow_mut() {
             scraper.scrape(now.as_nanos(), self.interval, view);
         }
-        self.producers.borrow_mut().retain(|(source, reader)| {
-            let Some(read) = reader.read() else { return false };
-            let values = [
+        self.read_all(index, &mut self.producers.borrow_mut(), |read| {
+            let totals = [
+                (KafkaMetric::RecordSendTotal, read.record_send.total),
+                (KafkaMetric::RecordErrorTotal, read.record_error.total),
+            ];
+            let others = [
                 (KafkaMetric::RecordSendRate, Some(read.record_send.rate)),
                 (KafkaMetric::RecordErrorRate, Some(read.record_error.rate)),
-                (KafkaMetric::RecordSendTotal, Some(read.record_send.total as f64)),
-                (KafkaMetric::RecordErrorTotal, Some(read.record_error.total as f64)),
                 (KafkaMetric::RequestLatencyAvg, read.request_latency_avg),
             ];
-            self.add(source, index, &values);
-            true
+            (totals.into(), others)
         });
-        self.consumers.borrow_mut().retain(|(source, reader)| {
-            let Some(read) = reader.read() else { return false };
-            let values = [
+        self.read_all(index, &mut self.consumers.borrow_mut(), |read| {
+            let others = [
                 (KafkaMetric::RecordsConsumedRate, Some(read.records_consumed.rate)),
-                (KafkaMetric::RecordsConsumedTotal, Some(read.records_consumed.total as f64)),
                 (KafkaMetric::RecordsLag, read.records_lag.values().max().map(|lag| *lag as f64)),
                 (KafkaMetric::CommitLatencyAvg, read.commit_latency_avg),
             ];
-            self.add(source, index, &values);
-            true
+            (vec![(KafkaMetric::RecordsConsumedTotal, read.records_consumed.total)], others)
         });
         for group in view.groups.values().filter(|group| !group.table.is_empty()) {
             let lag = (KafkaMetric::GroupLag, Some(group.lag_now() as f64));
             self.add(&Source::Table(group.table.clone()), index, &[lag]);
+        }
+    }
+
+    /// Reads the clients of one kind. One that has ended still counts with its last totals. The sample after its end is left out:
+    /// at the end of the load, clients end within moments of each other, and that sample would have only some of them.
+    fn read_all<M>(&self, index: usize, clients: &mut [Client<M>], values: fn(&M) -> (Totals, Others)) {
+        let (mut running, mut has_ended) = (Vec::new(), false);
+        for client in clients.iter_mut() {
+            let Some(reader) = &client.reader else { continue };
+            match reader.read().as_ref().map(values) {
+                Some((totals, others)) => {
+                    client.totals = totals;
+                    running.push((client.table.clone(), others));
+                }
+                None => (client.reader, has_ended) = (None, true),
+            }
+        }
+        if has_ended || running.is_empty() {
+            return;
+        }
+        running.iter().for_each(|(table, others)| self.add(table, index, others));
+        for client in &*clients {
+            client.totals.iter().for_each(|(metric, total)| {
+                self.add(&client.table, index, &[(*metric, Some(*total as f64))]);
+            });
         }
     }
 

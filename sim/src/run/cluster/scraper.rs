@@ -13,6 +13,8 @@ pub(super) struct Scraper {
     pub(super) scrapes: Scrapes,
     /// What each node that has ever run reported last: as a broker, and as a controller. It has not changed without a step.
     latest: BTreeMap<NodeId, [Option<Snapshot>; 2]>,
+    /// Whether each was ever seen as a broker, and as a controller.
+    roles: BTreeMap<NodeId, [bool; 2]>,
     /// The nodes that are down or paused.
     silent: BTreeSet<NodeId>,
     /// How many happenings were read.
@@ -30,6 +32,7 @@ impl Scraper {
             Snapshot::Broker { node, .. } => (node, 0),
             Snapshot::Controller { node, .. } => (node, 1),
         };
+        self.roles.entry(node).or_default()[role] = true;
         self.latest.entry(node).or_default()[role] = Some(snapshot);
     }
 
@@ -54,11 +57,15 @@ impl Scraper {
                 .iter()
                 .filter(|(node, _)| is_up(node))
                 .flat_map(|(_, roles)| roles.iter().flatten());
-            self.scrapes.add(
-                (at_ns, interval_ns),
-                self.latest.keys().map(|node| (*node, is_up(node))),
-                answers,
-            );
+            let nodes = self.roles.iter().map(|(node, roles)| {
+                let roles = match roles {
+                    [true, true] => "broker,controller",
+                    [true, false] => "broker",
+                    [false, _] => "controller",
+                };
+                (*node, roles, is_up(node))
+            });
+            self.scrapes.add((at_ns, interval_ns), nodes, answers);
         }
     }
 }

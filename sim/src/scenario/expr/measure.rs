@@ -329,9 +329,9 @@ pub(super) const TABLE: &[Row] = &[
     sampled!(OfflinePartitions, "metric: partitions without a leader"),
     sampled!(ActiveControllers, "metric: controllers that consider themselves active"),
     sampled!(GroupLag, "metric: records that all consumer groups have not committed"),
-    sampled!(RecordSendTotal, "metric: records that running producers have sent, including retries"),
-    sampled!(RecordErrorTotal, "metric: records that have failed in running producers"),
-    sampled!(RecordsConsumedTotal, "metric: records that polls of running consumers have returned"),
+    sampled!(RecordSendTotal, "metric: records that producers have sent, including retries"),
+    sampled!(RecordErrorTotal, "metric: records that failed and were not retried"),
+    sampled!(RecordsConsumedTotal, "metric: records that polls have returned"),
     sampled!(BytesInTotal, "metric: bytes that producers wrote to brokers since those started"),
     sampled!(BytesOutTotal, "metric: bytes that brokers sent to consumers since they started"),
 ];

@@ -91,6 +91,18 @@ fn the_totals_follow_from_the_history() {
 }
 
 #[test]
+fn the_last_sample_has_every_producer() {
+    let ran = ran(&[&ORDERS.replace("6s", "40s").replace(r#"rate = "20/s""#, r#"count = 8, rate = "5/s""#)]);
+    let last = |metric| ran.run.metrics.combined(metric).into_iter().flatten().next_back();
+    assert_near(last(RecordSendRate), 40.0, 0.1);
+    assert_near(
+        last(KafkaMetric::RecordSendTotal),
+        ran.run.history.sends.iter().map(Vec::len).sum::<usize>() as f64,
+        0.06,
+    );
+}
+
+#[test]
 fn retries_count_as_sends_and_only_final_failures_as_errors() {
     let fault = r#"fault.f = { at = "0s", for = "4s", action = "refuse", api = "Produce", error = "NOT_ENOUGH_REPLICAS" }"#;
     let patient = ran(&[ORDERS, fault]);

@@ -4,7 +4,7 @@ use tribunal_reports::artifact::{BrokerState, Playback, PlaybackStep};
 
 use super::{ORDERS, Ran, ran};
 
-const GROUP: &str = r#"consumer.billing = { topics = ["orders"], members = 2, config = { "auto.offset.reset" = "earliest", "session.timeout.ms" = 6000, "heartbeat.interval.ms" = 1000 } }"#;
+const GROUP: &str = r#"consumer.billing = { topics = ["orders"], members = 2, commit = "auto", config = { "auto.offset.reset" = "earliest", "session.timeout.ms" = 6000, "heartbeat.interval.ms" = 1000 } }"#;
 
 fn playback(ran: &Ran) -> (&Playback, &[PlaybackStep]) {
     let playback = &ran.variant().exhibit.as_ref().expect("a run is shown").playback;
@@ -32,9 +32,9 @@ fn the_player_opens_just_before_a_loss_and_follows_the_record() {
         ]);
         let (_, steps) = playback(&ran);
         let (first, last) = (&steps[0], &steps[steps.len() - 1]);
-        assert_eq!(
-            (first.leader, first.isr.as_slice(), holders(first)),
-            (Some(1), &[1, 2, 3][..], vec![1]),
+        assert_eq!((first.leader, first.isr.as_slice()), (Some(1), &[1, 2, 3][..]));
+        assert!(
+            holders(first).contains(&1) && last.leader.is_some_and(|next| !holders(first).contains(&next)),
             "{first:?}"
         );
         assert!(first.replicas[0].high_watermark < Some(first.replicas[0].log_end));

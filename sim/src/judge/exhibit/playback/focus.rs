@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
-use tribunal_reports::format;
 
 use super::first_sentence;
 use super::members::owns;
@@ -80,7 +79,7 @@ fn loss(run: &RunOutcome, chain: &LossChain) -> Focus {
         Some((some, all)) if some > 0 => {
             format!("Just before the loss: {record} is on {some} of {all} replicas.")
         }
-        _ => format!("Just before the loss: no replica is known to have {record}."),
+        _ => format!("Just before the loss of record {}, which is in no log yet.", chain.record),
     };
     let mut focus = opening(at, caption);
     for step in &chain.steps {
@@ -107,7 +106,14 @@ fn violation(run: &RunOutcome, judgement: &Judgement<'_>) -> Option<Focus> {
             format!("Just before the first violation of {}.", judgement.finding.guarantee.name()),
         ),
     };
-    focus.moments.push((at, first_sentence(&format::sentence(&first.text))));
+    focus.moments.push((
+        at,
+        first_sentence(&format!(
+            "{}: {}.",
+            judgement.finding.guarantee.name(),
+            first.text.trim_end_matches('.')
+        )),
+    ));
     Some(Focus { partition: first.partition.clone(), offset: first.offset, ..focus })
 }
 
@@ -147,7 +153,7 @@ fn rebalance(run: &RunOutcome, index: usize, group: &Group<'_>) -> Option<Focus>
     let revoked: BTreeSet<Instant> =
         near.iter().filter_map(|(_, own)| own.until).filter(|at| (began..=ended).contains(at)).collect();
     let lowest = revoked.into_iter().min_by_key(|at| owned(*at));
-    focus.moments.extend(lowest.map(|at| (at, format!("Members have given up partitions: {}.", state(at)))));
+    focus.moments.extend(lowest.map(|at| (at, format!("Partitions are revoked: {}.", state(at)))));
     let assigned = near.iter().map(|(_, own)| own.from).fold(ended, Instant::max);
     focus.moments.push((assigned, format!("The members have their new assignments: {}.", state(assigned))));
     Some(Focus { partition: group.partitions.first().cloned(), group: Some(index), ..focus })
