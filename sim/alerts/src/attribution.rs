@@ -22,7 +22,7 @@ pub struct Incident {
     pub active_ns: Range<u64>,
     /// When it had ended, and so had the losses, the outage and the growing delay that it caused.
     pub impact_until_ns: u64,
-    /// When the cluster had recovered.
+    /// When the cluster and its consumers had recovered.
     pub recovered_ns: u64,
     /// Acknowledged records that it lost.
     pub lost: u64,

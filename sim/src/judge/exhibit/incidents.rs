@@ -28,7 +28,9 @@ pub(crate) fn incidents(plan: &Plan, run: &RunOutcome, measured: &Measured) -> V
             fault: recovery.fault.clone(),
             active_ns: span.start.as_nanos()..span.end.as_nanos(),
             impact_until_ns: latest([outage.map(|span| span.end), lost.map(|lost| lost.1)], span.end),
-            recovered_ns: latest([recovery.first_ack, recovery.isr_full], recovery.gone),
+            // A group's lag rises when writes resume, until its next commit.
+            recovered_ns: latest([recovery.first_ack, recovery.isr_full], recovery.gone)
+                .max(outage.map_or(0, |span| span.end.as_nanos() + UNCOMMITTED_NS)),
             lost: lost.map_or(0, |lost| lost.0),
             lost_at_ns: lost.map_or(0, |lost| lost.1.as_nanos()),
             outage_ns: outage.map_or(0, |span| span.end.as_nanos() - span.start.as_nanos()),
@@ -74,6 +76,7 @@ fn add_delays(incidents: &mut [Incident], track: &LagTrack, window_ns: u64) {
         if let Some((incident, peak)) = cause.zip(stretch.iter().max_by_key(|window| window.age_ns)) {
             incident.consumer_delay_ns = incident.consumer_delay_ns.max(peak.age_ns - usual);
             incident.impact_until_ns = incident.impact_until_ns.max(end(peak));
+            incident.recovered_ns = stretch.iter().map(end).fold(incident.recovered_ns, u64::max);
         }
     }
 }
