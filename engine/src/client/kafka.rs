@@ -95,6 +95,23 @@ impl<P: Platform> Kafka<P> {
         Ok(ExactlyOnce::new(self.consumer(&consumer)?, self.producer(producer)?))
     }
 
+    /// What its clients run on.
+    pub fn platform(&self) -> &P {
+        &self.platform
+    }
+
+    /// A number from its stream of randomness.
+    pub fn random(&self) -> u64 {
+        self.rng.borrow_mut().next_u64()
+    }
+
+    /// Another starter of clients for the same cluster, with a stream of randomness of its own.
+    #[must_use]
+    pub fn fork(&self) -> Kafka<P> {
+        let (platform, bootstrap, rng) = self.next();
+        Kafka::on(platform, bootstrap, rng).client_id(&self.client_id)
+    }
+
     fn next(&self) -> (P, Vec<Endpoint>, Rng) {
         let rng = Rng::from_seed(self.rng.borrow_mut().next_u64());
         (self.platform.clone(), self.bootstrap.clone(), rng)

@@ -123,6 +123,7 @@ fn sources() -> Vec<(PathBuf, String)> {
         "engine",
         "engine/exporter",
         "engine/serve",
+        "engine/streams",
         "reports",
         "sim",
         "sim/alerts",
