@@ -28,6 +28,23 @@ pub enum Truncation {
     ToHighWatermark,
 }
 
+/// What a stream processing application does wrong.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum StreamsBug {
+    /// Nothing.
+    #[default]
+    None,
+    /// Operators begin without a stream time whenever their task starts, as in Kafka Streams (KAFKA-20099).
+    OperatorTimeForgotten,
+    /// With at-least-once processing, offsets are committed while outputs are still in the producer.
+    CommitBeforeFlush,
+    /// A left or outer join does not wait for a match before it reports that there is none (KAFKA-10847).
+    EagerLeftResults,
+    /// Stores keep the changes of a transaction that was aborted.
+    StateNotWiped,
+}
+
 /// How the metadata quorum keeps what it has committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum QuorumMemory {
@@ -296,6 +313,8 @@ pub struct ProtocolVariant {
     pub pending_offsets: Guard,
     /// The end of a transaction is answered when its offsets are settled (KAFKA-17507).
     pub offsets_settled: Guard,
+    /// The bug of stream processing applications.
+    pub streams: StreamsBug,
 }
 
 impl ProtocolVariant {
@@ -339,6 +358,7 @@ impl ProtocolVariant {
         marker_compaction: Guard::On,
         pending_offsets: Guard::On,
         offsets_settled: Guard::On,
+        streams: StreamsBug::None,
     };
 
     /// What `tribunal serve` runs: Kafka's protocol, with elections that a lost disk does not win, leaders that start at
@@ -584,6 +604,26 @@ impl ProtocolVariant {
             "no-directory-id",
             ProtocolVariant { directory_id: Guard::Off, ..Self::SAFE },
             "a controller that restarted with an empty disk votes as if it still had its data (KIP-853)",
+        ),
+        (
+            "operator-time-forgotten",
+            ProtocolVariant { streams: StreamsBug::OperatorTimeForgotten, ..Self::SAFE },
+            "after a rebalance, a streams application accepts a late record for a window that has closed (KAFKA-20099)",
+        ),
+        (
+            "commit-before-flush",
+            ProtocolVariant { streams: StreamsBug::CommitBeforeFlush, ..Self::SAFE },
+            "a streams application with at-least-once processing commits offsets before its results are acknowledged",
+        ),
+        (
+            "eager-left-results",
+            ProtocolVariant { streams: StreamsBug::EagerLeftResults, ..Self::SAFE },
+            "a left or outer join of streams reports a record as unmatched while its match can still arrive (KAFKA-10847)",
+        ),
+        (
+            "state-not-wiped",
+            ProtocolVariant { streams: StreamsBug::StateNotWiped, ..Self::SAFE },
+            "a streams application keeps the state changes of an aborted transaction, and applies them again",
         ),
     ];
 

@@ -125,6 +125,7 @@ fn also(artifact: &RunArtifact, lead: &Lead, answer: Option<&Answer<'_>>) -> Vec
     // A group that cannot keep up is news whatever else went wrong.
     also.extend(readers::too_slow(artifact).filter(|_| word != "ANSWER"));
     also.extend(catch_up::sentence(artifact));
+    also.extend(crate::streams::dropped_late(artifact).filter(|_| word != "ANSWER"));
     also.extend(throughput::limit_reached(artifact));
     also
 }

@@ -21,6 +21,7 @@ mod load_test;
 mod page;
 mod readers;
 mod sends;
+mod streams;
 mod throughput;
 mod variant;
 mod violations;

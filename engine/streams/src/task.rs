@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::variant::StreamsBug;
 
 use crate::store::Store;
 use crate::topology::{Context, Punctuator, Source};
@@ -78,6 +79,22 @@ impl Task {
     /// Sets what happens to a record that cannot be read.
     pub fn on_unreadable(&mut self, action: OnUnreadable) {
         self.on_unreadable = action;
+    }
+
+    pub(crate) fn inject(&mut self, bug: StreamsBug) {
+        self.context.bug = bug;
+    }
+
+    /// Whether one of its processors punctuates by the wall clock.
+    #[must_use]
+    pub fn uses_wall_clock(&self) -> bool {
+        self.punctuators.iter().any(|(punctuator, _)| matches!(punctuator.schedule, Punctuation::WallClock(_)))
+    }
+
+    /// Begins the schedules of its punctuations again, as a new task does.
+    pub fn restart_punctuations(&mut self) {
+        self.time = -1;
+        self.punctuators.iter_mut().for_each(|(_, due)| *due = None);
     }
 
     /// Processes the record at an offset of one of its sources.

@@ -16,6 +16,7 @@ mod loss;
 mod metrics;
 mod playback;
 mod stored;
+mod stream;
 mod variant;
 mod verdict;
 
@@ -30,6 +31,7 @@ pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
 pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep};
+pub use stream::StreamFigures;
 pub use variant::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LongestOutage,
     Percentiles, RecoveryTime, Refusal, Slowed, Spread, Spreads, TransactionFigures, Variant, WorstSeed,

@@ -61,6 +61,9 @@ pub struct Figures {
     /// How many of them each fault that fired has lost, by its name; empty if none was lost. The rest has no known fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lost_by_fault: BTreeMap<String, u64>,
+    /// The stream processing applications, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub streams: BTreeMap<String, super::StreamFigures>,
     /// The longest outage of each fault that fired and affected something, in the order of the scenario; empty in older files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outage_by_fault: Vec<FaultOutage>,
@@ -175,6 +178,10 @@ pub struct Spreads {
     pub catch_up_ns: Spread,
     /// Bytes that crossed racks. It has no seeds without racks.
     pub cross_rack_bytes: Spread,
+    /// The share of a stream's input that was too late for its windows. It has no seeds without streams.
+    pub late_millionths: Spread,
+    /// The median delay of a stream's results. It has no seeds without streams.
+    pub result_delay_ns: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

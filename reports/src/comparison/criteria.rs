@@ -9,7 +9,7 @@ use crate::backlog::{gets_through, heaped_up, left_of};
 use crate::sends::{FAILED_MIN, because, failed_of, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, SKIPPED, by_retention, end_to_end, outage, was_down};
 use crate::violations::title;
-use crate::{format, readers};
+use crate::{format, readers, streams};
 
 /// One thing that variants are compared on.
 #[derive(Clone, Copy)]
@@ -169,6 +169,19 @@ static CATCH_UP: Measure = Measure {
     problem_from: None,
 };
 
+static LATE: Measure = Measure {
+    priority: Priority::Availability,
+    margin: Margin { percent: 25, absolute: MILLION / 1_000 },
+    total: |variant| variant.figures.streams.values().map(streams::late_millionths).max(),
+    spread: |costs| costs.spreads.late_millionths,
+    says: |_, late| match late {
+        0 => "dropped no record as late".to_owned(),
+        _ => format!("dropped {} of the records as late", share(late)),
+    },
+    print: share,
+    problem_from: Some(MILLION / 1_000),
+};
+
 static WRITE_OUTAGE: Measure = Measure {
     priority: Priority::Availability,
     margin: OF_WAITS,
@@ -250,6 +263,14 @@ static END_TO_END: Measure = Measure {
     ..PRODUCE_P50
 };
 
+static RESULT_DELAY: Measure = Measure {
+    margin: Margin { percent: 25, absolute: 10_000_000 },
+    total: |variant| variant.figures.streams.values().filter(|one| one.delay.samples > 0).map(|one| one.delay.p50_ns).max(),
+    spread: |costs| costs.spreads.result_delay_ns,
+    says: |_, nanos| format!("had a median result delay of {}", format::duration(nanos)),
+    ..PRODUCE_P50
+};
+
 /// Named as a cost, but not ranked. An outage saves requests, too.
 pub(super) static REQUESTS: Measure = Measure {
     priority: Priority::Latency,
@@ -278,17 +299,19 @@ static CROSS_RACK: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 15] = [
+static MEASURES: [&Measure; 17] = [
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
     &THROUGHPUT,
     &CONSUMER_BACKLOG,
     &CATCH_UP,
+    &LATE,
     &WRITE_OUTAGE,
     &STOPPED,
     &CONSUMER_WAIT,
     &REPROCESSED,
+    &RESULT_DELAY,
     &PRODUCE_P50,
     &PRODUCE_P99,
     &CROSS_RACK,

@@ -18,6 +18,7 @@ pub mod yaml;
 pub use detect::{decode, ignored_by_java};
 pub use form::librdkafka;
 pub use form::prefixed::translate;
+pub use form::streams;
 pub use reader::{Entry, Reading, Remark, RemarkKind};
 pub use redact::without_secrets;
 pub use unsupported::{Unsupported, unsupported};
@@ -57,6 +58,21 @@ pub fn read(source: Source<'_>, scope: Scope) -> Reading {
         Form::Describe => form::describe::read(&mut reader, text),
         Form::Yaml(Ok(file)) => form::read_yaml(&mut reader, &file.documents),
         Form::Yaml(Err(problem)) => reader.remark(RemarkKind::Invalid, problem.line, problem.message, ""),
+    }
+    reader.finish()
+}
+
+/// The settings that a source has for a Kafka Streams application. Those of its clients keep their prefixes.
+#[must_use]
+pub fn read_streams(source: Source<'_>) -> Reading {
+    let mut reader = Reader::new(source, Scope::Consumer);
+    reader.is_for_streams = true;
+    reader.expected = Some("pass the application's properties, or the application.yml of Spring Boot or Quarkus".to_owned());
+    match Form::of(source.file, source.text.trim_start_matches(BYTE_ORDER_MARK)) {
+        Form::Properties => form::properties::read(&mut reader, source.text),
+        Form::Yaml(Ok(file)) => form::read_application(&mut reader, &file.documents),
+        Form::Yaml(Err(problem)) => reader.remark(RemarkKind::Invalid, problem.line, problem.message, ""),
+        Form::Environment | Form::JavaLog | Form::Describe => {}
     }
     reader.finish()
 }

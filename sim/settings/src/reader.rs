@@ -102,6 +102,8 @@ impl Reading {
 pub(crate) struct Reader<'a> {
     pub(crate) scope: Scope,
     pub(crate) reading: Reading,
+    /// It reads the settings of a Kafka Streams application, which has clients of both kinds.
+    pub(crate) is_for_streams: bool,
     /// Whether the file is about this scope.
     pub(crate) is_understood: bool,
     /// What would have been read, for the error if nothing was.
@@ -116,7 +118,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn new(source: Source<'a>, scope: Scope) -> Reader<'a> {
         let wanted = source.choice.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         let reading = Reading::default();
-        Reader { scope, reading, is_understood: false, expected: None, source, wanted, offered: Vec::new() }
+        Reader { scope, is_for_streams: false, reading, is_understood: false, expected: None, source, wanted, offered: Vec::new() }
     }
 
     pub(crate) fn remark(&mut self, kind: RemarkKind, line: usize, message: String, help: &str) {
@@ -213,10 +215,11 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn finish(mut self) -> Reading {
         let scope = self.scope;
+        let kind = if self.is_for_streams { "Kafka Streams".to_owned() } else { scope.to_string() };
         let first = content(self.source.text.trim_start_matches(BYTE_ORDER_MARK))
             .find(|(_, line)| !line.starts_with('!'));
         if let Some(wanted) = self.wanted.first() {
-            let message = format!("the file has no {scope} settings for `{wanted}`");
+            let message = format!("the file has no {kind} settings for `{wanted}`");
             let help = match self.offered.is_empty() {
                 true => "remove the part after `#`".to_owned(),
                 false => format!("it has {}", listed(self.offered.iter().map(String::as_str))),
@@ -239,7 +242,7 @@ impl<'a> Reader<'a> {
             self.remark(
                 RemarkKind::NothingRead,
                 line,
-                format!("no {scope} setting was found in this file"),
+                format!("no {kind} setting was found in this file"),
                 &help,
             );
         }

@@ -13,8 +13,8 @@ pub enum Unsupported {
     Effect(&'static str),
 }
 
-const STREAMS: &str = "Kafka Streams is not simulated. For exactly-once processing, remove it and give the consumer `to` and \
-    commit = \"transaction\"; `tribunal run exactly-once` is an example";
+const STREAMS: &str = "this is a Kafka Streams application, not one of its clients. Give the settings to a [stream.NAME], or to a \
+    trial with --streams; `tribunal run windowed-analytics` is an example";
 const CONNECT: &str = "Kafka Connect is not simulated: after a crash, a connector repeats the records since its last offset \
     flush. To test only its client, pass a file with the `producer.` or `consumer.` settings alone";
 

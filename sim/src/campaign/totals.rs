@@ -11,7 +11,7 @@ use tribunal_reports::heaped_up;
 use super::RunSummary;
 use crate::judge::measure::RackTraffic;
 use crate::judge::measure::{
-    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, Throughput, TransactionCounts,
+    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput, TransactionCounts,
 };
 use crate::scenario::Plan;
 
@@ -91,6 +91,8 @@ pub(crate) struct RunFigures {
     pub(crate) unlimited_per_second: u64,
     pub(crate) catch_up_ns: u64,
     pub(crate) cross_rack_bytes: u64,
+    pub(crate) late_millionths: u64,
+    pub(crate) result_delay_ns: u64,
 }
 
 impl RunFigures {
@@ -128,6 +130,8 @@ impl RunFigures {
                 .max()
                 .unwrap_or(0),
             cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
+            late_millionths: measured.streams.values().map(|one| millionths(one.late, one.inputs)).max().unwrap_or(0),
+            result_delay_ns: measured.streams.values().map(|one| one.delay.nanos_at(5_000)).max().unwrap_or(0),
             unlimited_per_second: unlimited.map(Throughput::records_per_second).sum(),
         }
     }
@@ -181,6 +185,9 @@ pub struct Totals {
     pub recovery: BTreeMap<String, Vec<Duration>>,
     /// The consumer groups, by the name of their table.
     pub groups: BTreeMap<String, GroupFigures>,
+    /// The stream processing applications, by the name of their table.
+    #[serde(default)]
+    pub streams: BTreeMap<String, StreamFigures>,
     /// What writes cost in each seed.
     #[serde(default)]
     pub costs: SeedCosts,
@@ -257,6 +264,7 @@ impl Totals {
             transactions: measured.transactions,
             recovery,
             groups: measured.groups,
+            streams: measured.streams,
             // The phase lasts longer if its end waits for a process that is stopping.
             load: measured.load.length().min(plan.run.duration),
             simulated_ns: summary.simulated_ns,
@@ -286,6 +294,9 @@ impl Totals {
         self.simulated_ns += other.simulated_ns;
         for (id, figures) in &other.groups {
             self.groups.entry(id.clone()).or_default().add(figures);
+        }
+        for (name, figures) in &other.streams {
+            self.streams.entry(name.clone()).or_default().add(figures);
         }
         self.add_loss(other);
         for (fault, outage) in &other.outage_by_fault {

@@ -28,4 +28,6 @@ pub struct Known<'a> {
     /// The groups, each with what has been looked up of it.
     pub(super) groups: OnceCell<Vec<Group<'a>>>,
     pub(super) readership: OnceCell<Readership>,
+    /// Of each stream, in the order of the plan.
+    pub(super) comparisons: OnceCell<Vec<tribunal_stream_model::Comparison>>,
 }

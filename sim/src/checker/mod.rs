@@ -11,6 +11,7 @@ use bytes::Bytes;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_stream_model::Kind;
 
 use crate::evidence::fault::FaultRecord;
 use crate::evidence::history::{History, RecordId};
@@ -37,6 +38,7 @@ pub mod rule;
 #[cfg(test)]
 pub(crate) mod sample;
 pub mod single_leader_per_epoch;
+pub mod stream;
 mod trail;
 pub mod transaction;
 
@@ -94,6 +96,8 @@ pub enum Case {
     Unfinished(String, String),
     /// The cluster has not recovered.
     Pending(Pending),
+    /// A result or a store of a stream is not as it should be.
+    Stream(stream::Deviation),
 }
 
 /// What a checker found in one run.
@@ -209,7 +213,7 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::SingleOwnerPerGeneration => {
             Box::new(group::single_owner_per_generation::SingleOwnerPerGeneration)
         }
-        Guarantee::AtLeastOnceProcessing => Box::new(group::at_least_once_processing::AtLeastOnceProcessing),
+        Guarantee::AtLeastOnceProcessing => Box::new(stream::WithStreams(group::at_least_once_processing::AtLeastOnceProcessing, &[Kind::Lost])),
         Guarantee::CommitsNeverRegress => Box::new(group::commits_never_regress::CommitsNeverRegress),
         Guarantee::ZombieCommitFenced => Box::new(group::zombie_commit_fenced::ZombieCommitFenced),
         Guarantee::AcknowledgedCommitSurvives => {
@@ -221,12 +225,15 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::TransactionsAtomic => Box::new(transaction::transactions_atomic::TransactionsAtomic),
         Guarantee::NoAbortedRead => Box::new(transaction::no_aborted_read::NoAbortedRead),
         Guarantee::ExactlyOnceProcessing => {
-            Box::new(transaction::exactly_once_processing::ExactlyOnceProcessing)
+            Box::new(stream::WithStreams(transaction::exactly_once_processing::ExactlyOnceProcessing, &[Kind::Lost, Kind::Repeated]))
         }
         Guarantee::ZombieProducerFenced => {
             Box::new(transaction::zombie_producer_fenced::ZombieProducerFenced)
         }
         Guarantee::TransactionsEnd => Box::new(transaction::transactions_end::TransactionsEnd),
+        Guarantee::ResultsEqualModel => Box::new(stream::results_equal_model::ResultsEqualModel),
+        Guarantee::OneFinalResult => Box::new(stream::one_final_result::OneFinalResult),
+        Guarantee::StateEqualsChangelog => Box::new(stream::state_equals_changelog::StateEqualsChangelog),
         Guarantee::SingleLeaderPerEpoch => Box::new(single_leader_per_epoch::SingleLeaderPerEpoch::default()),
         Guarantee::MetadataQuorumSafe => Box::new(metadata_quorum_safe::MetadataQuorumSafe::default()),
         Guarantee::ReplicasIdenticalBelowHighWatermark => {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use tribunal_engine::id::TopicName;
 
 use super::cost::Cost;
 use super::style::Style;
@@ -167,6 +168,12 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
                 writeln!(text, "consumer     {}: {} {topics}{writes}", consumer.name, members(group))?;
             }
         }
+    }
+    for stream in &plan.streams {
+        let names = |topics: &[TopicName]| topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(", ");
+        let instances = words::counted(stream.instances as usize, "instance");
+        let guarantee = if stream.config.is_exactly_once() { "exactly once" } else { "at least once" };
+        writeln!(text, "stream       {}: {instances}, {guarantee}, reads {}, writes to {}", stream.name, names(&stream.sources), names(&stream.sinks))?;
     }
     Ok(())
 }

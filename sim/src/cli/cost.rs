@@ -118,6 +118,7 @@ fn of_run(plan: &Plan) -> (u64, Duration, u64) {
     }
     let members: u32 =
         plan.consumers.iter().filter_map(|table| table.group.as_ref()).map(|group| group.members).sum();
+    let members = members + plan.streams.iter().map(|stream| stream.instances).sum::<u32>();
     let partitions: i32 = plan.topics.iter().map(|topic| topic.partitions).sum();
     let nodes = f64::from(plan.cluster.brokers) + f64::from(plan.cluster.controllers);
     let each_second = OF_NODE.mul_f64(nodes)

@@ -19,6 +19,9 @@ const THREE: u8 = 3;
 /// The most brokers that the scenario gets: each lengthens the rolling restart.
 const BROKERS_MAX: u8 = 9;
 
+/// The table of the application whose settings `--streams` has.
+const STREAM: &str = "counter";
+
 /// The help for the flags of [`Files`].
 pub(super) const FORMS: &str = "\
 A file can be Java properties, librdkafka settings, a Java log with `ProducerConfig values:`, a Spring Boot or Quarkus
@@ -40,6 +43,9 @@ pub(super) struct Files {
     /// Consumer settings
     #[arg(long, value_name = "FILE")]
     consumer: Option<PathBuf>,
+    /// The settings of a Kafka Streams application. It runs a windowed count in place of the consumer
+    #[arg(long, value_name = "FILE", conflicts_with = "consumer")]
+    streams: Option<PathBuf>,
     /// The rack or zone of each broker, by ascending id: a,b,c. A shorter list repeats. Each rack then fails in turn
     #[arg(long, value_name = "RACKS", value_delimiter = ',', value_parser = rack)]
     racks: Vec<String>,
@@ -141,7 +147,7 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
     let racks = u8::try_from(files.racks.len()).ok().filter(|racks| *racks <= BROKERS_MAX);
     let racks = racks
         .ok_or_else(|| format!("--racks takes at most {BROKERS_MAX} entries; a shorter list repeats"))?;
-    let shape = Shape::of(&of_broker, &of_topic, racks);
+    let mut shape = Shape::of(&of_broker, &of_topic, racks);
     let racks = if racks == 0 { String::new() } else { format!("racks = {:?}\n", files.racks) };
     let line = |file: &Option<File>| file.as_ref().map(File::line).unwrap_or_default();
     let topic_name = of_topic.topic.as_deref().filter(|name| is_plain(name)).unwrap_or("orders");
@@ -149,25 +155,46 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         .value("group.id")
         .filter(|name| is_plain(name) && *name != topic_name)
         .unwrap_or("billing");
-    let commit = match (of_consumer.value("enable.auto.commit"), of_consumer.commits_early) {
+    let (table, readers) = match open(&files.streams)? {
+        Some(file) => ("stream", stream_table(&file, topic_name, &of_broker, &mut shape)),
+        None => ("consumer", consumer_table(group, topic_name, &of_consumer, &line(&consumer))),
+    };
+    let mut values = vec![
+        ("name", name.replace(['"', '\\'], "_")),
+        ("brokers", shape.brokers.to_string()),
+        ("topic", topic_name.to_owned()),
+        ("table", table.to_owned()),
+        ("reader", if table == "stream" { STREAM } else { group }.to_owned()),
+        ("cluster-keys", format!("{racks}{}", line(&broker))),
+        ("topic-keys", format!("{}{}", shape.keys, line(&topic))),
+        ("producer-file", line(&producer)),
+        ("reader-keys", readers),
+    ];
+    values.extend(faults(&shape, topic_name, &files.racks, restart_seconds(&of_broker)));
+    Ok(Starter { text: filled(include_str!("new.toml"), &values), assumed: shape.assumed })
+}
+
+fn consumer_table(group: &str, topic: &str, given: &Reading, file: &str) -> String {
+    let commit = match (given.value("enable.auto.commit"), given.commits_early) {
         (Some(_), _) => "",
         (None, false) => "commit = \"auto\"    # Kafka's default: enable.auto.commit=true\n",
         (None, true) => {
             "commit = \"auto-async\"   # librdkafka's default: it can commit a record that is still being processed\n"
         }
     };
-    let mut values = vec![
-        ("name", name.replace(['"', '\\'], "_")),
-        ("brokers", shape.brokers.to_string()),
-        ("topic", topic_name.to_owned()),
-        ("group", group.to_owned()),
-        ("cluster-keys", format!("{racks}{}", line(&broker))),
-        ("topic-keys", format!("{}{}", shape.keys, line(&topic))),
-        ("producer-file", line(&producer)),
-        ("consumer-keys", format!("{commit}{}", line(&consumer))),
-    ];
-    values.extend(faults(&shape, topic_name, &files.racks, restart_seconds(&of_broker)));
-    Ok(Starter { text: filled(include_str!("new.toml"), &values), assumed: shape.assumed })
+    format!("[consumer.{group}]\ntopics = [\"{topic}\"]\nmembers = 3        # consumers in the group\n{commit}{file}")
+}
+
+/// A typical application with the user's settings, and the topic of its results.
+fn stream_table(file: &File, topic: &str, broker: &Reading, shape: &mut Shape) -> String {
+    let given = tribunal_settings::read_streams(Source { file: &file.name, text: &file.text, choice: &file.choice });
+    let replicas = shape.replicas.min(shape.brokers);
+    let is_given = given.value("replication.factor").is_some_and(|value| value != "-1") || broker.value("default.replication.factor").is_some();
+    let config = if is_given { String::new() } else { format!("config = {{ \"replication.factor\" = {replicas} }}\n") };
+    shape.assumed.push("a windowed count on 3 instances".to_owned());
+    shape.assumed.extend((!is_given).then(|| format!("replication factor {replicas} for its internal topics")));
+    let values = [("topic", topic.to_owned()), ("replicas", replicas.to_string()), ("stream", STREAM.to_owned()), ("stream-keys", file.line() + &config)];
+    filled(include_str!("new_stream.toml"), &values)
 }
 
 /// A file under `--broker` can describe a topic instead, or both.
@@ -298,7 +325,7 @@ fn is_plain(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.len() <= 40
         && name.chars().all(|one| one.is_ascii_lowercase() || one.is_ascii_digit() || one == '-')
-        && !["shop", "orders", "billing"].contains(&name)
+        && !["shop", "orders", "billing", "counts"].contains(&name)
 }
 
 /// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.

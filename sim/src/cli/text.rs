@@ -372,10 +372,11 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
-    for (name, cells) in Variant::cross_rack_rows(&artifact.variants) {
+    let between_racks = Variant::cross_rack_rows(&artifact.variants).into_iter().map(|(name, cells)| (name.to_owned(), cells));
+    for (name, cells) in Variant::stream_rows(&artifact.variants).into_iter().chain(between_racks) {
         let place =
             |variant: &Variant| artifact.variants.iter().position(|other| std::ptr::eq(other, variant));
-        rows.push(plain(name, &|variant| {
+        rows.push(plain(&name, &|variant| {
             place(variant).map(|place| cells[place].clone()).unwrap_or_default()
         }));
     }

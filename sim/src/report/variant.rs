@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_reports::artifact::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
-    LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, Throughput, TransactionFigures, Variant,
+    LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput, TransactionFigures, Variant,
     WorstSeed,
 };
 
@@ -48,6 +48,7 @@ fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
         && one.topics == other.topics
         && one.producers == other.producers
         && one.consumers == other.consumers
+        && one.streams == other.streams
         && one.protocol == other.protocol
 }
 
@@ -62,7 +63,9 @@ fn same_choices(one: &Plan, other: &Plan) -> bool {
         (producer.value_size, producer.compresses_to) = (like.value_size, like.compresses_to);
         (producer.pace, producer.tombstones) = (like.pace.clone(), like.tombstones);
         producer.headers.clone_from(&like.headers);
+        producer.disorder = like.disorder;
     }
+    other.streams.iter_mut().zip(&one.streams).for_each(|(stream, like)| stream.added_max = like.added_max);
     for (consumer, like) in other.consumers.iter_mut().zip(&one.consumers) {
         if let Some((group, like)) = consumer.group.as_mut().zip(like.group.as_ref()) {
             (group.work, group.added_max) = (like.work, like.added_max);
@@ -119,6 +122,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         transactions: transactions(totals),
         recovery_times: faults.iter().filter_map(|fault| recovery(fault, totals)).collect(),
         groups: group_figures(&totals.groups),
+        streams: totals.streams.iter().map(|(name, one)| (name.clone(), stream(one))).collect(),
         acked_late: totals.counts.late,
         acked_per_second: (totals.counts.acked - totals.counts.late - totals.counts.afterwards)
             .saturating_mul(1_000)
@@ -131,6 +135,13 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
             .collect(),
         costs: Costs::default(),
     }
+}
+
+fn stream(measured: &measure::StreamFigures) -> StreamFigures {
+    let mut figures = StreamFigures::default();
+    (figures.inputs, figures.results, figures.late) = (measured.inputs, measured.results, measured.late);
+    (figures.restored, figures.delay) = (measured.restored, percentiles(&measured.delay));
+    figures
 }
 
 fn fault_outage(fault: &str, totals: &Totals) -> Option<FaultOutage> {
@@ -188,6 +199,9 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
     }
     if plan.producers.iter().any(ProducerPlan::has_steps) && !result.totals.groups.is_empty() {
         spreads.catch_up_ns = of(|run| run.catch_up_ns);
+    }
+    if !plan.streams.is_empty() {
+        (spreads.late_millionths, spreads.result_delay_ns) = (of(|run| run.late_millionths), of(|run| run.result_delay_ns));
     }
     if result.totals.between_racks.is_some() {
         spreads.cross_rack_bytes = of(|run| run.cross_rack_bytes);

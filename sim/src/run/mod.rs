@@ -11,6 +11,7 @@ mod convergence;
 pub mod fault;
 mod outcome;
 mod phases;
+mod streams;
 pub mod workload;
 
 pub use crate::evidence::fault::FaultRecord;
@@ -56,6 +57,12 @@ fn go_on() {
 #[must_use]
 pub fn run(plan: &Plan, seed: u64, options: RunOptions) -> RunOutcome {
     phases::Run::new(plan, seed, options, u64::MAX).play()
+}
+
+/// The same where the instances of a stream run a user's function.
+#[must_use]
+pub fn run_function(plan: &Plan, seed: u64, function: &workload::Function) -> RunOutcome {
+    phases::Run::new(plan, seed, RunOptions::default(), u64::MAX).with_function(function.clone()).play()
 }
 
 /// So many bytes of logs that are the same on all their replicas are kept for the pictures of a report. Logs that differ are

@@ -11,7 +11,7 @@ use tribunal_engine::message::Acks;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::convergence::Convergence;
-use super::{FaultRecord, RunOptions, RunOutcome};
+use super::{FaultRecord, RunOptions, RunOutcome, streams};
 use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
@@ -57,6 +57,10 @@ impl<'a> Run<'a> {
         }
     }
 
+    pub(super) fn with_function(self, function: workload::Function) -> Run<'a> {
+        Run { load: self.load.with_function(function), ..self }
+    }
+
     pub(super) fn play_scraped(self, scrapes: Scrapes) -> (RunOutcome, Scrapes) {
         let sampler = self.cluster.sampler();
         sampler.scrape_into(scrapes);
@@ -75,6 +79,7 @@ impl<'a> Run<'a> {
         let faults = schedule.records();
         let healed = self.cluster.now();
         let recovery = self.settle(&schedule, plan);
+        let is_quiet = streams::wait_for_functions(&mut self.cluster, plan);
         let traffic = self.cluster.traffic_between_racks().zip(at_boot);
         self.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
         self.enter(Phase::FinalRead);
@@ -93,7 +98,24 @@ impl<'a> Run<'a> {
             let reading = workload::read_committed(&self.load, &mut self.cluster, plan);
             self.wait_for(&reading, patience);
         }
+        self.read_streams(plan, is_quiet);
         self.finish(faults, recovery, None)
+    }
+
+    /// Stops the instances of streams, so that offsets, results and state are of one moment, and reads them.
+    fn read_streams(&mut self, plan: &Plan, is_quiet: bool) {
+        if plan.streams.is_empty() {
+            return;
+        }
+        self.load.stop_streams(&self.cluster, plan, is_quiet);
+        let (load, patience) = (self.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
+        let deadline = self.cluster.now().after(patience);
+        if self.cluster.run_while(deadline, |_| plan.streams.iter().any(|stream| load.runs_stream(&stream.name))) {
+            for stream in &plan.streams {
+                let reading = workload::read_stream(&load, &mut self.cluster, plan, stream);
+                self.wait_for(&reading, patience);
+            }
+        }
     }
 
     /// After a short time to settle, a leader may not have heard that it was deposed. Whoever read from it would miss records that
@@ -231,6 +253,7 @@ impl<'a> Run<'a> {
                 || load.counts().has_work_in_hand()
                 || groups_lag(cluster)
                 || members_return(cluster, load)
+                || streams::have_input(cluster, load, plan)
                 || commits_early && is_pending(cluster)
             {
                 return true;
@@ -325,7 +348,9 @@ impl<'a> Run<'a> {
 /// Whether a group of the plan does not have all its members.
 fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
     let groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
-    let mut known = groups.map(|group| (group.members as usize, view.groups.get(&group.id)));
+    let groups = groups.map(|group| (group.members, group.id.as_str()));
+    let groups = groups.chain(plan.streams.iter().filter_map(|stream| Some((stream.instances, stream.group()?))));
+    let mut known = groups.map(|(members, id)| (members as usize, view.groups.get(id)));
     known.any(|(members, group)| group.is_none_or(|group| group.members.len() < members))
 }
 
@@ -334,7 +359,7 @@ fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
 fn groups_lag(cluster: &Cluster) -> bool {
     let view = cluster.recorder().view();
     let lags = |group: &GroupView| group.commits.is_empty() || group.lag_now() > 0;
-    view.groups.values().filter(|group| !group.members.is_empty()).any(lags)
+    view.groups.values().filter(|group| !group.members.is_empty() && !group.table.is_empty()).any(lags)
 }
 
 /// Whether the members of a group run again and none of them has joined yet.

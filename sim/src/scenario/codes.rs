@@ -144,6 +144,10 @@ codes! {
     NOTHING_READ = "T034" local "a settings file without settings for this table":
         "The verdict would describe Kafka's defaults instead of the file. The file is for another program, has an \
          unsupported form, or lacks the service, channel, topic or profile named after `#`.";
+    BAD_STREAM = "T035" local "a stream that cannot run":
+        "`steps` has any number of `filter`, `flat-map` and `rekey`, at most one `join` among them, then at most one \
+         `aggregate` with its `window`, and ends with `to`. Only other streams may read the topic that it writes. \
+         docs/stream-scenarios.md describes each step.";
     NO_LOAD = "T101" whole "nothing is produced":
         "Without a producer no record is written, and most guarantees end as `not tested`.";
     MIN_INSYNC_UNUSED = "T102" whole "min.insync.replicas protects no write":
@@ -208,6 +212,9 @@ codes! {
     KAFKA_IGNORES = "T120" local "a setting after a byte-order mark":
         "Java reads a byte-order mark as part of the first name in a properties file, so Kafka ignores that \
          setting. The run ignores it too. Save the file as UTF-8 without the mark.";
+    ONE_INTERNAL_REPLICA = "T121" whole "changelog or repartition topics with one replica":
+        "As in Kafka Streams, internal topics have the brokers' default.replication.factor, which is 1, unless the \
+         application sets replication.factor. One broker failure then stops the application, and can lose its state.";
 }
 
 #[cfg(test)]

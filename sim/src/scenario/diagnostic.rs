@@ -184,6 +184,8 @@ pub(crate) struct Sink<'a> {
     pub(crate) incomplete: bool,
     /// The files of the scenario, if it is read with them.
     pub(crate) bundle: Option<&'a Bundle>,
+    /// What a `[stream.NAME]` without steps runs.
+    pub(crate) own_program: Option<&'a super::plan::OwnProgram>,
     /// Where what was read cannot be trusted, because something before was not closed.
     pub(crate) unreadable: Vec<Span>,
 }
@@ -196,6 +198,7 @@ impl<'a> Sink<'a> {
             known: BTreeSet::new(),
             incomplete: false,
             bundle: None,
+            own_program: None,
             unreadable: Vec::new(),
         }
     }

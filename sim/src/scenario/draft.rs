@@ -10,7 +10,7 @@ use tribunal_engine::config::Properties;
 use super::bundle::Bundle;
 use super::diagnostic::{Sink, Span};
 use super::matrix::{CHANGEABLE, Matrix};
-use super::plan::Commit;
+use super::plan::{Commit, Origin};
 use super::read::Section;
 use super::tree::{self, Kind, Node};
 use super::{Plan, Scenario, include};
@@ -51,6 +51,8 @@ impl Draft {
             given.push((vec!["consumer", &table.name], &table.properties));
             given.extend(table.output.iter().map(|to| (vec!["consumer", &table.name, "to"], &to.properties)));
         }
+        let of_streams: Vec<Properties> = plan.streams.iter().map(|stream| of_stream(plan, &stream.name)).collect();
+        given.extend(plan.streams.iter().zip(&of_streams).map(|(it, properties)| (vec!["stream", it.name.as_str()], properties)));
         for (path, properties) in given {
             let Some(table) = self.table_mut(&path) else { continue };
             let (file, text) = (table.remove("properties-file"), table.remove("properties"));
@@ -95,6 +97,19 @@ impl Draft {
     }
 }
 
+/// The settings that were given to a stream, those of its clients with their prefixes.
+fn of_stream(plan: &Plan, name: &str) -> Properties {
+    let table = format!("stream.{name}");
+    let given = plan.settings.iter().filter(|setting| setting.origin != Origin::Default).filter_map(|setting| {
+        let name = match setting.table.strip_prefix(&table)? {
+            "" => setting.name.to_owned(),
+            client => format!("{}.{}", client.strip_prefix('.')?, setting.name),
+        };
+        Some((name, setting.value.clone()))
+    });
+    given.collect()
+}
+
 fn table(read: &tree::Table) -> Table {
     read.entries.iter().filter_map(|entry| Some((entry.key.clone(), value(&entry.node)?))).collect()
 }
@@ -116,6 +131,10 @@ fn restate(table: &mut Table, path: &Path<'_>, plan: &Plan) {
     if let Some(topic) = plan.topics.iter().find(|topic| path == ["topic", topic.name.as_str()]) {
         table.insert("partitions".to_owned(), topic.partitions.into());
         table.insert("replication".to_owned(), i32::from(topic.replication).into());
+    }
+    if path.first() == Some(&"stream") {
+        // It is among the settings.
+        table.remove("guarantee");
     }
     let consumer = plan.consumers.iter().find(|consumer| path == ["consumer", consumer.name.as_str()]);
     let Some(group) = consumer.and_then(|consumer| consumer.group.as_ref()) else { return };

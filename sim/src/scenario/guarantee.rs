@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::plan::Plan;
+use super::plan::{Plan, StreamPlan};
 
 /// What a row says.
 struct Row {
@@ -31,6 +31,12 @@ enum Needs {
     Transactions,
     /// A consumer group whose members write.
     Output,
+    /// A stream.
+    Stream,
+    /// A stream with final results.
+    FinalResults,
+    /// A stream with state stores.
+    Stores,
 }
 
 macro_rules! guarantees {
@@ -117,7 +123,7 @@ guarantees! {
     AtLeastOnceProcessing {
         name: "at-least-once-processing",
         title: "Consumer groups skip no records",
-        definition: "Every record before a group's committed offset was processed by one of its members.",
+        definition: "Every record before a group's committed offset was processed by one of its members. A stream lacks no result, and its aggregates lack no input.",
         how_checked: "The records that members processed are compared with all records before the position \
             their group reached.",
         jepsen: "",
@@ -206,7 +212,7 @@ guarantees! {
     ExactlyOnceProcessing {
         name: "exactly-once-processing",
         title: "Each record is processed exactly once",
-        definition: "Every input record before a group's committed offset has exactly one committed output record.",
+        definition: "Every input record before a group's committed offset has exactly one committed output record. In a stream, it counts once in every result.",
         how_checked: "Output records are counted for each input record before the group's final committed offsets.",
         jepsen: "",
         needs: Needs::Output,
@@ -231,6 +237,33 @@ guarantees! {
             within that timeout.",
         jepsen: "",
         needs: Needs::Transactions,
+    }
+    /// A stream computes what its input says.
+    ResultsEqualModel {
+        name: "results-equal-model",
+        title: "Stream results are correct",
+        definition: "The committed results of a stream equal those that follow from its committed input: keys, values, timestamps, and the order within a key.",
+        how_checked: "For each task, a simple model computes the results from the records in its input partitions. A user's own program is compared with a run without faults.",
+        jepsen: "",
+        needs: Needs::Stream,
+    }
+    /// A window closes once.
+    OneFinalResult {
+        name: "one-final-result",
+        title: "One final result per window",
+        definition: "A stream that emits results only for closed windows writes at most one for each key and window.",
+        how_checked: "The committed records of its output topic are counted by key and window.",
+        jepsen: "",
+        needs: Needs::FinalResults,
+    }
+    /// State can be restored.
+    StateEqualsChangelog {
+        name: "state-equals-changelog",
+        title: "State equals its changelog",
+        definition: "After a commit, each state store of a stream has the entries that a new owner would restore from its changelog.",
+        how_checked: "When the instances stop at the end of the run, their stores are compared with the committed records of the changelog topics.",
+        jepsen: "",
+        needs: Needs::Stores,
     }
     /// At most one broker leads a partition in one leader epoch.
     SingleLeaderPerEpoch {
@@ -324,16 +357,25 @@ impl Guarantee {
 
     /// The guarantees that a plan can be judged by: those of consumer groups need one, and those of transactions such.
     pub fn of(plan: &Plan) -> impl Iterator<Item = Guarantee> + use<> {
-        let has_group = plan.consumers.iter().any(|consumer| consumer.group.is_some());
-        let has_output = plan.consumers.iter().any(|consumer| consumer.output.is_some());
-        let has_transactions = plan.has_transactions();
-        let judges = move |guarantee: &Guarantee| match guarantee.row().needs {
-            Needs::Nothing => true,
-            Needs::Group => has_group,
-            Needs::Transactions => has_transactions,
-            Needs::Output => has_output,
+        let of_streams = |guarantee: Guarantee| match guarantee.row().needs {
+            Needs::FinalResults => plan.streams.iter().any(StreamPlan::has_final_results),
+            Needs::Stores => plan.streams.iter().any(|stream| !stream.changelogs.is_empty()),
+            Needs::Stream | Needs::Output => !plan.streams.is_empty(),
+            _ => guarantee == Guarantee::AtLeastOnceProcessing && !plan.streams.is_empty(),
         };
-        Self::ALL.iter().copied().filter(judges)
+        let judged = Self::ALL.iter().copied().filter(|guarantee| guarantee.judges_clients_of(plan) || of_streams(*guarantee));
+        judged.collect::<Vec<_>>().into_iter()
+    }
+
+    /// Whether it applies to a plan, leaving its streams aside.
+    pub(crate) fn judges_clients_of(self, plan: &Plan) -> bool {
+        match self.row().needs {
+            Needs::Nothing => true,
+            Needs::Group => plan.consumers.iter().any(|consumer| consumer.group.is_some()),
+            Needs::Transactions => plan.has_transactions(),
+            Needs::Output => plan.consumers.iter().any(|consumer| consumer.output.is_some()),
+            Needs::Stream | Needs::FinalResults | Needs::Stores => false,
+        }
     }
 
     /// Why a scenario that lacks what the guarantee is about cannot test it.
@@ -342,6 +384,9 @@ impl Guarantee {
         match self.row().needs {
             Needs::Nothing => "there was nothing to check",
             Needs::Group => "there is no consumer group (a consumer with `members`)",
+            Needs::Stream => "there is no [stream.NAME]",
+            Needs::FinalResults => "no stream has emit = \"closed\"",
+            Needs::Stores => "no stream has an aggregate or a join",
             Needs::Transactions => "no producer uses transactions",
             Needs::Output => {
                 "no group writes output records (`to` of a consumer); at-least-once-processing checks every group"

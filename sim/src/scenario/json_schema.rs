@@ -13,7 +13,7 @@ use tribunal_engine::variant::ProtocolVariant;
 use super::action::{self, ACTIONS};
 use super::disk_fault::FileKind;
 use super::limits;
-use super::plan::{Commit, FORMAT, Mode, Network, OnPowerLoss};
+use super::plan::{Commit, FORMAT, Mode, Network, OnPowerLoss, PROCESSING_GUARANTEES};
 use super::profile::PROFILES;
 use super::schema::{self, Keys};
 use super::seeds::SEEDS_MAX;
@@ -32,6 +32,7 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("top", "topic", "object", "[topic.NAME]"),
     ("top", "producer", "object", "[producer.NAME]"),
     ("top", "consumer", "object", "[consumer.NAME]"),
+    ("top", "stream", "object", "[stream.NAME]: a stream processing application"),
     ("top", "fault", "object", "[fault.NAME]: what breaks, and when"),
     ("expect", "that", "string", "holds GUARANTEE, breaks GUARANTEE in some seed, or a condition"),
     ("expect", "on", "object", "The variants it applies to: { acks = \"all\" }"),
@@ -87,6 +88,9 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ),
     ("producer", "tombstones", "string", "Percentage of records with a null value: \"10%\""),
     ("producer", "headers", "object", "Headers of every record: { source = \"shop\" }"),
+    ("producer", "time", "object", "Event times before the send: { out-of-order = \"20%\", by = \"0s..3s\" }"),
+    ("time", "out-of-order", "string", "Percentage of records whose timestamp is earlier than their send"),
+    ("time", "by", "string", "How much earlier it is: \"0s..3s\""),
     ("step", "from", "string", "When a step of `rate` begins, measured from the start of the load"),
     ("step", "rate", "string", "Rate of each instance from then on: \"50/s\", \"5MB/s\" or \"0/s\""),
     ("step", "ramp", "string", "Time over which the rate changes linearly from that of the previous step"),
@@ -119,6 +123,27 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("consumer", "to", "object", "Topic to which members write one output record per input record"),
     ("consumer", "quota", "string", "Fetch quota per client and broker: \"1MB/s\""),
     ("to", "topic", "string", "Topic for the output records"),
+    ("stream", "from", "string", "Topic that the application reads"),
+    ("stream", "steps", "array", "What it does with each record: [{ aggregate = \"count\" }, { to = \"totals\" }]"),
+    ("stream", "instances", "integer", "Number of instances, each with one thread"),
+    ("stream", "guarantee", "string", "at-least-once or exactly-once: the setting processing.guarantee"),
+    ("stream", "rack", "array", "The rack of its instances, or a list in which they are placed in turn"),
+    ("steps", "filter", "string", "Keeps this percentage of the records: \"50%\""),
+    ("steps", "flat-map", "integer", "Makes this number of records of each one"),
+    ("steps", "rekey", "integer", "Maps the keys onto this number of keys; a later join or aggregate repartitions"),
+    ("steps", "join", "string", "Joins with this topic by key"),
+    ("steps", "kind", "string", "inner, left or outer: which records without a match have a result"),
+    ("steps", "within", "string", "How far apart the timestamps of two joined records may be"),
+    ("steps", "table", "boolean", "Joins with the latest value of each key instead"),
+    ("steps", "window", "string", "tumbling, hopping or session windows, for the aggregate that follows"),
+    ("steps", "size", "string", "Length of a tumbling or hopping window"),
+    ("steps", "advance", "string", "Time between the starts of hopping windows"),
+    ("steps", "gap", "string", "Inactivity that ends a session"),
+    ("steps", "grace", "string", "How long a window or a join accepts records that are out of order"),
+    ("steps", "aggregate", "string", "count, sum or last, by key"),
+    ("steps", "store", "string", "Name of the aggregate's state store"),
+    ("steps", "emit", "string", "updates, or closed for one result when a window closes"),
+    ("steps", "to", "string", "Topic for the results"),
     ("fault", "at", "string", "Fires once, at this time: \"10s\" or a range"),
     ("fault", "when", "string", "Fires once, when this condition becomes true"),
     ("fault", "after", "string", "Fires after another fault: \"other + 2s\", \"other.end + 2s\""),
@@ -175,6 +200,15 @@ pub fn json_schema() -> Value {
     let mut consumer = configured("consumer", schema::CONSUMER, settings::config(Scope::Consumer));
     extend(&mut consumer["properties"]["to"], configured("to", schema::TO, producer_config));
     consumer["properties"]["to"]["type"] = json!(["object", "string"]);
+    extend(&mut producer["properties"]["time"], table("time", schema::TIME));
+    let mut stream = table("stream", schema::STREAM);
+    let kinds = schema::STREAM_STEPS.iter().map(|keys| {
+        let mut kind = table("steps", keys);
+        kind["required"] = json!([keys.built[0]]);
+        kind
+    });
+    let steps = json!({ "items": { "anyOf": kinds.collect::<Value>() }, "minItems": 1, "maxItems": limits::STREAM_STEPS_MAX });
+    extend(&mut stream["properties"]["steps"], steps);
     let mut fault = table("fault", schema::FAULT);
     fault["properties"]["pick"]["items"] = table("fault", schema::STRIKE);
     fault["properties"]["pick"]["items"]["required"] = json!(["action"]);
@@ -187,6 +221,7 @@ pub fn json_schema() -> Value {
         ("topic", each(topic)),
         ("producer", each(producer)),
         ("consumer", each(consumer)),
+        ("stream", each(stream)),
         ("fault", each(fault)),
     ];
     for (name, table) in tables {
@@ -211,8 +246,9 @@ fn required_keys() -> Value {
         "properties": {
             "producer": { "additionalProperties": {
                 "required": ["topic", "rate"],
-                "properties": { "keys": { "required": ["distinct"] } },
+                "properties": { "keys": { "required": ["distinct"] }, "time": { "required": ["out-of-order", "by"] } },
             } },
+            "stream": { "additionalProperties": { "required": ["from", "steps"] } },
             "consumer": { "additionalProperties": {
                 "required": ["topics"],
                 "properties": { "to": { "required": ["topic"] } },
@@ -307,6 +343,11 @@ fn words(key: &str) -> Option<Vec<&'static str>> {
         "protocol" => ProtocolVariant::NAMED.iter().map(|(name, ..)| *name).collect(),
         "on-power-loss" => OnPowerLoss::NAMED.iter().map(|(name, _)| *name).collect(),
         "files" => FileKind::NAMED.iter().map(|(_, name, _)| *name).collect(),
+        "guarantee" => PROCESSING_GUARANTEES.iter().map(|(name, _)| *name).collect(),
+        "kind" => vec!["inner", "left", "outer"],
+        "window" => vec!["tumbling", "hopping", "session"],
+        "aggregate" => vec!["count", "sum", "last"],
+        "emit" => vec!["updates", "closed"],
         "cut" => vec!["full", "one-way"],
         _ => return None,
     })
@@ -319,9 +360,10 @@ fn range(key: &str) -> Option<(i64, i64)> {
         "brokers" | "replication" => (1, limits::BROKERS_MAX),
         "controllers" => (1, limits::CONTROLLERS_MAX),
         "partitions" => (1, limits::PARTITIONS_MAX),
-        "count" | "members" => (1, limits::CLIENTS_MAX),
+        "count" | "members" | "instances" => (1, limits::CLIENTS_MAX),
         "keys" => (0, limits::KEYS_MAX),
-        "distinct" => (1, limits::KEYS_MAX),
+        "flat-map" => (1, limits::FLAT_MAP_MAX.into()),
+        "distinct" | "rekey" => (1, limits::KEYS_MAX),
         "records" => (1, limits::RECORDS_MAX.into()),
         "times" | "requests" => (1, limits::TIMES_MAX),
         "weight" => (1, limits::WEIGHT_MAX),
@@ -351,10 +393,12 @@ mod tests {
             ("step", schema::STEP),
             ("consumer", schema::CONSUMER),
             ("to", schema::TO),
+            ("time", schema::TIME),
+            ("stream", schema::STREAM),
             ("fault", schema::FAULT),
             ("fault", schema::STRIKE),
         ];
-        for (name, keys) in tables {
+        for (name, keys) in tables.into_iter().chain(schema::STREAM_STEPS.iter().map(|keys| ("steps", keys))) {
             for key in keys.built {
                 assert_ne!(property(name, key), json!({}), "{name}.{key}");
             }

@@ -45,6 +45,12 @@ pub(super) const KEYS_MAX: i64 = 10_000_000;
 pub(super) const EXPONENT_MAX: f64 = 10.0;
 /// Most records of one transaction.
 pub(super) const RECORDS_MAX: u32 = 1_000_000;
+/// Most steps of a stream.
+pub(super) const STREAM_STEPS_MAX: usize = 32;
+/// Most records that the steps of a stream make of one.
+pub(super) const FLAT_MAP_MAX: u32 = 100;
+/// Most hopping windows that a record is in.
+pub(super) const WINDOWS_OVERLAP_MAX: u32 = 100;
 /// Most times a fault can be asked to fire.
 pub(super) const TIMES_MAX: i64 = 1_000_000;
 /// Largest weight of an entry of `pick`.
@@ -142,6 +148,10 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Distinct keys of a producer", &KEYS_MAX, &["keys", "distinct"], RANGE),
         Limit::new("Exponent of a Zipf distribution", &EXPONENT_MAX, &["skew"], &[codes::UNKNOWN_WORD]),
         Limit::new("Records of a transaction", &RECORDS_MAX, &["records"], RANGE),
+        Limit::new("Instances of a stream", &CLIENTS_MAX, &["instances"], RANGE),
+        Limit::new("Steps of a stream", &STREAM_STEPS_MAX, &["steps"], RANGE),
+        Limit::new("Records that the steps of a stream make of one", &FLAT_MAP_MAX, &["flat-map"], RANGE),
+        Limit::new("Hopping windows that contain one record", &WINDOWS_OVERLAP_MAX, &["advance"], &[codes::BAD_STREAM]),
         Limit::new("Firings of a repeating fault", &TIMES_MAX, &["times"], RANGE),
         Limit::new("Actions that a fault picks from", &PICKS_MAX, &["pick"], RANGE),
         Limit::new("Weight of an action", &WEIGHT_MAX, &["weight"], RANGE),

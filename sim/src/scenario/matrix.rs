@@ -9,7 +9,7 @@ use super::read::Section;
 use super::tree::{Entry, Node, Table, shorten};
 
 /// The tables a variant can change.
-pub(crate) const CHANGEABLE: &[&str] = &["cluster", "topic", "producer", "consumer", "fault"];
+pub(crate) const CHANGEABLE: &[&str] = &["cluster", "topic", "producer", "consumer", "stream", "fault"];
 const RESERVED: &[&str] = &["set", "skip", "only"];
 
 /// For each axis that is named, the indexes of the values that are accepted.

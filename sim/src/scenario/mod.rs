@@ -69,7 +69,18 @@ pub fn parse(file_name: &str, text: &str) -> Result<(Scenario, Vec<Diagnostic>),
     if text.len() > FILE_MAX {
         return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
     }
-    parse_bundle(file_name, &Bundle::carried_by(text))
+    parse_bundle(file_name, &Bundle::carried_by(text), None)
+}
+
+/// The same, where a `[stream.NAME]` without `from` and `steps` runs a user's own program.
+///
+/// # Errors
+/// Every problem of the text, and of the program's topology.
+pub fn parse_for(file_name: &str, text: &str, program: &plan::OwnProgram) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+    if text.len() > FILE_MAX {
+        return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
+    }
+    parse_bundle(file_name, &Bundle::carried_by(text), Some(program))
 }
 
 /// The same, with what `read` finds under the names that the text has.
@@ -78,11 +89,12 @@ fn parse_with(
     text: &str,
     read: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
-    parse_bundle(file_name, &Bundle::read(text, read))
+    parse_bundle(file_name, &Bundle::read(text, read), None)
 }
 
-fn parse_bundle(file_name: &str, bundle: &Bundle) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+fn parse_bundle(file_name: &str, bundle: &Bundle, own_program: Option<&plan::OwnProgram>) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     let mut sink = Sink::of(bundle);
+    sink.own_program = own_program;
     let root = include::merged(bundle, &mut sink);
     let scenario = validate::scenario(&mut sink, &root, file_name, &bundle.text);
     let failed = sink.has_errors();

@@ -143,7 +143,13 @@ impl RequestFault {
                 || *sender == Sender::Member && table.group.is_some();
             reads && table.topics.iter().any(is_about) || writes(&table.name)
         });
-        producers.chain(consumers.flat_map(|table| table.hosts())).collect()
+        let streams = plan.streams.iter().filter(|stream| match sender {
+            Sender::Writer => stream.outputs().any(is_about),
+            Sender::Member => stream.inputs().any(is_about),
+            Sender::Reader => stream.inputs().chain(&stream.changelogs).any(is_about),
+            Sender::Anybody => stream.topics().any(is_about),
+        });
+        producers.chain(consumers.flat_map(|table| table.hosts())).chain(streams.flat_map(|stream| stream.hosts())).collect()
     }
 }
 

@@ -24,6 +24,7 @@ pub(crate) const TOP: &Keys = &Keys {
         "topic",
         "producer",
         "consumer",
+        "stream",
         "fault",
     ],
     later: &["report"],
@@ -64,6 +65,7 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "compresses-to",
         "tombstones",
         "headers",
+        "time",
         "transaction",
         "quota",
         "rack",
@@ -98,7 +100,23 @@ pub(crate) const CONSUMER: &Keys = &Keys {
 /// `to = { ... }` of a consumer group.
 pub(crate) const TO: &Keys =
     &Keys { built: &["topic", "properties-file", "properties", "config"], later: &[] };
-/// Of these, the keys that only a consumer group has.
+/// `time = { ... }` of a producer.
+pub(crate) const TIME: &Keys = &Keys { built: &["out-of-order", "by"], later: &[] };
+pub(crate) const STREAM: &Keys = &Keys {
+    built: &["from", "steps", "instances", "guarantee", "rack", "properties-file", "properties", "config"],
+    later: &[],
+};
+/// The kinds of entries of `steps`. The first key of each names it.
+pub(crate) const STREAM_STEPS: &[Keys] = &[
+    Keys { built: &["filter"], later: &[] },
+    Keys { built: &["flat-map"], later: &[] },
+    Keys { built: &["rekey"], later: &[] },
+    Keys { built: &["join", "kind", "within", "grace", "table"], later: &[] },
+    Keys { built: &["window", "size", "advance", "gap", "grace"], later: &[] },
+    Keys { built: &["aggregate", "store", "emit"], later: &[] },
+    Keys { built: &["to"], later: &[] },
+];
+/// Of the keys of a consumer, those that only a group has.
 pub(crate) const GROUP: &[&str] = &["work", "commit", "group", "to"];
 pub(crate) const FAULT: &Keys = &Keys {
     built: &joined::<{ FAULT_ITSELF.len() + ACTION_KEYS.len() }>(FAULT_ITSELF),
@@ -163,6 +181,8 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
         ("in `transaction = { ... }` of a producer", TRANSACTION),
         ("in [fault.NAME]", FAULT),
         ("in an entry of `pick` of a fault", STRIKE),
+        ("in [stream.NAME]", STREAM),
+        ("in `time = { ... }` of a producer", TIME),
         ("in a step of a producer's rate: rate = [{ from = \"0s\", rate = \"50/s\", ramp = \"30s\" }]", STEP),
     ];
     if let Some((place, _)) = tables.iter().find(|(_, keys)| keys.built.contains(&key)) {

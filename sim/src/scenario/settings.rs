@@ -6,6 +6,7 @@
 
 mod librdkafka;
 mod source;
+mod streams;
 
 use std::collections::BTreeMap;
 
@@ -23,7 +24,9 @@ use super::diagnostic::{Sink, Span, TextProblem, nearest};
 use super::plan::{Origin, Setting};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
+use source::Layer;
 pub(crate) use source::Written;
+pub(crate) use streams::GivenToStream;
 
 /// Settings of the engine that decide nothing in a simulation, where nobody has an address.
 const NOT_SIMULATED: [&str; 3] =
@@ -69,13 +72,18 @@ impl Given {
 
     /// Reads the section's `properties-file`, its `properties` and its `config`; later ones win. [`Given::complete`] has to follow.
     pub(crate) fn written(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Self {
-        let mut given = Given::default();
         let table: Option<&Table> = section.table(sink, "config").and_then(|entry| entry.node.table());
         let layers = [
-            ("properties-file", source::of_file(sink, section, scope)),
-            ("properties", source::of_text(sink, section, scope)),
+            ("properties-file", source::of_file(sink, section, &|source| tribunal_settings::read(source, scope))),
+            ("properties", source::of_text(sink, section, &|source| tribunal_settings::read(source, scope))),
             ("config", source::of_table(table.map_or(&[], |table| &table.entries), scope)),
         ];
+        Given::of_layers(sink, section, scope, layers)
+    }
+
+    fn of_layers(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope, layers: [(&str, Layer); 3]) -> Self {
+        let mut given = Given::default();
+        let table = section.node("config").and_then(Node::table);
         for (from, mut layer) in layers {
             let of_program = from != "config";
             let mut left_out = LeftOut::default();

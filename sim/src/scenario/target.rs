@@ -30,7 +30,7 @@ pub enum Target {
     AllControllers,
     /// Every broker.
     AllBrokers,
-    /// The broker that coordinates the group of `[consumer.NAME]`.
+    /// The broker that coordinates the group of `[consumer.NAME]` or of `[stream.NAME]`.
     Coordinator(String),
     /// The broker that coordinates the transactions of `[producer.NAME]`, or of a consumer group that writes; of several clients,
     /// those of the first.
@@ -59,6 +59,8 @@ pub enum Target {
     Except(Box<Target>, Box<Target>),
     /// A topic. Only for `alter-config` and `add-partitions`.
     Topic(String),
+    /// Every instance of `[stream.NAME]` that there is at present.
+    Stream(String),
 }
 
 /// One or more targets. Empty for actions that name their targets otherwise (`partition`, `slow-link`, `stall-connections`).
@@ -80,6 +82,7 @@ const BUILT: &[&str] = &[
     "any",
     "producer",
     "consumer",
+    "stream",
     "rest",
     "link",
     "disk",
@@ -106,6 +109,7 @@ impl fmt::Display for Target {
             Target::Any(set) => write!(formatter, "any({set})"),
             Target::Producer(name) => write!(formatter, "producer {name}"),
             Target::Consumer(name) => write!(formatter, "consumer {name}"),
+            Target::Stream(name) => write!(formatter, "stream {name}"),
             Target::Rest => formatter.write_str("rest"),
             Target::Link(a, b) => write!(formatter, "link({a}, {b})"),
             Target::Disk(host) => write!(formatter, "disk({host})"),
@@ -168,7 +172,7 @@ impl Target {
     /// Whether it is about clients.
     #[must_use]
     pub fn is_client(&self) -> bool {
-        matches!(self.base(), Target::Producer(_) | Target::Consumer(_))
+        matches!(self.base(), Target::Producer(_) | Target::Consumer(_) | Target::Stream(_))
     }
 
     /// Reads one target.
@@ -256,6 +260,7 @@ fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
         "consumer" => {
             tokens.word(code, "the name of a consumer").map(|(name, _)| Target::Consumer(name.to_owned()))
         }
+        "stream" => tokens.word(code, "the name of a stream").map(|(name, _)| Target::Stream(name.to_owned())),
         "coordinator" => {
             tokens.expect(code, "(")?;
             let (name, _) = tokens.word(code, "the name of a consumer group")?;
@@ -369,6 +374,7 @@ mod tests {
             "disk(leader(orders/0))",
             "disk(any(all-brokers))",
             "any(consumer billing)",
+            "any(stream revenue)",
             "coordinator(billing)",
             "rest",
             "controller 2",

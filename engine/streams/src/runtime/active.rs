@@ -8,7 +8,7 @@ use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::Now;
 
-use super::Application;
+use super::{Application, Observer};
 use super::writer::{Changes, Writer};
 use crate::inputs::Inputs;
 use crate::store::Store;
@@ -55,6 +55,7 @@ impl Tasks {
                 }
                 let mut task = Task::new(plan, &*application.topology, index, partition.0)?;
                 task.on_unreadable(config.on_unreadable.clone());
+                task.inject(application.bug);
                 let changelogs = part
                     .stores
                     .iter()
@@ -108,6 +109,7 @@ impl Tasks {
         consumer: &Consumer<P>,
         writer: &mut Writer<P>,
         now: Now,
+        observer: Option<&dyn Observer>,
     ) -> Result<u64, Error> {
         let has_several_inputs = self.all.iter().any(|active| active.inputs.all.len() > 1);
         let lags = if has_several_inputs { consumer.metrics().records_lag } else { BTreeMap::new() };
@@ -120,6 +122,7 @@ impl Tasks {
                     offset.0,
                     RawRecord { key, value, timestamp: timestamp.0, headers },
                 )?;
+                observer.inspect(|observer| observer.processed(&partition, offset.0));
                 processed += 1;
             }
             // Only a commit with offsets is fenced.

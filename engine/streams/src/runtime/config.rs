@@ -45,6 +45,8 @@ pub struct Config {
     pub task_idle_max: Option<Duration>,
     /// `replication.factor` of internal topics; -1 for the broker's default.
     pub replication_factor: i16,
+    /// `repartition.purge.interval.ms`.
+    pub purge_interval: Duration,
     /// `state.dir`. Without it, state is kept in memory.
     pub state_directory: Option<PathBuf>,
     /// `deserialization.exception.handler` and `errors.dead.letter.queue.topic.name`.
@@ -67,6 +69,7 @@ impl Config {
             commit_interval: None,
             task_idle_max: Some(Duration::ZERO),
             replication_factor: -1,
+            purge_interval: Duration::from_secs(30),
             state_directory: None,
             on_unreadable: OnUnreadable::Stop,
             consumer: Properties::new(),
@@ -93,10 +96,11 @@ impl Config {
                 }
             }
             "commit.interval.ms" => self.commit_interval = Some(millis()?),
+            "repartition.purge.interval.ms" => self.purge_interval = millis()?,
             "max.task.idle.ms" => self.task_idle_max = (value != "-1").then(millis).transpose()?,
             "replication.factor" => {
-                self.replication_factor =
-                    value.parse().map_err(|_| expected("a number of replicas, or -1"))?;
+                let replicas = value.parse().ok().filter(|replicas| *replicas == -1 || *replicas > 0);
+                self.replication_factor = replicas.ok_or_else(|| expected("a number of replicas, or -1"))?;
             }
             "state.dir" if cfg!(feature = "persistent") => self.state_directory = Some(value.into()),
             "state.dir" => {
@@ -138,7 +142,9 @@ impl Config {
         })
     }
 
-    pub(super) fn is_exactly_once(&self) -> bool {
+    /// Whether `processing.guarantee` is `exactly_once_v2`.
+    #[must_use]
+    pub fn is_exactly_once(&self) -> bool {
         self.guarantee == ProcessingGuarantee::ExactlyOnce
     }
 
@@ -156,8 +162,11 @@ impl Config {
         FIXED.iter().chain(FIXED_FOR_EXACTLY_ONCE.iter().filter(|_| self.is_exactly_once()))
     }
 
-    /// Refuses settings that contradict what the runtime needs.
-    pub(super) fn check(&self) -> Result<(), Error> {
+    /// Looks for settings that contradict what the runtime needs.
+    ///
+    /// # Errors
+    /// [`Error::Config`] with the first of them.
+    pub fn check(&self) -> Result<(), Error> {
         TopicName::check(&self.application).map_err(|why| {
             Error::Config(format!("application.id must be usable in the name of a topic: {why}"))
         })?;

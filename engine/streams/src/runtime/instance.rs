@@ -15,6 +15,7 @@ use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::RecordsToDelete;
 use tribunal_engine::time::{Duration, Instant};
+use tribunal_engine::variant::StreamsBug;
 
 use super::active::{Backends, Tasks};
 use super::restore::{Restoration, checkpoint};
@@ -27,8 +28,6 @@ use crate::{Error, Plan};
 const POLL: Duration = Duration::from_millis(100);
 /// With so many changed keys, a commit comes before its time.
 const UNCOMMITTED_KEYS_MAX: usize = 50_000;
-/// `repartition.purge.interval.ms`.
-const PURGE_INTERVAL: Duration = Duration::from_secs(30);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 enum Phase {
@@ -117,12 +116,13 @@ pub(super) async fn run<P: Platform>(
         .cloned()
         .unwrap_or_else(|| format!("{:016x}", kafka.random()));
     let transactional_id = format!("{}-{name}", config.application);
-    let (admin, writer) = (kafka.admin(), Writer::new(&kafka, config, &transactional_id)?);
+    let (admin, writer) = (kafka.admin(), Writer::new(&kafka, &application, &transactional_id)?);
     let topics = topics::prepare(kafka.platform(), &admin, &plan, config).await?;
     let slot = Rc::new(Cell::new(None));
     member
         .subscribe(plan.sources(), Listener(Rc::clone(&slot)))
         .map_err(|error| Error::Config(error.to_string()))?;
+    let next_purge = kafka.platform().clock().now().mono.after(config.purge_interval);
     let mut instance = Box::new(Instance {
         application,
         kafka,
@@ -138,7 +138,7 @@ pub(super) async fn run<P: Platform>(
         committed: Offsets::new(),
         processed: 0,
         next_commit: Instant::START,
-        next_purge: Instant::START,
+        next_purge,
         fatal: None,
     });
     let mut stop = pin!(stop);
@@ -187,6 +187,9 @@ impl<P: Platform> Instance<P> {
                 }
                 if restoration.is_complete() {
                     let restored = restoration.records;
+                    if self.application.bug == StreamsBug::OperatorTimeForgotten {
+                        self.tasks.stores().for_each(|(_, store)| store.forget_time());
+                    }
                     self.tasks.partitions().for_each(|partition| _ = consumer.resume(partition));
                     (self.phase, self.next_commit) = (
                         Phase::Running,
@@ -201,8 +204,8 @@ impl<P: Platform> Instance<P> {
             }
             Phase::Running => {
                 self.tasks.add(records);
-                self.processed +=
-                    self.tasks.process(consumer, &mut self.writer, self.kafka.platform().clock().now())?;
+                let (now, observer) = (self.kafka.platform().clock().now(), self.application.observer.as_deref());
+                self.processed += self.tasks.process(consumer, &mut self.writer, now, observer)?;
                 self.writer.keep_up().await?;
                 let is_due = self.now() >= self.next_commit
                     || self.writer.is_full()
@@ -235,6 +238,9 @@ impl<P: Platform> Instance<P> {
         done("read the committed offsets", consumer.rewind().await)?;
         self.tasks = Tasks::new(&self.application, &self.plan, &consumer.assignment(), &mut self.kept)?;
         self.kept.clear();
+        if let Some(observer) = &self.application.observer {
+            observer.started(consumer.group_metadata().map_or(-1, |member| member.generation));
+        }
         self.committed = self.tasks.offsets(consumer);
         self.phase = Phase::Restoring(
             Restoration::begin(&self.admin, &self.restorer, &self.topics, &mut self.tasks).await?,
@@ -247,6 +253,9 @@ impl<P: Platform> Instance<P> {
         consumer.assignment().iter().for_each(|partition| _ = consumer.pause(partition));
         self.restorer.assign(Vec::new());
         (self.phase, self.processed) = (phase, 0);
+        if self.application.bug == StreamsBug::StateNotWiped {
+            self.tasks.stores().try_for_each(|(_, store)| store.commit(None))?;
+        }
         std::mem::take(&mut self.tasks).close(&mut self.kept)
     }
 
@@ -257,7 +266,7 @@ impl<P: Platform> Instance<P> {
         };
         self.application.tell(&Event::Restarting { reason });
         // The former producer may be fenced, or still have records to send.
-        self.writer = Writer::new(&self.kafka, &self.application.config, &self.transactional_id)?;
+        self.writer = Writer::new(&self.kafka, &self.application, &self.transactional_id)?;
         self.start_over(consumer, Phase::Starting)
     }
 
@@ -289,7 +298,7 @@ impl<P: Platform> Instance<P> {
         if self.now() < self.next_purge {
             return;
         }
-        self.next_purge = self.now().after(PURGE_INTERVAL);
+        self.next_purge = self.now().after(self.application.config.purge_interval);
         let own = self
             .committed
             .iter()
@@ -311,6 +320,12 @@ impl<P: Platform> Instance<P> {
 
     /// The last commit. If it fails, the next owner repeats the work.
     async fn finish(&mut self, consumer: &Consumer<P>) -> Result<(), Error> {
-        self.commit(consumer).await.or_else(|failure| self.recover(consumer, failure))
+        self.commit(consumer).await.or_else(|failure| self.recover(consumer, failure))?;
+        if let (Some(observer), Phase::Running) = (&self.application.observer, &self.phase) {
+            for (changelog, store) in self.tasks.stores() {
+                observer.stopped_with(changelog, store.contents()?);
+            }
+        }
+        Ok(())
     }
 }

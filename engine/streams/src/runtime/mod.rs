@@ -3,6 +3,7 @@
 mod active;
 mod config;
 mod instance;
+mod observer;
 mod reset;
 mod restore;
 mod topics;
@@ -14,8 +15,11 @@ use std::rc::Rc;
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::Platform;
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::variant::{ProtocolVariant, StreamsBug};
 
 pub use config::{Config, ProcessingGuarantee};
+pub use observer::Observer;
+pub use topics::internal_topics;
 
 use crate::{Backend, Builder, Dropped, Error, MemoryBackend, OnUnreadable, Plan};
 
@@ -77,6 +81,8 @@ pub struct Application {
     topology: Rc<dyn Fn(&Builder)>,
     listener: Rc<dyn Fn(&Event)>,
     backend: Option<OpenBackend>,
+    observer: Option<Rc<dyn Observer>>,
+    bug: StreamsBug,
 }
 
 impl Application {
@@ -87,7 +93,7 @@ impl Application {
 
     /// With these settings.
     pub fn with_config(config: Config, topology: impl Fn(&Builder) + 'static) -> Application {
-        Application { config, topology: Rc::new(topology), listener: Rc::new(|_| {}), backend: None }
+        Application { config, topology: Rc::new(topology), listener: Rc::new(|_| {}), backend: None, observer: None, bug: StreamsBug::None }
     }
 
     /// Sets `processing.guarantee`.
@@ -126,6 +132,18 @@ impl Application {
         open: impl Fn(&TopicPartition) -> io::Result<Box<dyn Backend>> + 'static,
     ) -> Application {
         Application { backend: Some(Rc::new(open)), ..self }
+    }
+
+    /// Tells an observer what the instance does.
+    #[must_use]
+    pub fn observed_by(self, observer: Rc<dyn Observer>) -> Application {
+        Application { observer: Some(observer), ..self }
+    }
+
+    /// Takes the injected bug of `variant`, if it has one for streams.
+    #[must_use]
+    pub fn with_variant(self, variant: ProtocolVariant) -> Application {
+        Application { bug: variant.streams, ..self }
     }
 
     /// Its topics and stores.

@@ -66,10 +66,10 @@ async fn await_all<P: Platform>(
 
 /// The number of tasks of each sub-topology: that of the partitions of its sources. One that reads only repartition topics has
 /// as many as the largest of those that write them.
-pub(super) fn task_counts(plan: &Plan, external: &Topics) -> Result<Vec<i32>, Error> {
+fn task_counts(plan: &Plan, external: &BTreeMap<TopicName, i32>) -> Result<Vec<i32>, Error> {
     let mut counts = Vec::new();
     for part in &plan.sub_topologies {
-        let mut known = part.sources.iter().filter_map(|name| Some((name, external.get(name)?.partitions)));
+        let mut known = part.sources.iter().filter_map(|name| Some((name, *external.get(name)?)));
         let first = known.next();
         if let Some(((one, count), (other, differs))) =
             first.zip(known.find(|(_, count)| first.is_some_and(|first| first.1 != *count)))
@@ -97,22 +97,12 @@ pub(super) fn task_counts(plan: &Plan, external: &Topics) -> Result<Vec<i32>, Er
     Ok(derived)
 }
 
-/// Checks the topics of a plan and creates the internal ones. Returns the internal ones.
-pub(super) async fn prepare<P: Platform>(
-    platform: &P,
-    admin: &Admin<P>,
-    plan: &Plan,
-    config: &Config,
-) -> Result<Topics, Error> {
-    let used = plan.sub_topologies.iter().flat_map(|part| part.sources.iter().chain(&part.sinks));
-    let mut external: Vec<TopicName> =
-        used.filter(|name| !plan.repartition_topics.contains(name)).cloned().collect();
-    if let OnUnreadable::DeadLetter(topic) = &config.on_unreadable {
-        external.push(TopicName::new(topic));
-    }
-    external.sort();
-    external.dedup();
-    let counts = task_counts(plan, &await_all(platform, admin, &external).await?)?;
+/// The repartition and changelog topics that an application creates, if its sources have these numbers of partitions.
+///
+/// # Errors
+/// [`Error::Topics`] if topics that are joined or merged have different numbers.
+pub fn internal_topics(plan: &Plan, config: &Config, partitions: &BTreeMap<TopicName, i32>) -> Result<Vec<NewTopic>, Error> {
+    let counts = task_counts(plan, partitions)?;
     let mut wanted = Vec::new();
     for (part, partitions) in plan.sub_topologies.iter().zip(counts) {
         // Records are deleted from a repartition topic once they are processed, whatever their timestamps.
@@ -129,6 +119,26 @@ pub(super) async fn prepare<P: Platform>(
             own.chain(changelogs).map(|(name, settings)| new_topic(&name, partitions, settings, config)),
         );
     }
+    Ok(wanted)
+}
+
+/// Checks the topics of a plan and creates the internal ones. Returns the internal ones.
+pub(super) async fn prepare<P: Platform>(
+    platform: &P,
+    admin: &Admin<P>,
+    plan: &Plan,
+    config: &Config,
+) -> Result<Topics, Error> {
+    let used = plan.sub_topologies.iter().flat_map(|part| part.sources.iter().chain(&part.sinks));
+    let mut external: Vec<TopicName> =
+        used.filter(|name| !plan.repartition_topics.contains(name)).cloned().collect();
+    if let OnUnreadable::DeadLetter(topic) = &config.on_unreadable {
+        external.push(TopicName::new(topic));
+    }
+    external.sort();
+    external.dedup();
+    let external = await_all(platform, admin, &external).await?;
+    let wanted = internal_topics(plan, config, &external.into_iter().map(|(name, topic)| (name, topic.partitions)).collect())?;
     let names: Vec<TopicName> = plan.internal_topics().collect();
     if names.is_empty() {
         return Ok(Topics::new());

@@ -1,6 +1,7 @@
 //! Writes what tasks have produced, and commits it with their offsets.
 
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
@@ -12,8 +13,9 @@ use tribunal_engine::driver::Platform;
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::time::Timestamp;
+use tribunal_engine::variant::StreamsBug;
 
-use super::{Config, Failure};
+use super::{Application, Failure, Observer};
 use crate::{Error, RawRecord};
 
 /// With so many bytes of output, a transaction is committed early. Without transactions, so many are sent before the writer waits.
@@ -34,6 +36,8 @@ pub(super) struct Writer<P: Platform> {
     /// Without transactions: the outputs whose outcome was not seen yet, each with its size.
     sent: VecDeque<(Sent, usize)>,
     bytes: usize,
+    observer: Option<Rc<dyn Observer>>,
+    bug: StreamsBug,
 }
 
 fn for_producer(
@@ -104,7 +108,8 @@ async fn ends(stores: Vec<Vec<Sent>>) -> Result<Vec<Option<i64>>, Failure> {
 }
 
 impl<P: Platform> Writer<P> {
-    pub(super) fn new(kafka: &Kafka<P>, config: &Config, transactional_id: &str) -> Result<Writer<P>, Error> {
+    pub(super) fn new(kafka: &Kafka<P>, application: &Application, transactional_id: &str) -> Result<Writer<P>, Error> {
+        let config = &application.config;
         let mut settings = config.producer_settings();
         settings.extend(config.is_exactly_once().then_some(("transactional.id", transactional_id)));
         let producer = kafka.producer(&settings).map_err(|errors| Error::Config(errors.to_string()))?;
@@ -114,6 +119,8 @@ impl<P: Platform> Writer<P> {
             held: Vec::new(),
             sent: VecDeque::new(),
             bytes: 0,
+            observer: application.observer.clone(),
+            bug: application.bug,
         })
     }
 
@@ -176,11 +183,16 @@ impl<P: Platform> Writer<P> {
             return self.commit_transaction(consumer, changes, offsets).await;
         }
         // Outputs come first. A changelog that says that a window has closed is otherwise the end of its result.
+        if self.bug == StreamsBug::CommitBeforeFlush {
+            done("commit offsets", consumer.commit_sync(Some(offsets.clone())).await)?;
+        }
         self.producer.flush().await;
         self.confirm(0).await?;
-        if changes.iter().any(|(_, records)| !records.is_empty()) {
+        let changed = || changes.iter().filter(|(_, records)| !records.is_empty()).map(|(changelog, _)| changelog);
+        if changed().next().is_some() {
             // Nothing fences a producer without transactions. This keeps most zombies from overwriting their successor's state.
             done("commit offsets", consumer.commit_sync(Some(before.clone())).await)?;
+            self.observer.iter().for_each(|observer| observer.writes_changelogs(&mut changed()));
         }
         let sent = send_changes(changes, |record, headers| {
             self.producer.send_with_headers(record, headers).boxed_local()

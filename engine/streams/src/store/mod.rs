@@ -106,6 +106,11 @@ impl Store {
         self.time
     }
 
+    /// Only for an injected bug.
+    pub(crate) fn forget_time(&mut self) {
+        (self.time, self.committed_time) = (-1, -1);
+    }
+
     /// How many keys have changed since the last commit.
     pub(crate) fn uncommitted(&self) -> usize {
         self.changes.len() + usize::from(self.time != self.committed_time)

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use tribunal_engine::client::Headers;
 use tribunal_engine::id::TopicName;
+use tribunal_engine::variant::StreamsBug;
 
 use crate::store::Store;
 use crate::{Error, RawRecord};
@@ -21,6 +22,7 @@ pub(crate) struct Context {
     pub(crate) late: u64,
     /// Records that were dropped for a null key or value.
     pub(crate) nulls: u64,
+    pub(crate) bug: StreamsBug,
 }
 
 impl Context {

@@ -6,6 +6,8 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use tribunal_engine::variant::StreamsBug;
+
 use super::Stream;
 use super::edge::{Context, Edge, Flow};
 use crate::serdes::written;
@@ -162,7 +164,7 @@ impl<K: Field, R: Clone, F> Join<K, R, F> {
             )?;
         }
         match self.unmatched.filter(|_| self.is_outer[side] && matches.is_empty()) {
-            Some(_) if end < time => {
+            Some(_) if end < time || context.bug == StreamsBug::EagerLeftResults => {
                 self.emit(context, key.clone(), side, [Some(value.clone()), None], timestamp)?;
             }
             Some(store) => {

@@ -1,6 +1,6 @@
 //! A flat list of names and values: selects its profile, and decides whose names they are.
 
-use super::{librdkafka, prefixed, smallrye, spring};
+use super::{librdkafka, prefixed, smallrye, spring, streams};
 use crate::names::{is_client, squashed};
 use crate::reader::Reader;
 use crate::{Entry, RemarkKind, placeholder};
@@ -19,7 +19,9 @@ pub(super) fn read(reader: &mut Reader<'_>, documents: Vec<Vec<Entry>>) {
         let message = "the settings that `spring.config.import` names were not read".to_owned();
         reader.remark(RemarkKind::Partial, entry.line, message, "the application's log has all settings");
     }
-    if spring::is_form(&entries) {
+    if reader.is_for_streams {
+        streams::read(reader, &resolved(&entries));
+    } else if spring::is_form(&entries) {
         spring::read(reader, &resolved(&entries));
     } else if smallrye::is_form(&entries) {
         smallrye::read(reader, &resolved(&entries));

@@ -11,6 +11,7 @@ pub(crate) mod prefixed;
 pub(crate) mod properties;
 mod smallrye;
 mod spring;
+pub mod streams;
 mod strimzi;
 mod topic;
 
@@ -28,13 +29,18 @@ pub(crate) fn read_yaml(reader: &mut Reader<'_>, documents: &[Node]) {
     {
         helm::read(reader, values);
     } else {
-        application::read(reader, documents.iter().map(Node::flattened).collect());
+        read_application(reader, documents);
     }
+}
+
+/// Reads them as the settings of an application.
+pub(crate) fn read_application(reader: &mut Reader<'_>, documents: &[Node]) {
+    application::read(reader, documents.iter().map(Node::flattened).collect());
 }
 
 /// The keys whose values the forms read, besides Kafka's settings.
 pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     let lists =
         [application::KEYS, compose::KEYS, helm::KEYS, librdkafka::KEYS, smallrye::KEYS, strimzi::KEYS];
-    lists.into_iter().flatten().copied().chain(spring::keys())
+    lists.into_iter().flatten().copied().chain(spring::keys()).chain(streams::keys())
 }

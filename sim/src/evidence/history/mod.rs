@@ -7,6 +7,7 @@
 mod content;
 mod group;
 mod progress;
+mod stream;
 mod transaction;
 mod unseen;
 mod value;
@@ -26,6 +27,7 @@ use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
 
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use progress::Progress;
+pub use stream::StreamHistory;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
 pub(crate) use unseen::UNDELIVERED;
 pub use value::RECORD_ID_BYTES;
@@ -269,6 +271,8 @@ pub struct History {
     pub of_probes: BTreeSet<RecordId>,
     /// What a reader of committed records found at the very end; `None` without transactions.
     pub committed_read: Option<CommittedRead>,
+    /// The stream processing applications, by the name of their table.
+    pub streams: BTreeMap<String, StreamHistory>,
 }
 
 impl History {

@@ -4,10 +4,10 @@ use bytes::{BufMut, Bytes, BytesMut};
 use tribunal_engine::rng::Rng;
 
 use super::RecordId;
+use crate::scenario::plan::{VALUE_MAGIC, id_in_value};
 
 /// Bytes of a value that identify it; values are at least so long.
 pub const RECORD_ID_BYTES: usize = 16;
-const MAGIC: u32 = 0x5452_4942;
 const FILLING: u8 = b'.';
 
 impl RecordId {
@@ -21,7 +21,7 @@ impl RecordId {
     pub(super) fn to_value_with_noise(self, size: usize, noise: u32) -> Bytes {
         let size = size.max(RECORD_ID_BYTES);
         let mut value = BytesMut::with_capacity(size);
-        value.put_u32(MAGIC);
+        value.put_u32(VALUE_MAGIC);
         value.put_u32(self.producer);
         value.put_u64(self.sequence);
         value.resize(size, FILLING);
@@ -53,11 +53,7 @@ impl RecordId {
     /// The id a value carries; `None` if it is not one of ours.
     #[must_use]
     pub fn of_value(value: &[u8]) -> Option<RecordId> {
-        let field = |from: usize, to: usize| value.get(from..to);
-        let magic = u32::from_be_bytes(field(0, 4)?.try_into().ok()?);
-        let producer = u32::from_be_bytes(field(4, 8)?.try_into().ok()?);
-        let sequence = u64::from_be_bytes(field(8, 16)?.try_into().ok()?);
-        (magic == MAGIC).then_some(RecordId { producer, sequence })
+        id_in_value(value).map(|(producer, sequence)| RecordId { producer, sequence })
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use tribunal_engine::broker::partition_of_group;
-use tribunal_engine::config::{GroupProtocol, OffsetReset};
+use tribunal_engine::config::{ConsumerConfig, GroupProtocol, OffsetReset};
 use tribunal_engine::event::{ElectionReason, Event, LeaveReason};
 use tribunal_engine::id::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
@@ -15,7 +15,6 @@ use tribunal_engine::time::Instant;
 
 use super::PartitionView;
 use crate::scenario::Plan;
-use crate::scenario::plan::ConsumerPlan;
 
 /// Everything known of one group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -174,25 +173,26 @@ fn lag_behind(position: Offset, end: Offset) -> u64 {
 impl GroupView {
     /// The groups of a plan, by id; nothing is known of them yet.
     pub(super) fn all(plan: &Plan) -> BTreeMap<String, GroupView> {
-        let of = |table: &ConsumerPlan| {
-            let topics = plan.topics.iter().filter(|topic| table.topics.contains(&topic.name));
+        let of = |(table, group, names, config): (&String, &str, Vec<&TopicName>, &ConsumerConfig)| {
+            let topics = plan.topics.iter().filter(|topic| names.contains(&&topic.name));
             let partitions = topics.flat_map(|topic| {
                 (0..topic.partitions).map(|index| TopicPartition::new(topic.name.as_str(), index))
             });
-            let group = &table.group.as_ref()?.id;
-            let protocol = table.config.membership.as_ref().map(|member| member.group_protocol);
+            let protocol = config.membership.as_ref().map(|member| member.group_protocol);
             let view = GroupView {
                 stored_epoch: (protocol == Some(GroupProtocol::Consumer)).then_some(0),
                 home: Some(partition_of_group(group, plan.cluster.config.group.offsets_topic_num_partitions)),
-                table: table.name.clone(),
+                table: table.clone(),
                 partitions: partitions.collect(),
-                topics: table.topics.iter().cloned().collect(),
-                from_start: table.config.auto_offset_reset == OffsetReset::Earliest,
+                topics: names.iter().copied().cloned().collect(),
+                from_start: config.auto_offset_reset == OffsetReset::Earliest,
                 ..GroupView::default()
             };
-            Some((group.clone(), view))
+            (group.to_owned(), view)
         };
-        plan.consumers.iter().filter_map(of).collect()
+        let consumers = plan.consumers.iter().filter_map(|table| Some((&table.name, table.group.as_ref()?.id.as_str(), table.topics.iter().collect(), &table.config)));
+        let streams = plan.streams.iter().filter_map(|table| Some((&table.name, table.group()?, table.inputs().collect(), &table.consumer)));
+        consumers.chain(streams).map(of).collect()
     }
 
     /// Records below the high watermarks that the group has not committed. What a group that begins at the end has not

@@ -35,6 +35,7 @@ mod refusals;
 mod sends;
 mod strikes;
 mod throttle;
+mod streams;
 mod throughput;
 mod transactions;
 mod unread;
@@ -59,6 +60,7 @@ pub use group::{Backlog, GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
 pub(crate) use loss::by_firing as losses_by_firing;
 pub use recovery::{FaultRecovery, leaders_at};
+pub use streams::StreamFigures;
 pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
 
@@ -220,6 +222,8 @@ pub struct Measured {
     pub outage_by_firing: BTreeMap<String, Span>,
     /// What crossed racks, if there are some.
     pub between_racks: Option<RackTraffic>,
+    /// The stream processing applications, by the name of their table.
+    pub streams: BTreeMap<String, StreamFigures>,
 }
 
 impl Measured {
@@ -348,6 +352,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost: losses.map(Finding::violated),
         lost_window: losses.map(loss::window),
         between_racks: run.between_racks,
+        streams: streams::of(plan, run),
         lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
         outage_by_firing: BTreeMap::new(),
     };

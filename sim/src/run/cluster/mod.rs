@@ -46,7 +46,7 @@ pub use world::{DiskFault, Host, NetworkFault, World};
 pub(in crate::run) use self::sampler::Sampler;
 use crate::runtime::{HostId, HostStatus, LineSink, Paused, SimHandle, SimPlatform, Simulation};
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, ConsumerPlan, FIRST_CONTROLLER};
+use crate::scenario::plan::{Action, ConsumerPlan, FIRST_CONTROLLER, StreamPlan};
 
 use crate::evidence::fault::Hits;
 use crate::evidence::traffic::RackTraffic;
@@ -132,7 +132,7 @@ impl Cluster {
             halts: Halts::default(),
             client_processes: BTreeMap::new(),
             members: Members::default(),
-            late_clients: plan.consumers.iter().flat_map(ConsumerPlan::late_hosts).collect(),
+            late_clients: plan.consumers.iter().flat_map(ConsumerPlan::late_hosts).chain(plan.streams.iter().flat_map(StreamPlan::late_hosts)).collect(),
             ended: Rc::default(),
             weakened: None,
             sampler: Rc::new(Sampler::new(plan.run.duration)),
@@ -225,10 +225,11 @@ impl Cluster {
         self.plan.producers.iter().any(|producer| is_client_of(&producer.name, name))
     }
 
-    /// Whether a member of a group runs on the host.
+    /// Whether a member of a group or an instance of a stream runs on the host.
     fn is_member(&self, name: &str) -> bool {
-        let mut groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
-        groups.any(|consumer| is_client_of(&consumer.name, name)) && self.clients.contains_key(name)
+        let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
+        let mut tables = groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
+        tables.any(|table| is_client_of(table, name)) && self.clients.contains_key(name)
     }
 
     /// Lets time pass in pieces: whoever interrupts the process does not wait for an hour in which nothing happens.

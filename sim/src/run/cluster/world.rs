@@ -14,7 +14,7 @@ use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use crate::scenario::distribution::Distribution;
 use crate::scenario::file_loss::{FileLoss, FileLossKind};
-use crate::scenario::plan::{ConsumerPlan, Cut};
+use crate::scenario::plan::{StreamPlan, ConsumerPlan, Cut};
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
 /// Kafka alone would wait five minutes.
@@ -208,21 +208,26 @@ impl World for Cluster {
     }
 
     fn members(&self, consumer: &str) -> Vec<Host> {
-        let hosts = self.consumer(consumer).map(ConsumerPlan::hosts).unwrap_or_default();
+        let of_stream = || self.plan.stream(consumer).map(StreamPlan::hosts);
+        let hosts = self.consumer(consumer).map(ConsumerPlan::hosts).or_else(of_stream).unwrap_or_default();
         hosts.into_iter().filter(|host| !self.late_clients.contains(host)).map(Host::Client).collect()
     }
 
     fn next_member(&self, consumer: &str) -> Option<Host> {
-        let late = self.consumer(consumer)?.late_hosts();
+        let of_stream = || self.plan.stream(consumer).map(StreamPlan::late_hosts);
+        let late = self.consumer(consumer).map(ConsumerPlan::late_hosts).or_else(of_stream)?;
         late.into_iter().find(|host| self.late_clients.contains(host)).map(Host::Client)
     }
 
     fn coordinator(&self, consumer: &str) -> Option<NodeId> {
-        let group = self.consumer(consumer)?.group.as_ref()?;
+        let group = match self.plan.stream(consumer) {
+            Some(stream) => stream.group()?,
+            None => &self.consumer(consumer)?.group.as_ref()?.id,
+        };
         let count = self.plan.cluster.config.group.offsets_topic_num_partitions;
         let partition = TopicPartition {
             topic: TopicName::new(TopicName::CONSUMER_OFFSETS),
-            partition: partition_of_group(&group.id, count),
+            partition: partition_of_group(group, count),
         };
         self.observe(|view| view.internal_leaders.get(&partition).copied().flatten())
     }

@@ -201,7 +201,7 @@ fn sides(a: &[Host], b: &[Host], b_is_the_cluster: bool) -> Sides {
 fn newcomers(strike: &Strike, cluster: &Cluster) -> Vec<Host> {
     let newcomer = |target: &Target| match target {
         Target::Broker(id) => Some(Host::Node(*id)),
-        Target::Consumer(name) => cluster.next_member(name),
+        Target::Consumer(name) | Target::Stream(name) => cluster.next_member(name),
         _ => None,
     };
     strike.targets.0.iter().filter_map(newcomer).collect()

@@ -83,7 +83,7 @@ pub(super) fn resolve_one(target: &Target, world: &impl World, rng: &mut Rng) ->
                 .and_then(|rest| rest.strip_prefix('-'))
                 .is_some_and(|number| number.parse::<u32>().is_ok())
         }),
-        Target::Consumer(name) => world.members(name),
+        Target::Consumer(name) | Target::Stream(name) => world.members(name),
         Target::Coordinator(name) => nodes(world.coordinator(name).into_iter().collect()),
         Target::TransactionCoordinator(name) => {
             nodes(world.transaction_coordinator(name).into_iter().collect())

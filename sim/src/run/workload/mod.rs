@@ -13,6 +13,7 @@ mod members;
 mod operator;
 mod outgoing;
 mod producer;
+mod stream;
 mod transactions;
 mod unlimited;
 
@@ -28,15 +29,16 @@ use tribunal_engine::time::Instant;
 pub use members::{Members, SlowWork};
 pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
-    probe, read_committed, read_everything, reassign, set_quotas,
+    probe, read_committed, read_everything, read_stream, reassign, set_quotas,
 };
+pub use stream::Function;
 pub(super) use unlimited::fault_without_load;
 
 use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Send, SendOutcome};
 use crate::run::cluster::{Cluster, Sampler};
 use crate::runtime::{SimHandle, SimPlatform};
 use crate::scenario::Plan;
-use crate::scenario::plan::{ConsumerPlan, ProducerPlan, TopicPlan};
+use crate::scenario::plan::{ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
 
 /// What all clients of a run share: the history they write, and when to stop.
 #[derive(Clone)]
@@ -47,6 +49,9 @@ pub struct Load {
     stop_at: Rc<Cell<Instant>>,
     handle: SimHandle,
     sampler: Option<Rc<Sampler>>,
+    /// By the names of their tables.
+    streams: Rc<RefCell<BTreeMap<String, stream::Shared>>>,
+    function: Option<Function>,
 }
 
 /// How much was done so far; cheap to ask for triggers.
@@ -110,6 +115,8 @@ impl Load {
             stop_at: Rc::new(Cell::new(Instant::from_nanos(u64::MAX))),
             handle,
             sampler: None,
+            streams: Rc::default(),
+            function: None,
         }
     }
 
@@ -132,7 +139,8 @@ impl Load {
     #[must_use]
     pub fn hosts(plan: &Plan) -> Vec<String> {
         let producers = plan.producers.iter().flat_map(ProducerPlan::hosts);
-        producers.chain(plan.consumers.iter().flat_map(ConsumerPlan::hosts)).collect()
+        let clients = producers.chain(plan.consumers.iter().flat_map(ConsumerPlan::hosts));
+        clients.chain(plan.streams.iter().flat_map(StreamPlan::hosts)).collect()
     }
 
     /// Starts every client of the plan; producers stop at `stop_at`.
@@ -149,9 +157,12 @@ impl Load {
                 producer::start(self, cluster, plan, kind, index);
             }
         }
+        for stream in plan.streams.iter().filter(|stream| !stream.input.is_empty()) {
+            operator::write_input(self, cluster, plan, stream);
+        }
     }
 
-    /// Starts the consumers of the plan.
+    /// Starts the consumers and the streams of the plan.
     pub fn start_consumers(&self, cluster: &mut Cluster, plan: &Plan) {
         let broker_time =
             |topic: &&TopicPlan| topic.config.log.timestamp_type == TimestampType::LogAppendTime;
@@ -163,6 +174,7 @@ impl Load {
                 None => consumer::start(self, cluster, plan, kind),
             }
         }
+        plan.streams.iter().for_each(|kind| stream::start(self, cluster, plan, kind));
     }
 
     /// How much was done so far.
@@ -174,7 +186,11 @@ impl Load {
     /// Takes the history out.
     #[must_use]
     pub fn finish(&self) -> History {
-        self.history.take()
+        let mut history = self.history.take();
+        for (name, shared) in self.streams.borrow().iter() {
+            history.streams.entry(name.clone()).or_default().journal = shared.journal.take();
+        }
+        history
     }
 
     /// Whether a member runs of a group for which this is true.

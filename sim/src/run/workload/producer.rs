@@ -17,7 +17,7 @@ use tribunal_engine::driver::{Clock, Platform};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::message::Acks;
 use tribunal_engine::rng::Rng;
-use tribunal_engine::time::{Duration, Instant, Now};
+use tribunal_engine::time::{Duration, Instant, Now, Timestamp};
 
 use super::arrivals::Arrivals;
 use super::keys::KeyChoice;
@@ -331,6 +331,14 @@ impl Client {
         Some(rested.clamp(due, due.after(wait)))
     }
 
+    /// The timestamp of a record that is sent now.
+    fn event_time(&self, now: Now) -> Timestamp {
+        let mut rng = self.rng.borrow_mut();
+        let late = self.kind.disorder.filter(|disorder| rng.below(1_000_000) < disorder.millionths.into());
+        let by = late.map_or(0, |disorder| i64::try_from(disorder.by.at(rng.unit()).as_millis()).unwrap_or(i64::MAX));
+        if by == 0 { now.wall } else { Timestamp(now.wall.0.saturating_sub(by).max(0)) }
+    }
+
     /// The next record of the schedule.
     fn draft(&self, now: Now, intended: Instant) -> Outgoing {
         let (size, key) = {
@@ -345,7 +353,7 @@ impl Client {
             Some(_) => self.load.handle.now(),
             None => self.after_wait(intended).unwrap_or(intended),
         };
-        let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: now.wall };
+        let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: self.event_time(now) };
         super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
         let record = self.load.hand_out(self.index, draft);
         if self.window.is_some() {

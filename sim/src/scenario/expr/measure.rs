@@ -72,6 +72,12 @@ pub enum Quantity {
     CatchUp(String),
     /// One of Kafka's metrics over all its sources, at its last sample.
     Sampled(KafkaMetric),
+    /// Committed records in the output topics of `[stream.NAME]`.
+    Results(String),
+    /// Records that were too late for the windows of the stream.
+    Late(String),
+    /// The longest time from the timestamp of one of its results until a consumer had it.
+    ResultDelay(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -82,6 +88,8 @@ pub(super) enum About<'q> {
     Partition(&'q TopicPartition),
     /// A consumer group.
     Group(&'q String),
+    /// A stream.
+    Stream(&'q String),
     /// A fault.
     Fault(&'q String),
     /// A guarantee.
@@ -96,6 +104,8 @@ pub(super) enum Make {
     Partition(fn(TopicPartition) -> Quantity),
     /// Of a consumer group.
     Group(fn(String) -> Quantity),
+    /// Of a stream.
+    Stream(fn(String) -> Quantity),
     /// Of a fault.
     Fault(fn(String) -> Quantity),
     /// Of a guarantee.
@@ -257,6 +267,9 @@ pub(super) const TABLE: &[Row] = &[
         false,
         "how often members processed a record that the group had already processed"
     ),
+    row!("results", Results, Stream, Count, false, "number of committed records in the output topic of the stream"),
+    row!("late", Late, Stream, Count, false, "number of records that arrived after their windows had closed"),
+    row!("result-delay", ResultDelay, Stream, Duration, false, "longest time from the timestamp of a result until a read_committed consumer received it"),
     row!(
         "rto",
         Rto,
@@ -343,6 +356,7 @@ pub fn measures() -> impl Iterator<Item = (&'static str, &'static str, &'static 
             Make::Nothing(_) => "",
             Make::Partition(_) => "(orders/0)",
             Make::Group(_) => "(GROUP)",
+            Make::Stream(_) => "(STREAM)",
             Make::Fault(_) => "(FAULT)",
             Make::Guarantee(_) => "(GUARANTEE)",
         };
@@ -399,6 +413,16 @@ impl Quantity {
         match (self, self.row()) {
             (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.group(),
             (_, Some((_, About::Group(group)))) => Some(group),
+            _ => None,
+        }
+    }
+
+    /// The stream that it is about.
+    #[must_use]
+    pub fn stream(&self) -> Option<&str> {
+        match (self, self.row()) {
+            (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.stream(),
+            (_, Some((_, About::Stream(stream)))) => Some(stream),
             _ => None,
         }
     }

@@ -120,6 +120,10 @@ impl Plan {
             }
             Change::Members { table, count } => {
                 let table = self.consumers.get_mut(table)?;
+                // Its internal topics would need as many partitions.
+                if self.streams.iter().flat_map(|stream| &stream.sources).any(|topic| table.topics.contains(topic)) {
+                    return None;
+                }
                 table.group.as_mut()?.members = count.into();
                 for topic in self.topics.iter_mut().filter(|topic| table.topics.contains(&topic.name)) {
                     if topic.partitions < count.into() {

@@ -48,10 +48,10 @@ pub struct Strike {
 }
 
 impl Strike {
-    /// Whether it adds a member to the group of `[consumer.NAME]`.
+    /// Whether it adds a member to the group of `[consumer.NAME]`, or an instance to `[stream.NAME]`.
     #[must_use]
     pub fn adds_member_of(&self, consumer: &str) -> bool {
-        let is = |target: &Target| matches!(target, Target::Consumer(name) if name == consumer);
+        let is = |target: &Target| matches!(target, Target::Consumer(name) | Target::Stream(name) if name == consumer);
         self.action == Action::Add && self.targets.0.iter().any(is)
     }
 

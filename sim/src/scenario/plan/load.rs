@@ -31,6 +31,8 @@ pub struct ProducerPlan {
     pub tombstones: u32,
     /// The name and the value of each header of its records.
     pub headers: Vec<(String, String)>,
+    /// Which of its records have a timestamp before their send; none if all have the time of their send.
+    pub disorder: Option<Disorder>,
     /// `producer.properties` as given.
     pub properties: Properties,
     /// The same, read, with defaults.
@@ -39,6 +41,15 @@ pub struct ProducerPlan {
     pub transaction: Option<TransactionPlan>,
     /// Bytes a second that each broker takes from each client; none: as many as come.
     pub quota: Option<u64>,
+}
+
+/// Event times that are earlier than the sends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Disorder {
+    /// The millionths of the records that have one.
+    pub millionths: u32,
+    /// How much earlier it is.
+    pub by: Distribution,
 }
 
 /// How a producer divides its records into transactions.

@@ -13,6 +13,7 @@ mod network;
 mod pace;
 mod racks;
 mod recovery;
+mod stream;
 mod tight_limits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,13 +30,13 @@ use super::seeds::SeedSet;
 pub use altered::{Alteration, Altered, Leeway};
 pub(crate) use altered::{UNCHANGEABLE, restarted_with};
 pub use change::Change;
-pub(crate) use content::HEADER_HEAD_BYTES;
+pub(crate) use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
 pub use content::TOMBSTONE_HEADER;
 pub(in crate::scenario) use content::mean_value_bytes;
 pub(crate) use fault::late_brokers;
 pub use fault::{Action, Cut, FaultPlan, Moment, Strike, Trigger};
 pub use load::{
-    Commit, ConsumerPlan, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
+    Commit, ConsumerPlan, Disorder, GroupPlan, Keys, OutputPlan, ProducerPlan, Skew, TransactionPlan, Writer,
     config_of_writer, member_host,
 };
 pub use network::{Network, TURMOIL_HOSTS_MAX};
@@ -43,6 +44,7 @@ pub(crate) use network::{SMALL_WINDOWS_ONLY, socket_buffer};
 pub(crate) use pace::RateCurve;
 pub use pace::{Pace, RateStep};
 pub use racks::Racks;
+pub use stream::{OwnProgram, PROCESSING_GUARANTEES, StreamPlan};
 pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 
 /// The host of the scenario's own clients: topic creation, the recovery probe, the final read.
@@ -114,12 +116,14 @@ pub struct Plan {
     pub run: RunSettings,
     /// The cluster.
     pub cluster: ClusterPlan,
-    /// The topics, by name in the order of the file.
+    /// The topics, by name in the order of the file. The internal topics of streams follow.
     pub topics: Vec<TopicPlan>,
     /// The producers, in the order of the file.
     pub producers: Vec<ProducerPlan>,
     /// The consumers, in the order of the file.
     pub consumers: Vec<ConsumerPlan>,
+    /// The stream processing applications, in the order of the file.
+    pub streams: Vec<StreamPlan>,
     /// The faults, in the order of the file.
     pub faults: Vec<FaultPlan>,
     /// Indexes into [`Scenario::expectations`] of those that apply to this variant.

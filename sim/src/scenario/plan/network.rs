@@ -66,7 +66,8 @@ impl Plan {
         nodes.dedup();
         let producers: usize = self.producers.iter().map(|table| table.count as usize).sum();
         let consumers: usize = self.consumers.iter().map(|table| table.hosts().len()).sum();
-        let fits = nodes.len() + producers + consumers <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
+        let instances: usize = self.streams.iter().map(|table| table.hosts().len()).sum();
+        let fits = nodes.len() + producers + consumers + instances <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
         if fits { Network::Turmoil } else { Network::Direct }
     }
 

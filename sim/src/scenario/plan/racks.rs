@@ -61,6 +61,7 @@ impl Plan {
     pub(crate) fn clients_in_racks(&self) -> Vec<(String, &str)> {
         let producers = self.producers.iter().map(|table| (&table.name, table.hosts()));
         let tables = producers.chain(self.consumers.iter().map(|table| (&table.name, table.hosts())));
+        let tables = tables.chain(self.streams.iter().map(|table| (&table.name, table.hosts())));
         let hosts = tables.flat_map(|(table, hosts)| {
             hosts.into_iter().enumerate().map(move |(number, host)| (table, number, host))
         });

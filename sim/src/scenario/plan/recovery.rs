@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{Action, ConsumerPlan, Plan, ProducerPlan};
+use super::{Action, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
 
 /// Steps one after the other, each a round trip: elections, metadata, connections, fetches until all is level, a probe.
 const ROUND_TRIPS: u32 = 50;
@@ -32,6 +32,7 @@ impl Plan {
         let broker = &self.cluster.config;
         let requests = self.writers().map(|writer| writer.config.request_timeout);
         let groups = self.consumers.iter().map(|table| self.rejoin_time(table));
+        let groups = groups.chain(self.streams.iter().map(|stream| self.takeover_time(stream)));
         let quorum = broker.quorum.fetch_timeout + broker.quorum.election_timeout;
         let travel = self.cluster.network.latency.max() * 2 * ROUND_TRIPS;
         let clients = requests.max().unwrap_or_default().max(groups.max().unwrap_or_default());
@@ -125,6 +126,7 @@ impl Plan {
     #[must_use]
     pub fn transactions_end_within(&self) -> Duration {
         let timeouts = self.writers().map(|writer| writer.config.transaction_timeout);
+        let timeouts = timeouts.chain(self.streams.iter().map(|stream| stream.producer.transaction_timeout));
         let broker = &self.cluster.config;
         let aborted = timeouts.max().unwrap_or_default()
             + broker.transaction.abort_timed_out_interval
@@ -140,10 +142,24 @@ impl Plan {
             true => self.run.settle,
             false => {
                 self.run.settle.max(self.bearable(
-                    self.recovery_time() + self.time_for_buffers() + self.time_for_new_partitions(),
+                    self.recovery_time() + self.time_for_buffers() + self.time_for_new_partitions() + self.time_for_streams(),
                 ))
             }
         }
+    }
+
+    /// Each stream may read the results of the one before.
+    fn time_for_streams(&self) -> Duration {
+        self.streams.iter().map(StreamPlan::time_for_commits).fold(Duration::ZERO, Duration::saturating_add).min(TIMEOUTS_MAX)
+    }
+
+    /// How long a task may be without an owner: until the session of a dead instance ends, and its transaction is aborted.
+    fn takeover_time(&self, stream: &StreamPlan) -> Duration {
+        let broker = &self.cluster.config;
+        let session = stream.consumer.membership.as_ref().map(|member| member.session_timeout).unwrap_or_default();
+        let aborted = stream.producer.transaction_timeout + broker.transaction.abort_timed_out_interval;
+        let request = stream.consumer.request_timeout.max(stream.producer.request_timeout);
+        session + broker.group.initial_rebalance_delay + request + if stream.config.is_exactly_once() { aborted } else { Duration::ZERO }
     }
 
     /// A group reads a partition that a fault has added only after it has refreshed its metadata.

@@ -29,6 +29,21 @@ pub(super) struct Layer {
     pub(super) commits_early: bool,
 }
 
+/// Finds the settings that a text has for a table.
+type Reader<'a> = &'a dyn Fn(Source<'_>) -> Reading;
+
+/// The three sources of a stream, each with its key. Names are as Kafka Streams has them.
+pub(super) fn of_stream(sink: &mut Sink<'_>, section: &Section<'_>) -> [(&'static str, Layer); 3] {
+    let table = section.table(sink, "config").and_then(|entry| entry.node.table());
+    let entries = table.iter().flat_map(|table| &table.entries);
+    let settings = entries.map(|entry| Written { entry: entry.clone(), name: None, default_of: None }).collect();
+    [
+        ("properties-file", of_file(sink, section, &tribunal_settings::read_streams)),
+        ("properties", of_text(sink, section, &tribunal_settings::read_streams)),
+        ("config", Layer { settings, ..Layer::default() }),
+    ]
+}
+
 /// The section's `config`.
 pub(super) fn of_table(entries: &[Entry], scope: Scope) -> Layer {
     let one = |entry: &Entry| {
@@ -46,7 +61,7 @@ pub(super) fn of_table(entries: &[Entry], scope: Scope) -> Layer {
 }
 
 /// The section's `properties-file`.
-pub(super) fn of_file(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Layer {
+pub(super) fn of_file(sink: &mut Sink<'_>, section: &Section<'_>, reader: Reader<'_>) -> Layer {
     let Some((written, node)) = section.text(sink, "properties-file") else { return Layer::default() };
     let Some(bundle) = sink.bundle.filter(|_| !written.contains("${")) else { return Layer::default() };
     let found = bundle.resolve(node.span.start, written).map_err(|why| (why.to_owned(), written.to_owned()));
@@ -56,7 +71,7 @@ pub(super) fn of_file(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) 
                 let text = bundle.text.get(file.at.clone()).unwrap_or_default();
                 let place =
                     |at: &Range<usize>| Span { start: file.at.start + at.start, end: file.at.start + at.end };
-                return read(sink, Source { file: &file.name, text, choice }, scope, &place, node);
+                return read(sink, Source { file: &file.name, text, choice }, reader, &place, node);
             }
             Err(why) => format!("`{}`: {why}", shorten(name)),
         },
@@ -69,21 +84,21 @@ pub(super) fn of_file(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) 
 }
 
 /// The section's `properties`.
-pub(super) fn of_text(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Layer {
+pub(super) fn of_text(sink: &mut Sink<'_>, section: &Section<'_>, reader: Reader<'_>) -> Layer {
     let Some((text, node)) = section.text(sink, "properties") else { return Layer::default() };
-    read(sink, Source { file: "", text, choice: "" }, scope, &|at| node.span_of(at), node)
+    read(sink, Source { file: "", text, choice: "" }, reader, &|at| node.span_of(at), node)
 }
 
 /// Reads a text whose bytes are where `place` says, and that `node` has brought in.
 fn read(
     sink: &mut Sink<'_>,
     source: Source<'_>,
-    scope: Scope,
+    reader: Reader<'_>,
     place: &dyn Fn(&Range<usize>) -> Span,
     node: &Node,
 ) -> Layer {
     let Reading { entries, remarks, partitions, replicas, commits_early, .. } =
-        tribunal_settings::read(source, scope);
+        reader(source);
     let lines = lines(source.text);
     let span = |line: usize| place(&lines.get(line.saturating_sub(1)).cloned().unwrap_or_default());
     for remark in remarks {

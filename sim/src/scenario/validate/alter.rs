@@ -144,7 +144,8 @@ pub(super) fn of_restart(
     let Some(entry) = section.entry("config") else { return Properties::new() };
     let is_producer = |target: &Target| matches!(target.base(), Target::Producer(_));
     let scope = if targets.0.iter().any(is_producer) { Scope::Producer } else { Scope::Consumer };
-    if !targets.0.iter().all(|target| target.is_client() && is_producer(target) == (scope == Scope::Producer))
+    let is_consumer = |target: &Target| matches!(target.base(), Target::Consumer(_));
+    if !targets.0.iter().all(is_producer) && !targets.0.iter().all(is_consumer)
     {
         let problem = TextProblem::new(
             codes::BAD_FAULT,

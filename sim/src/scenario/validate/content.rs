@@ -3,7 +3,7 @@
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem};
 use super::super::limits::{HEADER_BYTES_MAX, HEADERS_MAX};
-use super::super::plan::{Keys, TOMBSTONE_HEADER};
+use super::super::plan::{Disorder, Keys, TOMBSTONE_HEADER};
 use super::super::read::Section;
 use super::super::tree::{Entry, Kind, shorten};
 use super::super::units;
@@ -19,6 +19,22 @@ pub(super) fn tombstones(sink: &mut Sink<'_>, section: &Section<'_>, keys: Optio
         return None;
     }
     Some(units::millionths(share))
+}
+
+/// `time = { out-of-order = "20%", by = "0s..3s" }`: `Some(None)` without it, `None` if it is wrong.
+pub(super) fn disorder(sink: &mut Sink<'_>, section: &Section<'_>) -> Option<Option<Disorder>> {
+    if section.entry("time").is_none() {
+        return Some(None);
+    }
+    let (entry, path) = (section.table(sink, "time")?, section.path_of("time"));
+    let time = Section { path: &path, table: entry.node.table()?, head: entry.key_span };
+    time.check_keys(sink, super::super::schema::TIME);
+    for key in ["out-of-order", "by"].into_iter().filter(|key| time.entry(key).is_none()) {
+        time.missing(sink, key, "time = { out-of-order = \"20%\", by = \"0s..3s\" }");
+    }
+    let share = time.quantity(sink, "out-of-order", "a percentage", ["%", "%"], units::share_or_none);
+    let by = time.distribution(sink, "by");
+    Some(Some(Disorder { millionths: units::millionths(share?), by: by? }))
 }
 
 /// The name and the value of each header, in the order of the file.

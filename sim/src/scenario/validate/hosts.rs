@@ -17,7 +17,8 @@ pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
         load.producers.iter().map(|producer| ("producer", producer.name.as_str(), producer.hosts()));
     let consumers =
         load.consumers.iter().map(|consumer| ("consumer", consumer.name.as_str(), consumer.hosts()));
-    for (kind, name, hosts) in producers.chain(consumers) {
+    let streams = load.streams.iter().map(|stream| ("stream", stream.name.as_str(), stream.hosts()));
+    for (kind, name, hosts) in producers.chain(consumers).chain(streams) {
         let clash = hosts.iter().find_map(|host| {
             let owner = taken.get(host).cloned();
             let owner = owner.or_else(|| is_node(host).then(|| "the cluster".to_owned()));

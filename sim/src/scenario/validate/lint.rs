@@ -15,7 +15,8 @@ use super::super::plan::{Owner, Plan, Stops, TopicPlan};
 use super::Marks;
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
-    if !variants.is_empty() && variants.iter().all(|(plan, _)| plan.producers.is_empty()) {
+    let is_idle = |plan: &Plan| plan.producers.is_empty() && plan.streams.iter().all(|stream| stream.input.is_empty());
+    if !variants.is_empty() && variants.iter().all(|(plan, _)| is_idle(plan)) {
         let problem = TextProblem::new(codes::NO_LOAD, 0..0, "the scenario has no producer")
             .label("nothing is written");
         sink.push(Span::default(), problem.help("add a table like: [producer.p] with topic and rate"));
@@ -218,11 +219,13 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     }
     let transaction = &plan.cluster.config.transaction;
     let table = |name: &str| mark_of(plan, name);
-    for writer in plan.writers().filter(|writer| writer.config.transactional_id.is_some()) {
-        let (timeout, max) = (writer.config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
+    let writers = plan.writers().map(|writer| (table(writer.name), writer.config));
+    let writers = writers.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.producer)));
+    for (mark, config) in writers.filter(|(_, config)| config.transactional_id.is_some()) {
+        let (timeout, max) = (config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
         if timeout == 0 || timeout > u128::try_from(max).unwrap_or(0) {
             let message = format!("transaction.timeout.ms={timeout} is outside the range 1 to {max}");
-            push(table(writer.name), message, "change it, or transaction.max.timeout.ms of the brokers");
+            push(mark.clone(), message, "change it, or transaction.max.timeout.ms of the brokers");
         }
         let copies = transaction.state_log_replication_factor;
         if i32::from(copies) > i32::from(plan.cluster.brokers) {
@@ -231,15 +234,17 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
                 plan.cluster.brokers
             );
             push(
-                table(writer.name),
+                mark,
                 message,
                 "lower transaction.state.log.replication.factor, or add brokers",
             );
         }
     }
     let group = &plan.cluster.config.group;
-    for consumer in plan.consumers.iter().filter(|consumer| consumer.group.is_some()) {
-        let membership = consumer.config.membership.as_ref();
+    let groups = plan.consumers.iter().filter(|consumer| consumer.group.is_some());
+    let groups = groups.map(|consumer| (format!("consumer.{}", consumer.name), &consumer.config));
+    for (mark, config) in groups.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.consumer))) {
+        let membership = config.membership.as_ref();
         let classic = membership.filter(|membership| membership.group_protocol == GroupProtocol::Classic);
         let sessions = group.min_session_timeout..=group.max_session_timeout;
         if let Some(membership) = classic.filter(|one| !sessions.contains(&one.session_timeout)) {
@@ -252,7 +257,7 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
             );
             let help =
                 "change it, or group.min.session.timeout.ms and group.max.session.timeout.ms of the brokers";
-            push(format!("consumer.{}", consumer.name), message, help);
+            push(mark.clone(), message, help);
         }
         let copies = group.offsets_topic_replication_factor;
         if i32::from(copies) > i32::from(plan.cluster.brokers) {
@@ -261,7 +266,7 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
                 plan.cluster.brokers
             );
             let help = "lower offsets.topic.replication.factor, or add brokers";
-            push(format!("consumer.{}", consumer.name), message, help);
+            push(mark.clone(), message, help);
         }
     }
 }
@@ -271,6 +276,7 @@ fn unused(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], topic: &TopicPlan, ma
     let used = variants.iter().any(|(plan, _)| {
         plan.writers().any(|writer| *writer.topic == topic.name)
             || plan.consumers.iter().any(|consumer| consumer.topics.contains(&topic.name))
+            || plan.streams.iter().any(|stream| stream.topics().any(|own| *own == topic.name))
     });
     if let (false, Some(span)) = (used, marks.get(&format!("topic.{name}"))) {
         let message = format!("nothing writes to or reads from `{name}`");

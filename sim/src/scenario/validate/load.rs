@@ -1,4 +1,4 @@
-//! `[producer.X]` and `[consumer.X]`, over the topics.
+//! `[producer.X]`, `[consumer.X]` and `[stream.X]`, over the topics.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,13 +9,13 @@ use tribunal_engine::id::TopicName;
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
-use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, TopicPlan, mean_value_bytes};
+use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
 use super::super::tree::{Entry, Node, Table, shorten};
 use super::super::units::{self, SizeRange};
-use super::{Marks, check_name, content, group, keys, rate, topic, transaction};
+use super::{Marks, check_name, content, group, keys, rate, stream, topic, transaction};
 
 /// Size of a record's value if the scenario says nothing.
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
@@ -26,6 +26,8 @@ pub(super) struct Load {
     pub(super) topics: Vec<TopicPlan>,
     pub(super) producers: Vec<ProducerPlan>,
     pub(super) consumers: Vec<ConsumerPlan>,
+    pub(super) streams: Vec<StreamPlan>,
+    pub(super) stream_names: Vec<String>,
     pub(super) topic_names: Vec<String>,
     pub(super) producer_names: Vec<String>,
     pub(super) consumer_names: Vec<String>,
@@ -74,6 +76,19 @@ pub(super) fn load(
         });
         load.consumers.extend(plan.flatten());
     }
+    let mut internal = Vec::new();
+    for entry in top.objects(sink, "stream") {
+        check_name(sink, entry, "a stream");
+        marks.insert(format!("stream.{}", entry.key), entry.key_span);
+        load.stream_names.push(entry.key.clone());
+        let plan = with_section("stream", entry, |section| stream::stream(sink, section, &entry.key, (cluster.as_ref(), &load), settings));
+        if let Some((plan, topics)) = plan.flatten() {
+            load.streams.push(plan);
+            internal.extend(topics);
+        }
+    }
+    load.topic_names.extend(internal.iter().map(|topic| topic.name.to_string()));
+    load.topics.extend(internal);
     load
 }
 
@@ -127,6 +142,7 @@ fn producer(
     let value_size = value_size(sink, section);
     let tombstones = content::tombstones(sink, section, keys);
     let headers = content::headers(sink, section);
+    let disorder = content::disorder(sink, section);
     let value_bytes =
         value_size.zip(tombstones).map(|(sizes, tombstones)| mean_value_bytes(sizes, tombstones));
     let rate = rate::rate(sink, section, rate::Context { value_bytes, load });
@@ -168,6 +184,7 @@ fn producer(
         compresses_to: compresses_to?,
         tombstones: tombstones?,
         headers: headers?,
+        disorder: disorder?,
         properties: given.properties,
         config: config?,
         transaction: transaction?,

@@ -22,6 +22,9 @@ mod rate;
 mod refer;
 pub(super) mod request;
 mod run;
+mod steps;
+mod stream;
+mod stream_topics;
 mod strike;
 mod topic;
 mod transaction;
@@ -141,14 +144,18 @@ fn plan(
             group.added_max = fault::added_members(&faults, &consumer.name, duration);
         }
     }
+    for stream in &mut load.streams {
+        stream.added_max = fault::added_members(&faults, &stream.name, duration);
+    }
     hosts::check(sink, &top, &load);
     group::one_table_each(sink, &top, &load.consumers);
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
-    let read = load.topics.len() + load.producers.len() + load.consumers.len() + faults.len();
+    let read = load.topics.len() + load.producers.len() + load.consumers.len() + load.streams.len() + faults.len();
+    let named = [&load.topic_names, &load.producer_names, &load.consumer_names, &load.stream_names];
     let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
     if sink.has_errors()
         && read
-            < load.topic_names.len() + load.producer_names.len() + load.consumer_names.len() + fault_tables
+            < named.map(Vec::len).iter().sum::<usize>() + fault_tables
     {
         return None;
     }
@@ -168,6 +175,7 @@ fn plan(
         topics: load.topics,
         producers: load.producers,
         consumers: load.consumers,
+        streams: load.streams,
         faults,
         expectations: Vec::new(),
         protocol: protocol.1,
@@ -177,6 +185,7 @@ fn plan(
     };
     plan.leeway = plan.leeway_for_faults();
     transaction::protocol(sink, &top, &mut plan, &marks);
+    stream_topics::check(sink, &plan, &marks);
     Some((plan, marks))
 }
 

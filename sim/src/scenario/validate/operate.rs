@@ -23,12 +23,12 @@ pub(in crate::scenario) fn add(
     let mut good = true;
     for (target, node) in &found {
         let can = match target {
-            Target::Broker(_) => true,
+            Target::Broker(_) | Target::Stream(_) => true,
             Target::Consumer(name) => names.is_group(name),
             _ => false,
         };
         if !can {
-            let message = format!("`{target}` cannot be added: `add` takes a broker id or a consumer group");
+            let message = format!("`{target}` cannot be added: `add` takes a broker id, a consumer group or a stream");
             let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("cannot be added");
             let help = "a new broker has no role yet, so use its id: target = \"broker 4\", or \"consumer \
                 billing\" with `members`";
@@ -73,7 +73,7 @@ fn members(
     let found = targets(sink, section, names, "target")?;
     let mut good = true;
     for (target, node) in &found {
-        if !names.is_members(target) {
+        if !(names.is_members(target) || action == "remove" && matches!(target.base(), Target::Stream(_))) {
             let message = format!("`{target}` is not a member of a consumer group, but `{action}` needs one");
             let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("not a member of a group");
             sink.push(

@@ -28,6 +28,7 @@ pub(in crate::scenario) struct Names<'p> {
     topic_names: Vec<&'p str>,
     producers: Vec<&'p str>,
     consumers: Vec<&'p str>,
+    streams: Vec<&'p str>,
     /// Of the consumers, those without a group; one that could not be read may have one.
     alone: Vec<&'p str>,
 }
@@ -49,6 +50,7 @@ impl<'p> Names<'p> {
             topic_names: texts(&load.topic_names),
             producers: texts(&load.producer_names),
             consumers: texts(&load.consumer_names),
+            streams: texts(&load.stream_names),
             alone: without_group(&load.consumers),
         }
     }
@@ -66,6 +68,7 @@ impl<'p> Names<'p> {
             topic_names: plan.topics.iter().map(|topic| topic.name.as_str()).collect(),
             producers: plan.producers.iter().map(|producer| producer.name.as_str()).collect(),
             consumers: plan.consumers.iter().map(|consumer| consumer.name.as_str()).collect(),
+            streams: plan.streams.iter().map(|stream| stream.name.as_str()).collect(),
             alone: without_group(&plan.consumers),
         }
     }
@@ -96,6 +99,7 @@ impl<'p> Names<'p> {
             }
             Target::Producer(name) => self.check_name(sink, node, "producer", name, &self.producers),
             Target::Consumer(name) => self.check_name(sink, node, "consumer", name, &self.consumers),
+            Target::Stream(name) => self.check_name(sink, node, "stream", name, &self.streams),
             Target::OneController(number) => self.check_controller(sink, node, *number),
             Target::Rack(name) => self.cluster.is_none_or(|cluster| {
                 self.check_name(
@@ -126,7 +130,7 @@ impl<'p> Names<'p> {
             Target::Link(a, b) | Target::Except(a, b) => {
                 self.check_target(sink, node, a) & self.check_target(sink, node, b)
             }
-            Target::Coordinator(name) => self.check_group(sink, node, name),
+            Target::Coordinator(name) => self.streams.contains(&name.as_str()) || self.check_group(sink, node, name),
             Target::TransactionCoordinator(name) => {
                 let writers: Vec<&str> = self.producers.iter().chain(&self.consumers).copied().collect();
                 self.check_name(sink, node, "producer", name, &writers)
@@ -311,6 +315,9 @@ impl<'p> Names<'p> {
         }
         if let Some(group) = quantity.group() {
             self.check_group(sink, node, group);
+        }
+        if let Some(stream) = quantity.stream() {
+            self.check_name(sink, node, "stream", stream, &self.streams);
         }
     }
 }

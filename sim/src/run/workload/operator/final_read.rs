@@ -21,12 +21,12 @@ use crate::scenario::Plan;
 /// So many groups are asked for their offsets one after the other. Each takes several round trips, in which all members go on polling.
 const GROUPS_IN_A_ROW: usize = 32;
 /// How long one poll of the final read waits for records.
-const POLL: Duration = Duration::from_millis(100);
+pub(super) const POLL: Duration = Duration::from_millis(100);
 
 /// Reads every partition from its start to its end with a fresh consumer. What cannot be read to its end within
 /// the time the caller gives is listed as unread.
 pub fn read_everything(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progress {
-    let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
+    let names: Vec<_> = plan.topics_of_load().map(|topic| topic.name.clone()).collect();
     let partitions = Load::partitions_of(plan, &names);
     {
         let mut history = load.history.borrow_mut();
@@ -92,7 +92,7 @@ async fn read_to_their_ends(
 }
 
 /// How many offsets lie between a consumer and an end.
-fn left_in(consumer: &Consumer<SimPlatform>, partition: &TopicPartition, end: Offset) -> u64 {
+pub(super) fn left_in(consumer: &Consumer<SimPlatform>, partition: &TopicPartition, end: Offset) -> u64 {
     let at = consumer.position(partition).map_or(Offset::ZERO, |position| position.offset);
     u64::try_from(end.0.saturating_sub(at.0)).unwrap_or(0)
 }
@@ -109,7 +109,7 @@ fn make_room(history: &mut History, ends: &BTreeMap<TopicPartition, Offset>) {
 /// Reads all committed records with a fresh consumer, once no transaction is open any more; it waits for so long as a forgotten
 /// one may last.
 pub fn read_committed(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progress {
-    let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
+    let names: Vec<_> = plan.topics_of_load().map(|topic| topic.name.clone()).collect();
     let mut partitions = Load::partitions_of(plan, &names);
     // The first read has waited for these in vain.
     partitions.retain(|one| is_led(cluster, one) || !load.history.borrow().unread.contains(one));
@@ -208,7 +208,7 @@ async fn first_open(admin: &Admin<SimPlatform>, partition: &TopicPartition) -> O
 }
 
 /// The end of every partition as this consumer sees it.
-async fn all_ends(
+pub(super) async fn all_ends(
     consumer: &Consumer<SimPlatform>,
     partitions: &[TopicPartition],
 ) -> BTreeMap<TopicPartition, Offset> {

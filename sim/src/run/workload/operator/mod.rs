@@ -4,6 +4,7 @@
 mod alter;
 mod final_read;
 mod probe;
+mod streams;
 mod task;
 
 use tribunal_engine::client::Outcome;
@@ -18,6 +19,8 @@ pub use alter::{add_partitions, alter_config};
 pub use final_read::{committed_offsets, read_committed, read_everything};
 pub(super) use probe::PROBES;
 pub use probe::probe;
+pub use streams::read_stream;
+pub(super) use streams::{time_results, write_input};
 pub use task::Progress;
 
 use self::task::{LOOK_AGAIN, admin, run};

@@ -24,12 +24,12 @@ const TOPICS_OF_A_PROBE: usize = 32;
 pub fn probe(load: &Load, cluster: &mut Cluster, plan: &Plan) -> Progress {
     let info = ProducerInfo { name: "probe".to_owned(), table: None, acks: Acks::All };
     let (load, index) = (load.clone(), load.add_producer(info));
-    let names: Vec<_> = plan.topics.iter().map(|topic| topic.name.clone()).collect();
+    let names: Vec<_> = plan.topics_of_load().map(|topic| topic.name.clone()).collect();
     let shares: Vec<_> =
         names.chunks(TOPICS_OF_A_PROBE).map(|names| Load::partitions_of(plan, names)).collect();
     let (bootstrap, rng) = (cluster.bootstrap(), cluster.rng().fork("operator/probe"));
     // Compacted topics take no record without a key, and groups write with the key that they have read.
-    let has_keys = plan.topics.iter().any(|topic| topic.config.log.cleanup.compact);
+    let has_keys = plan.topics_of_load().any(|topic| topic.config.log.cleanup.compact);
     run(cluster, async move |platform: SimPlatform| {
         let config = ProducerConfig::from_properties(&Properties::new()).expect("defaults are valid");
         let start = |number: usize| {

@@ -1,0 +1,51 @@
+//! The figures of stream processing applications.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::Latencies;
+use crate::run::RunOutcome;
+use crate::scenario::Plan;
+
+/// One application, in one run or in many.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StreamFigures {
+    /// The input records that it committed.
+    pub inputs: u64,
+    /// The committed records in its output topics.
+    pub results: u64,
+    /// The records that were too late for their windows.
+    pub late: u64,
+    /// The changelog records that instances read to restore their state.
+    pub restored: u64,
+    /// From the timestamp of a result until a consumer had it.
+    pub delay: Latencies,
+    /// Why the figures of one run are only lower limits.
+    #[serde(skip)]
+    pub(super) incomplete: Option<String>,
+}
+
+impl StreamFigures {
+    /// Adds the figures of other runs.
+    pub fn add(&mut self, other: &StreamFigures) {
+        self.inputs += other.inputs;
+        self.results += other.results;
+        self.late += other.late;
+        self.restored += other.restored;
+        self.delay.add(&other.delay);
+    }
+}
+
+/// By the names of their tables.
+pub(super) fn of(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, StreamFigures> {
+    let finished = run.finished(plan);
+    let all = finished.comparisons().filter_map(|(stream, found)| {
+        let (history, mut delay) = (run.history.streams.get(&stream.name)?, Latencies::default());
+        history.delays.iter().for_each(|time| delay.record(*time));
+        let figures = StreamFigures { inputs: found.inputs, results: found.results, late: found.late, restored: history.journal.restored, delay, incomplete: found.incomplete.clone() };
+        Some((stream.name.clone(), figures))
+    });
+    all.collect()
+}

@@ -1,0 +1,39 @@
+//! The end of a run with streams: they process what is left, stop, and have their topics read.
+
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::{Duration, Instant};
+use tribunal_stream_model::Program;
+
+use super::cluster::Cluster;
+use super::workload::Load;
+use crate::scenario::Plan;
+use crate::scenario::plan::StreamPlan;
+
+/// Whether an application that runs has input that it has not committed.
+pub(super) fn have_input(cluster: &Cluster, load: &Load, plan: &Plan) -> bool {
+    let view = cluster.recorder().view();
+    let lags = |stream: &&StreamPlan| stream.group().and_then(|id| view.groups.get(id)).is_some_and(|group| group.lag_now() > 0);
+    plan.streams.iter().filter(lags).any(|stream| load.runs_stream(&stream.name))
+}
+
+/// A function does not say when it is done, so it runs until it has written nothing for as long as a recovery may take. Returns
+/// whether that happened before the deadline.
+pub(super) fn wait_for_functions(cluster: &mut Cluster, plan: &Plan) -> bool {
+    let functions = plan.streams.iter().filter(|stream| matches!(stream.program, Program::Function(_)));
+    let topics: Vec<_> = functions.flat_map(StreamPlan::topics).collect();
+    let ends = |cluster: &Cluster| -> Vec<Offset> {
+        let view = cluster.recorder().view();
+        view.partitions.iter().filter(|(name, _)| topics.contains(&&name.topic)).map(|(_, state)| state.readable_end()).collect()
+    };
+    let quiet: Duration = plan.recovery_time().max(plan.transactions_end_within());
+    let deadline: Instant = cluster.now().after(plan.settle_max() + quiet * 2);
+    let (mut known, mut since) = (ends(cluster), cluster.now());
+    topics.is_empty()
+        || cluster.run_while(deadline, |cluster| {
+            let now = ends(cluster);
+            if now != known {
+                (known, since) = (now, cluster.now());
+            }
+            cluster.now().since(since) < quiet
+        })
+}
