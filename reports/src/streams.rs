@@ -10,12 +10,18 @@ use crate::variant::with;
 type Figure = (&'static str, fn(&StreamFigures) -> Option<String>);
 
 const FIGURES: [Figure; 4] = [
-    ("input records / results", |one| Some(format!("{} / {}", format::count(one.inputs), format::count(one.results)))),
+    ("input records / results", |one| {
+        Some(format!("{} / {}", format::count(one.inputs), format::count(one.results)))
+    }),
     ("too late for their window", |one| {
-        (one.late > 0).then(|| format!("{} ({})", format::plural(one.late, "record"), format::share(one.late, one.inputs.max(1))))
+        (one.late > 0).then(|| {
+            format!("{} ({})", format::plural(one.late, "record"), format::share(one.late, one.inputs.max(1)))
+        })
     }),
     ("result delay p50 / max", |one| {
-        (one.delay.samples > 0).then(|| format!("{} / {}", format::duration(one.delay.p50_ns), format::duration(one.delay.max_ns)))
+        (one.delay.samples > 0).then(|| {
+            format!("{} / {}", format::duration(one.delay.p50_ns), format::duration(one.delay.max_ns))
+        })
     }),
     ("restored from changelogs", |one| (one.restored > 0).then(|| format::plural(one.restored, "record"))),
 ];
@@ -24,10 +30,13 @@ impl Variant {
     /// A row for each figure that a stream has in some variant, with a cell for each variant.
     #[must_use]
     pub fn stream_rows(variants: &[Variant]) -> Vec<(String, Vec<String>)> {
-        let names: BTreeSet<&String> = variants.iter().flat_map(|variant| variant.figures.streams.keys()).collect();
+        let names: BTreeSet<&String> =
+            variants.iter().flat_map(|variant| variant.figures.streams.keys()).collect();
         let mut rows = Vec::new();
-        for (name, (figure, print)) in names.into_iter().flat_map(|name| FIGURES.map(|figure| (name, figure))) {
-            let cells: Vec<Option<String>> = variants.iter().map(|variant| print(variant.figures.streams.get(name)?)).collect();
+        for (name, (figure, print)) in names.into_iter().flat_map(|name| FIGURES.map(|figure| (name, figure)))
+        {
+            let cells: Vec<Option<String>> =
+                variants.iter().map(|variant| print(variant.figures.streams.get(name)?)).collect();
             if cells.iter().any(Option::is_some) {
                 let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".to_owned()));
                 rows.push((format!("{name}: {figure}"), cells.collect()));
@@ -44,8 +53,15 @@ pub(crate) fn late_millionths(stream: &StreamFigures) -> u64 {
 
 /// Dropping a late record breaks no guarantee, but it is missing from the results.
 pub(crate) fn dropped_late(artifact: &RunArtifact) -> Option<String> {
-    let all = artifact.variants.iter().flat_map(|variant| variant.figures.streams.iter().map(move |(name, one)| (variant, name, one)));
-    let (variant, name, one) = all.filter(|(.., one)| one.late > 0).max_by_key(|(.., one)| late_millionths(one))?;
+    let all = artifact
+        .variants
+        .iter()
+        .flat_map(|variant| variant.figures.streams.iter().map(move |(name, one)| (variant, name, one)));
+    let (variant, name, one) =
+        all.filter(|(.., one)| one.late > 0).max_by_key(|(.., one)| late_millionths(one))?;
     let (records, share) = (format::plural(one.late, "record"), format::share(one.late, one.inputs.max(1)));
-    Some(format!("Stream {name} dropped {records} ({share}){} that arrived after the grace period.", with(variant)))
+    Some(format!(
+        "Stream {name} dropped {records} ({share}){} that arrived after the grace period.",
+        with(variant)
+    ))
 }

@@ -159,6 +159,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         seed,
         ledger: crate::ledger::Ledger::default(),
         history: History {
+            streams: BTreeMap::new(),
             producers: vec![producer],
             sends: vec![sends],
             readers: vec![reader],

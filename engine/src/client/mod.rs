@@ -39,4 +39,5 @@ pub use metrics::MetricsReader;
 pub use outcome::{ClientError, Effect, Outcome, effect};
 pub use producer::{BeginError, Headers, Producer, ProducerRecord, RecordMetadata, Transaction};
 
+pub use crate::id::TopicPartition;
 pub use crate::message::NewTopic;

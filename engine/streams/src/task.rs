@@ -88,7 +88,9 @@ impl Task {
     /// Whether one of its processors punctuates by the wall clock.
     #[must_use]
     pub fn uses_wall_clock(&self) -> bool {
-        self.punctuators.iter().any(|(punctuator, _)| matches!(punctuator.schedule, Punctuation::WallClock(_)))
+        self.punctuators
+            .iter()
+            .any(|(punctuator, _)| matches!(punctuator.schedule, Punctuation::WallClock(_)))
     }
 
     /// Begins the schedules of its punctuations again, as a new task does.

@@ -128,6 +128,7 @@ fn sources() -> Vec<(PathBuf, String)> {
         "sim",
         "sim/alerts",
         "sim/settings",
+        "sim/streams",
         "sim/tribunal",
         "bench",
     ] {

@@ -265,7 +265,9 @@ static END_TO_END: Measure = Measure {
 
 static RESULT_DELAY: Measure = Measure {
     margin: Margin { percent: 25, absolute: 10_000_000 },
-    total: |variant| variant.figures.streams.values().filter(|one| one.delay.samples > 0).map(|one| one.delay.p50_ns).max(),
+    total: |variant| {
+        variant.figures.streams.values().filter(|one| one.delay.samples > 0).map(|one| one.delay.p50_ns).max()
+    },
     spread: |costs| costs.spreads.result_delay_ns,
     says: |_, nanos| format!("had a median result delay of {}", format::duration(nanos)),
     ..PRODUCE_P50

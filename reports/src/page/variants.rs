@@ -146,7 +146,35 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     p.muted { (UNLIMITED_LATENCY) }
                 }
                 (table(&artifact.variants))
+                (streams(&artifact.variants))
             }
+        }
+    }
+}
+
+/// The figures of stream processing applications, a row for each variant.
+fn streams(variants: &[Variant]) -> Markup {
+    let rows = Variant::stream_rows(variants);
+    let table = |figures: &[(String, Vec<String>)]| {
+        let body = html! {
+            tbody {
+                @for (index, variant) in variants.iter().enumerate() {
+                    tr {
+                        th scope="row" { (parts::variant_name(variant)) }
+                        @for (_, cells) in figures { td.number { (cells[index]) } }
+                    }
+                }
+            }
+        };
+        let names = [words("Variant")].into_iter().chain(figures.iter().map(|(name, _)| numbers(name)));
+        parts::table("figures many untitled", "Figures of streams", &names.collect::<Vec<_>>(), &body)
+    };
+    let stream = |(name, _): &(String, Vec<String>)| name.split(':').next().map(str::to_owned);
+    html! {
+        @if !rows.is_empty() {
+            h3 { "Streams" }
+            p.muted { "The delay of a result is the time from its timestamp until a read_committed consumer received it." }
+            @for figures in rows.chunk_by(|one, next| stream(one) == stream(next)) { (table(figures)) }
         }
     }
 }

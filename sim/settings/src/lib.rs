@@ -67,7 +67,9 @@ pub fn read(source: Source<'_>, scope: Scope) -> Reading {
 pub fn read_streams(source: Source<'_>) -> Reading {
     let mut reader = Reader::new(source, Scope::Consumer);
     reader.is_for_streams = true;
-    reader.expected = Some("pass the application's properties, or the application.yml of Spring Boot or Quarkus".to_owned());
+    reader.expected = Some(
+        "pass the application's properties, or the application.yml of Spring Boot or Quarkus".to_owned(),
+    );
     match Form::of(source.file, source.text.trim_start_matches(BYTE_ORDER_MARK)) {
         Form::Properties => form::properties::read(&mut reader, source.text),
         Form::Yaml(Ok(file)) => form::read_application(&mut reader, &file.documents),

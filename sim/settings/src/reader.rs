@@ -118,7 +118,16 @@ impl<'a> Reader<'a> {
     pub(crate) fn new(source: Source<'a>, scope: Scope) -> Reader<'a> {
         let wanted = source.choice.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         let reading = Reading::default();
-        Reader { scope, is_for_streams: false, reading, is_understood: false, expected: None, source, wanted, offered: Vec::new() }
+        Reader {
+            scope,
+            is_for_streams: false,
+            reading,
+            is_understood: false,
+            expected: None,
+            source,
+            wanted,
+            offered: Vec::new(),
+        }
     }
 
     pub(crate) fn remark(&mut self, kind: RemarkKind, line: usize, message: String, help: &str) {

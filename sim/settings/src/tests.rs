@@ -329,3 +329,25 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_settings_of_streams_are_found_behind_the_prefixes_of_frameworks() {
+    let found = |file: &str, text: &str| {
+        let reading = super::read_streams(Source { file, text: &without_secrets(file, text), choice: "" });
+        let entries = reading.entries.iter().map(|entry| format!("{}={}", entry.name, entry.value));
+        entries
+            .chain(reading.remarks.iter().map(|remark| format!("{:?}", remark.kind)))
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    assert_eq!(
+        found("a.properties", "application.id=a\nproducer.acks=1"),
+        "application.id=a producer.acks=1"
+    );
+    let quarkus =
+        "quarkus.kafka-streams.application-id=a\nkafka-streams.commit.interval.ms=5\nquarkus.http.port=80";
+    assert_eq!(found("a.properties", quarkus), "commit.interval.ms=5 application.id=a");
+    let spring = "spring.kafka.streams.properties[linger.ms]=1\nspring.kafka.properties.linger.ms=2\nspring.kafka.producer.acks=0";
+    assert_eq!(found("a.properties", spring), "linger.ms=2 linger.ms=1");
+    assert_eq!(found("a.properties", "server.port=80"), "NothingRead");
+}

@@ -11,7 +11,8 @@ use tribunal_reports::heaped_up;
 use super::RunSummary;
 use crate::judge::measure::RackTraffic;
 use crate::judge::measure::{
-    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput, TransactionCounts,
+    Counts, GroupFigures, Latencies, Measured, ProduceLatency, Span, StreamFigures, Throughput,
+    TransactionCounts,
 };
 use crate::scenario::Plan;
 
@@ -130,8 +131,18 @@ impl RunFigures {
                 .max()
                 .unwrap_or(0),
             cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
-            late_millionths: measured.streams.values().map(|one| millionths(one.late, one.inputs)).max().unwrap_or(0),
-            result_delay_ns: measured.streams.values().map(|one| one.delay.nanos_at(5_000)).max().unwrap_or(0),
+            late_millionths: measured
+                .streams
+                .values()
+                .map(|one| millionths(one.late, one.inputs))
+                .max()
+                .unwrap_or(0),
+            result_delay_ns: measured
+                .streams
+                .values()
+                .map(|one| one.delay.nanos_at(5_000))
+                .max()
+                .unwrap_or(0),
             unlimited_per_second: unlimited.map(Throughput::records_per_second).sum(),
         }
     }

@@ -213,7 +213,10 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::SingleOwnerPerGeneration => {
             Box::new(group::single_owner_per_generation::SingleOwnerPerGeneration)
         }
-        Guarantee::AtLeastOnceProcessing => Box::new(stream::WithStreams(group::at_least_once_processing::AtLeastOnceProcessing, &[Kind::Lost])),
+        Guarantee::AtLeastOnceProcessing => Box::new(stream::WithStreams(
+            group::at_least_once_processing::AtLeastOnceProcessing,
+            &[Kind::Lost],
+        )),
         Guarantee::CommitsNeverRegress => Box::new(group::commits_never_regress::CommitsNeverRegress),
         Guarantee::ZombieCommitFenced => Box::new(group::zombie_commit_fenced::ZombieCommitFenced),
         Guarantee::AcknowledgedCommitSurvives => {
@@ -224,9 +227,10 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::RebalanceEnds => Box::new(group::rebalance_ends::RebalanceEnds),
         Guarantee::TransactionsAtomic => Box::new(transaction::transactions_atomic::TransactionsAtomic),
         Guarantee::NoAbortedRead => Box::new(transaction::no_aborted_read::NoAbortedRead),
-        Guarantee::ExactlyOnceProcessing => {
-            Box::new(stream::WithStreams(transaction::exactly_once_processing::ExactlyOnceProcessing, &[Kind::Lost, Kind::Repeated]))
-        }
+        Guarantee::ExactlyOnceProcessing => Box::new(stream::WithStreams(
+            transaction::exactly_once_processing::ExactlyOnceProcessing,
+            &[Kind::Lost, Kind::Repeated],
+        )),
         Guarantee::ZombieProducerFenced => {
             Box::new(transaction::zombie_producer_fenced::ZombieProducerFenced)
         }

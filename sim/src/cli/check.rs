@@ -170,10 +170,17 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
         }
     }
     for stream in &plan.streams {
-        let names = |topics: &[TopicName]| topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(", ");
+        let names =
+            |topics: &[TopicName]| topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(", ");
         let instances = words::counted(stream.instances as usize, "instance");
         let guarantee = if stream.config.is_exactly_once() { "exactly once" } else { "at least once" };
-        writeln!(text, "stream       {}: {instances}, {guarantee}, reads {}, writes to {}", stream.name, names(&stream.sources), names(&stream.sinks))?;
+        writeln!(
+            text,
+            "stream       {}: {instances}, {guarantee}, reads {}, writes to {}",
+            stream.name,
+            names(&stream.sources),
+            names(&stream.sinks)
+        )?;
     }
     Ok(())
 }

@@ -182,18 +182,33 @@ fn consumer_table(group: &str, topic: &str, given: &Reading, file: &str) -> Stri
             "commit = \"auto-async\"   # librdkafka's default: it can commit a record that is still being processed\n"
         }
     };
-    format!("[consumer.{group}]\ntopics = [\"{topic}\"]\nmembers = 3        # consumers in the group\n{commit}{file}")
+    format!(
+        "[consumer.{group}]\ntopics = [\"{topic}\"]\nmembers = 3        # consumers in the group\n{commit}{file}"
+    )
 }
 
 /// A typical application with the user's settings, and the topic of its results.
 fn stream_table(file: &File, topic: &str, broker: &Reading, shape: &mut Shape) -> String {
-    let given = tribunal_settings::read_streams(Source { file: &file.name, text: &file.text, choice: &file.choice });
+    let given =
+        tribunal_settings::read_streams(Source { file: &file.name, text: &file.text, choice: &file.choice });
     let replicas = shape.replicas.min(shape.brokers);
-    let is_given = given.value("replication.factor").is_some_and(|value| value != "-1") || broker.value("default.replication.factor").is_some();
-    let config = if is_given { String::new() } else { format!("config = {{ \"replication.factor\" = {replicas} }}\n") };
+    let is_given = given.value("replication.factor").is_some_and(|value| value != "-1")
+        || broker.value("default.replication.factor").is_some();
+    let config = if is_given {
+        String::new()
+    } else {
+        format!("config = {{ \"replication.factor\" = {replicas} }}\n")
+    };
     shape.assumed.push("a windowed count on 3 instances".to_owned());
-    shape.assumed.extend((!is_given).then(|| format!("replication factor {replicas} for its internal topics")));
-    let values = [("topic", topic.to_owned()), ("replicas", replicas.to_string()), ("stream", STREAM.to_owned()), ("stream-keys", file.line() + &config)];
+    shape
+        .assumed
+        .extend((!is_given).then(|| format!("replication factor {replicas} for its internal topics")));
+    let values = [
+        ("topic", topic.to_owned()),
+        ("replicas", replicas.to_string()),
+        ("stream", STREAM.to_owned()),
+        ("stream-keys", file.line() + &config),
+    ];
     filled(include_str!("new_stream.toml"), &values)
 }
 

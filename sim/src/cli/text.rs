@@ -372,7 +372,9 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
-    let between_racks = Variant::cross_rack_rows(&artifact.variants).into_iter().map(|(name, cells)| (name.to_owned(), cells));
+    let between_racks = Variant::cross_rack_rows(&artifact.variants)
+        .into_iter()
+        .map(|(name, cells)| (name.to_owned(), cells));
     for (name, cells) in Variant::stream_rows(&artifact.variants).into_iter().chain(between_racks) {
         let place =
             |variant: &Variant| artifact.variants.iter().position(|other| std::ptr::eq(other, variant));

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tribunal_reports::artifact::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LimitReached,
-    LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput, TransactionFigures, Variant,
-    WorstSeed,
+    LongestOutage, RecoveryTime, Refusal, Slowed, Spread, Spreads, StreamFigures, Throughput,
+    TransactionFigures, Variant, WorstSeed,
 };
 
 use crate::campaign::verdict;
@@ -201,7 +201,8 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
         spreads.catch_up_ns = of(|run| run.catch_up_ns);
     }
     if !plan.streams.is_empty() {
-        (spreads.late_millionths, spreads.result_delay_ns) = (of(|run| run.late_millionths), of(|run| run.result_delay_ns));
+        (spreads.late_millionths, spreads.result_delay_ns) =
+            (of(|run| run.late_millionths), of(|run| run.result_delay_ns));
     }
     if result.totals.between_racks.is_some() {
         spreads.cross_rack_bytes = of(|run| run.cross_rack_bytes);

@@ -108,9 +108,13 @@ impl<'a> Run<'a> {
             return;
         }
         self.load.stop_streams(&self.cluster, plan, is_quiet);
-        let (load, patience) = (self.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
+        let (load, patience) =
+            (self.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
         let deadline = self.cluster.now().after(patience);
-        if self.cluster.run_while(deadline, |_| plan.streams.iter().any(|stream| load.runs_stream(&stream.name))) {
+        if self
+            .cluster
+            .run_while(deadline, |_| plan.streams.iter().any(|stream| load.runs_stream(&stream.name)))
+        {
             for stream in &plan.streams {
                 let reading = workload::read_stream(&load, &mut self.cluster, plan, stream);
                 self.wait_for(&reading, patience);
@@ -349,7 +353,8 @@ impl<'a> Run<'a> {
 fn lacks_members(view: &ClusterView, plan: &Plan) -> bool {
     let groups = plan.consumers.iter().filter_map(|table| table.group.as_ref());
     let groups = groups.map(|group| (group.members, group.id.as_str()));
-    let groups = groups.chain(plan.streams.iter().filter_map(|stream| Some((stream.instances, stream.group()?))));
+    let groups =
+        groups.chain(plan.streams.iter().filter_map(|stream| Some((stream.instances, stream.group()?))));
     let mut known = groups.map(|(members, id)| (members as usize, view.groups.get(id)));
     known.any(|(members, group)| group.is_none_or(|group| group.members.len() < members))
 }

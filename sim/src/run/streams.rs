@@ -1,19 +1,27 @@
 //! The end of a run with streams: they process what is left, stop, and have their topics read.
 
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 use tribunal_stream_model::Program;
 
 use super::cluster::Cluster;
 use super::workload::Load;
+use crate::evidence::view::GroupView;
 use crate::scenario::Plan;
 use crate::scenario::plan::StreamPlan;
 
-/// Whether an application that runs has input that it has not committed.
+/// Whether an application that runs has not committed the ends of its inputs. An offset past an end is that of a lost record.
 pub(super) fn have_input(cluster: &Cluster, load: &Load, plan: &Plan) -> bool {
     let view = cluster.recorder().view();
-    let lags = |stream: &&StreamPlan| stream.group().and_then(|id| view.groups.get(id)).is_some_and(|group| group.lag_now() > 0);
-    plan.streams.iter().filter(lags).any(|stream| load.runs_stream(&stream.name))
+    let is_behind = |group: &GroupView| {
+        let is_ahead = |(name, offset): (&TopicPartition, &Offset)| {
+            view.partitions.get(name).is_some_and(|state| state.readable_end() < *offset)
+        };
+        group.lag_now() > 0 || group.committed.iter().any(is_ahead)
+    };
+    let mut running = plan.streams.iter().filter(|stream| load.runs_stream(&stream.name));
+    running.any(|stream| stream.group().and_then(|id| view.groups.get(id)).is_some_and(is_behind))
 }
 
 /// A function does not say when it is done, so it runs until it has written nothing for as long as a recovery may take. Returns
@@ -23,7 +31,11 @@ pub(super) fn wait_for_functions(cluster: &mut Cluster, plan: &Plan) -> bool {
     let topics: Vec<_> = functions.flat_map(StreamPlan::topics).collect();
     let ends = |cluster: &Cluster| -> Vec<Offset> {
         let view = cluster.recorder().view();
-        view.partitions.iter().filter(|(name, _)| topics.contains(&&name.topic)).map(|(_, state)| state.readable_end()).collect()
+        view.partitions
+            .iter()
+            .filter(|(name, _)| topics.contains(&&name.topic))
+            .map(|(_, state)| state.readable_end())
+            .collect()
     };
     let quiet: Duration = plan.recovery_time().max(plan.transactions_end_within());
     let deadline: Instant = cluster.now().after(plan.settle_max() + quiet * 2);

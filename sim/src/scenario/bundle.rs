@@ -21,7 +21,7 @@ const MARK: &str = "#:file ";
 const PATH_MAX: usize = 4_096;
 
 /// The tables whose objects may have a `properties-file`.
-const WITH_PROPERTIES: &[&str] = &["cluster", "topic", "producer", "consumer", "matrix"];
+const WITH_PROPERTIES: &[&str] = &["cluster", "topic", "producer", "consumer", "stream", "matrix"];
 
 /// Where a file stands in the text.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -363,7 +363,10 @@ impl Guarantee {
             Needs::Stream | Needs::Output => !plan.streams.is_empty(),
             _ => guarantee == Guarantee::AtLeastOnceProcessing && !plan.streams.is_empty(),
         };
-        let judged = Self::ALL.iter().copied().filter(|guarantee| guarantee.judges_clients_of(plan) || of_streams(*guarantee));
+        let judged = Self::ALL
+            .iter()
+            .copied()
+            .filter(|guarantee| guarantee.judges_clients_of(plan) || of_streams(*guarantee));
         judged.collect::<Vec<_>>().into_iter()
     }
 

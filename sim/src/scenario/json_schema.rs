@@ -88,7 +88,12 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ),
     ("producer", "tombstones", "string", "Percentage of records with a null value: \"10%\""),
     ("producer", "headers", "object", "Headers of every record: { source = \"shop\" }"),
-    ("producer", "time", "object", "Event times before the send: { out-of-order = \"20%\", by = \"0s..3s\" }"),
+    (
+        "producer",
+        "time",
+        "object",
+        "Event times before the send: { out-of-order = \"20%\", by = \"0s..3s\" }",
+    ),
     ("time", "out-of-order", "string", "Percentage of records whose timestamp is earlier than their send"),
     ("time", "by", "string", "How much earlier it is: \"0s..3s\""),
     ("step", "from", "string", "When a step of `rate` begins, measured from the start of the load"),
@@ -124,13 +129,23 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("consumer", "quota", "string", "Fetch quota per client and broker: \"1MB/s\""),
     ("to", "topic", "string", "Topic for the output records"),
     ("stream", "from", "string", "Topic that the application reads"),
-    ("stream", "steps", "array", "What it does with each record: [{ aggregate = \"count\" }, { to = \"totals\" }]"),
+    (
+        "stream",
+        "steps",
+        "array",
+        "What it does with each record: [{ aggregate = \"count\" }, { to = \"totals\" }]",
+    ),
     ("stream", "instances", "integer", "Number of instances, each with one thread"),
     ("stream", "guarantee", "string", "at-least-once or exactly-once: the setting processing.guarantee"),
     ("stream", "rack", "array", "The rack of its instances, or a list in which they are placed in turn"),
     ("steps", "filter", "string", "Keeps this percentage of the records: \"50%\""),
     ("steps", "flat-map", "integer", "Makes this number of records of each one"),
-    ("steps", "rekey", "integer", "Maps the keys onto this number of keys; a later join or aggregate repartitions"),
+    (
+        "steps",
+        "rekey",
+        "integer",
+        "Maps the keys onto this number of keys; a later join or aggregate repartitions",
+    ),
     ("steps", "join", "string", "Joins with this topic by key"),
     ("steps", "kind", "string", "inner, left or outer: which records without a match have a result"),
     ("steps", "within", "string", "How far apart the timestamps of two joined records may be"),
@@ -398,7 +413,8 @@ mod tests {
             ("fault", schema::FAULT),
             ("fault", schema::STRIKE),
         ];
-        for (name, keys) in tables.into_iter().chain(schema::STREAM_STEPS.iter().map(|keys| ("steps", keys))) {
+        for (name, keys) in tables.into_iter().chain(schema::STREAM_STEPS.iter().map(|keys| ("steps", keys)))
+        {
             for key in keys.built {
                 assert_ne!(property(name, key), json!({}), "{name}.{key}");
             }

@@ -151,7 +151,12 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Instances of a stream", &CLIENTS_MAX, &["instances"], RANGE),
         Limit::new("Steps of a stream", &STREAM_STEPS_MAX, &["steps"], RANGE),
         Limit::new("Records that the steps of a stream make of one", &FLAT_MAP_MAX, &["flat-map"], RANGE),
-        Limit::new("Hopping windows that contain one record", &WINDOWS_OVERLAP_MAX, &["advance"], &[codes::BAD_STREAM]),
+        Limit::new(
+            "Hopping windows that contain one record",
+            &WINDOWS_OVERLAP_MAX,
+            &["advance"],
+            &[codes::BAD_STREAM],
+        ),
         Limit::new("Firings of a repeating fault", &TIMES_MAX, &["times"], RANGE),
         Limit::new("Actions that a fault picks from", &PICKS_MAX, &["pick"], RANGE),
         Limit::new("Weight of an action", &WEIGHT_MAX, &["weight"], RANGE),

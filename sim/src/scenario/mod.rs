@@ -76,7 +76,11 @@ pub fn parse(file_name: &str, text: &str) -> Result<(Scenario, Vec<Diagnostic>),
 ///
 /// # Errors
 /// Every problem of the text, and of the program's topology.
-pub fn parse_for(file_name: &str, text: &str, program: &plan::OwnProgram) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+pub fn parse_for(
+    file_name: &str,
+    text: &str,
+    program: &plan::OwnProgram,
+) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     if text.len() > FILE_MAX {
         return Err(unreadable(file_name, "", 0, &limits::FILE.exceeded().to_string()));
     }
@@ -92,7 +96,11 @@ fn parse_with(
     parse_bundle(file_name, &Bundle::read(text, read), None)
 }
 
-fn parse_bundle(file_name: &str, bundle: &Bundle, own_program: Option<&plan::OwnProgram>) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+fn parse_bundle(
+    file_name: &str,
+    bundle: &Bundle,
+    own_program: Option<&plan::OwnProgram>,
+) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
     let mut sink = Sink::of(bundle);
     sink.own_program = own_program;
     let root = include::merged(bundle, &mut sink);

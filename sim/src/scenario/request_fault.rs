@@ -149,7 +149,10 @@ impl RequestFault {
             Sender::Reader => stream.inputs().chain(&stream.changelogs).any(is_about),
             Sender::Anybody => stream.topics().any(is_about),
         });
-        producers.chain(consumers.flat_map(|table| table.hosts())).chain(streams.flat_map(|stream| stream.hosts())).collect()
+        producers
+            .chain(consumers.flat_map(|table| table.hosts()))
+            .chain(streams.flat_map(|stream| stream.hosts()))
+            .collect()
     }
 }
 

@@ -74,14 +74,22 @@ impl Given {
     pub(crate) fn written(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope) -> Self {
         let table: Option<&Table> = section.table(sink, "config").and_then(|entry| entry.node.table());
         let layers = [
-            ("properties-file", source::of_file(sink, section, &|source| tribunal_settings::read(source, scope))),
+            (
+                "properties-file",
+                source::of_file(sink, section, &|source| tribunal_settings::read(source, scope)),
+            ),
             ("properties", source::of_text(sink, section, &|source| tribunal_settings::read(source, scope))),
             ("config", source::of_table(table.map_or(&[], |table| &table.entries), scope)),
         ];
         Given::of_layers(sink, section, scope, layers)
     }
 
-    fn of_layers(sink: &mut Sink<'_>, section: &Section<'_>, scope: Scope, layers: [(&str, Layer); 3]) -> Self {
+    fn of_layers(
+        sink: &mut Sink<'_>,
+        section: &Section<'_>,
+        scope: Scope,
+        layers: [(&str, Layer); 3],
+    ) -> Self {
         let mut given = Given::default();
         let table = section.node("config").and_then(Node::table);
         for (from, mut layer) in layers {

@@ -260,7 +260,9 @@ fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
         "consumer" => {
             tokens.word(code, "the name of a consumer").map(|(name, _)| Target::Consumer(name.to_owned()))
         }
-        "stream" => tokens.word(code, "the name of a stream").map(|(name, _)| Target::Stream(name.to_owned())),
+        "stream" => {
+            tokens.word(code, "the name of a stream").map(|(name, _)| Target::Stream(name.to_owned()))
+        }
         "coordinator" => {
             tokens.expect(code, "(")?;
             let (name, _) = tokens.word(code, "the name of a consumer group")?;

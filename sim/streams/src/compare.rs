@@ -49,12 +49,20 @@ pub fn compare(
     let plan = program.topology().and_then(|topology| Plan::of(&config.application, &*topology.0).ok());
     let expected = match (program, &plan) {
         (Program::Steps(pipeline), Some(plan)) => Ok(Expected::of_steps(pipeline, plan, journal, read)),
-        (Program::Topology(topology), Some(plan)) => Expected::of_topology(topology, plan, config, journal, read)
-            .map_err(|error| format!("the topology fails on the same records without faults: {error}")),
+        (Program::Topology(topology), Some(plan)) => {
+            Expected::of_topology(topology, plan, config, journal, read)
+                .map_err(|error| format!("the topology fails on the same records without faults: {error}"))
+        }
         (Program::Function(Some(results)), _) => {
-            let results = results.iter().map(|(topic, all)| (topic.clone(), all.iter().map(|one| (None, one.clone())).collect::<Vec<_>>()));
+            let results = results.iter().map(|(topic, all)| {
+                (topic.clone(), all.iter().map(|one| (None, one.clone())).collect::<Vec<_>>())
+            });
             let results: BTreeMap<_, _> = results.collect();
-            Ok(Expected { inputs: results.values().map(|all| all.len() as u64).sum(), results, ..Expected::default() })
+            Ok(Expected {
+                inputs: results.values().map(|all| all.len() as u64).sum(),
+                results,
+                ..Expected::default()
+            })
         }
         _ => Err("there are no results to compare with".to_owned()),
     };
@@ -63,11 +71,13 @@ pub fn compare(
         Ok(expected) => expected,
         Err(why) => return Comparison { results, incomplete: Some(why), ..Comparison::default() },
     };
-    let comparison = Comparison { results, inputs: expected.inputs, late: expected.late, ..Comparison::default() };
+    let comparison =
+        Comparison { results, inputs: expected.inputs, late: expected.late, ..Comparison::default() };
     let mut comparer = Comparer { program, plan: plan.clone(), journal, read, comparison };
     for topic in plan.iter().flat_map(|plan| &plan.repartition_topics).chain(sinks) {
         if expected.unpredictable.contains(topic) {
-            comparer.comparison.incomplete = Some(format!("the records of {topic} depend on the wall clock, so they were not compared"));
+            comparer.comparison.incomplete =
+                Some(format!("the records of {topic} depend on the wall clock, so they were not compared"));
         } else {
             let has_times = plan.is_some() && keeps_times(topic);
             comparer.compare_topic(topic, expected.results.get(topic).map_or(&[], Vec::as_slice), has_times);
@@ -85,10 +95,21 @@ impl Comparer<'_> {
         }
     }
 
-    fn compare_topic(&mut self, topic: &TopicName, expected: &[(Option<TaskId>, RawRecord)], has_times: bool) {
-        let (reference, read, aggregate) = (self.program.reference(), self.read, self.aggregate(topic).cloned());
+    fn compare_topic(
+        &mut self,
+        topic: &TopicName,
+        expected: &[(Option<TaskId>, RawRecord)],
+        has_times: bool,
+    ) {
+        let (reference, read, aggregate) =
+            (self.program.reference(), self.read, self.aggregate(topic).cloned());
         let mut keys: BTreeMap<Option<&Bytes>, (BTreeSet<Option<TaskId>>, OfKey<'_>)> = BTreeMap::new();
-        let nothing = || (BTreeSet::new(), OfKey { expected: Vec::new(), written: Vec::new(), has_times, has_order: false, reference });
+        let nothing = || {
+            (
+                BTreeSet::new(),
+                OfKey { expected: Vec::new(), written: Vec::new(), has_times, has_order: false, reference },
+            )
+        };
         for (task, record) in expected {
             let (tasks, results) = keys.entry(record.key.as_ref()).or_insert_with(nothing);
             tasks.insert(*task);
@@ -97,7 +118,11 @@ impl Comparer<'_> {
         let mut sessions: BTreeMap<&str, Vec<&RawRecord>> = BTreeMap::new();
         for (partition, log) in read.partitions(topic) {
             for (offset, record) in log {
-                keys.entry(record.key.as_ref()).or_insert_with(nothing).1.written.push(Written { place: (partition.partition, *offset), record });
+                keys.entry(record.key.as_ref())
+                    .or_insert_with(nothing)
+                    .1
+                    .written
+                    .push(Written { place: (partition.partition, *offset), record });
                 let window = record.key.as_deref().filter(|_| aggregate.is_some()).and_then(window_of);
                 window.into_iter().for_each(|(key, ..)| sessions.entry(key).or_default().push(record));
             }
@@ -113,13 +138,21 @@ impl Comparer<'_> {
             let found = match &aggregate {
                 Some(aggregate) => {
                     let wider = key.and_then(|key| sessions.get(window_of(key)?.0));
-                    results.as_aggregate(aggregate.function != Function::Last, wider.map_or(&[], Vec::as_slice))
+                    results
+                        .as_aggregate(aggregate.function != Function::Last, wider.map_or(&[], Vec::as_slice))
                 }
                 None => results.one_by_one(),
             };
             for (kind, place, text) in found {
-                let cause = if kind == Kind::Lost { self.cause_of_loss(topic, &tasks) } else { self.replay(topic) };
-                self.comparison.differences.push(Difference { kind, topic: topic.clone(), place, text, cause });
+                let cause =
+                    if kind == Kind::Lost { self.cause_of_loss(topic, &tasks) } else { self.replay(topic) };
+                self.comparison.differences.push(Difference {
+                    kind,
+                    topic: topic.clone(),
+                    place,
+                    text,
+                    cause,
+                });
             }
         }
     }
@@ -127,11 +160,23 @@ impl Comparer<'_> {
     /// As in Kafka Streams, a session can close twice if a record arrives in the millisecond in which it closes.
     fn count_finals(&mut self, topic: &TopicName, key: Option<&Bytes>, results: &OfKey<'_>) {
         self.comparison.finals += u64::from(!results.written.is_empty());
-        if let (Some(first), Some(again)) = (results.written.first(), results.written.get(results.expected.len().max(1))) {
+        if let (Some(first), Some(again)) =
+            (results.written.first(), results.written.get(results.expected.len().max(1)))
+        {
             let [first, second] = [first, again].map(|one| shown(one.record.value.as_ref()));
-            let text = format!("has {} final results for {}: first {first}, then {second}", results.written.len(), shown(key));
+            let text = format!(
+                "has {} final results for {}: first {first}, then {second}",
+                results.written.len(),
+                shown(key)
+            );
             let (place, cause) = (Some(again.place), self.replay(topic));
-            self.comparison.second_finals.push(Difference { kind: Kind::Repeated, topic: topic.clone(), place, text, cause });
+            self.comparison.second_finals.push(Difference {
+                kind: Kind::Repeated,
+                topic: topic.clone(),
+                place,
+                text,
+                cause,
+            });
         }
     }
 
@@ -141,7 +186,10 @@ impl Comparer<'_> {
         // A dead-letter topic is the sink of no sub-topology in particular.
         let is_own = plan.sub_topologies.iter().any(|part| part.sinks.contains(topic));
         let writers = plan.sub_topologies.iter().filter(|part| !is_own || part.sinks.contains(topic));
-        writers.flat_map(|part| &part.sources).any(|source| self.journal.replayed.contains(source)).then_some(Cause::Replay)
+        writers
+            .flat_map(|part| &part.sources)
+            .any(|source| self.journal.replayed.contains(source))
+            .then_some(Cause::Replay)
     }
 
     /// A task that goes back to the state of its offsets writes every result at least once. With newer state, that is certain only of
@@ -150,12 +198,18 @@ impl Comparer<'_> {
         let plan = self.plan.as_ref()?;
         tasks.iter().flatten().find_map(|(index, partition)| {
             let part = &plan.sub_topologies[*index];
-            let changelogs = || part.stores.iter().map(|store| TopicPartition { topic: plan.changelog(store), partition: *partition });
+            let changelogs = || {
+                part.stores
+                    .iter()
+                    .map(|store| TopicPartition { topic: plan.changelog(store), partition: *partition })
+            };
             if changelogs().any(|changelog| self.journal.overwritten.contains(&changelog)) {
                 return Some(Cause::Zombie);
             }
-            let is_newer = changelogs().any(|changelog| self.journal.unconfirmed.get(&changelog).is_some_and(|count| *count > 0));
-            (is_newer && (part.sources.len() > 1 || self.aggregate(topic).is_none())).then_some(Cause::NewerState)
+            let is_newer = changelogs()
+                .any(|changelog| self.journal.unconfirmed.get(&changelog).is_some_and(|count| *count > 0));
+            (is_newer && (part.sources.len() > 1 || self.aggregate(topic).is_none()))
+                .then_some(Cause::NewerState)
         })
     }
 
@@ -165,15 +219,24 @@ impl Comparer<'_> {
         for (partition, log) in sources {
             let committed = self.read.committed.get(partition).copied().unwrap_or(0);
             left += log.iter().filter(|(offset, _)| *offset >= committed).count();
-            has_more_results |= self.journal.processed.get(partition).is_some_and(|all| all.range(committed..).next().is_some());
+            has_more_results |= self
+                .journal
+                .processed
+                .get(partition)
+                .is_some_and(|all| all.range(committed..).next().is_some());
         }
         if has_more_results && !config.is_exactly_once() {
             // Without transactions, what is processed has results before it is committed.
             self.comparison.differences.retain(|difference| difference.kind == Kind::Lost);
         }
         if left > 0 {
-            let why = self.journal.failure.as_ref().map_or_else(|| "increase `settle`".to_owned(), |error| format!("it stopped: {error}"));
-            self.comparison.incomplete = Some(format!("{left} input records were not processed when the run ended; {why}"));
+            let why = self
+                .journal
+                .failure
+                .as_ref()
+                .map_or_else(|| "increase `settle`".to_owned(), |error| format!("it stopped: {error}"));
+            self.comparison.incomplete =
+                Some(format!("{left} input records were not processed when the run ended; {why}"));
         }
         self.comparison
     }

@@ -96,7 +96,10 @@ impl OfKey<'_> {
     }
 
     pub(crate) fn is_equal(&self) -> bool {
-        self.expected.iter().map(|one| self.content(one)).eq(self.written.iter().map(|one| self.content(one.record)))
+        self.expected
+            .iter()
+            .map(|one| self.content(one))
+            .eq(self.written.iter().map(|one| self.content(one.record)))
     }
 
     /// One difference for each result that is missing or in excess.
@@ -108,7 +111,11 @@ impl OfKey<'_> {
                 Some(0) => found.push((Kind::Repeated, Some(*place), format!("has {} again", named(record)))),
                 Some(count) => *count -= 1,
                 None => {
-                    let text = format!("has {} with timestamp {}, which {reference} does not have", named(record), record.timestamp);
+                    let text = format!(
+                        "has {} with timestamp {}, which {reference} does not have",
+                        named(record),
+                        record.timestamp
+                    );
                     found.push((Kind::Other, Some(*place), text));
                 }
             }
@@ -117,13 +124,27 @@ impl OfKey<'_> {
         for record in &self.expected {
             if let Some(count @ 1..) = left.get_mut(&self.content(record)) {
                 *count -= 1;
-                missing.push((Kind::Lost, None, format!("lacks {} with timestamp {}, which {reference} has", named(record), record.timestamp)));
+                missing.push((
+                    Kind::Lost,
+                    None,
+                    format!(
+                        "lacks {} with timestamp {}, which {reference} has",
+                        named(record),
+                        record.timestamp
+                    ),
+                ));
             }
         }
         let mut pairs = self.expected.iter().zip(&self.written);
         let displaced = pairs.find(|(one, other)| self.content(one) != self.content(other.record));
-        if let Some((expected, written)) = displaced.filter(|_| self.has_order && found.is_empty() && missing.is_empty()) {
-            found.push((Kind::Other, Some(written.place), format!("has {} where {reference} has {}", named(written.record), named(expected))));
+        if let Some((expected, written)) =
+            displaced.filter(|_| self.has_order && found.is_empty() && missing.is_empty())
+        {
+            found.push((
+                Kind::Other,
+                Some(written.place),
+                format!("has {} where {reference} has {}", named(written.record), named(expected)),
+            ));
         }
         missing.append(&mut found);
         missing
@@ -137,19 +158,31 @@ impl OfKey<'_> {
             *kind = Kind::Other;
         }
         let Some(last) = self.expected.last().filter(|last| last.value.is_some()) else { return found };
-        let highest = self.written.iter().filter(|one| one.record.value.is_some()).max_by_key(|one| number(one.record));
-        let has_all = |other: &RawRecord| if is_sum { number(other) >= number(last) } else { other.value == last.value };
-        let bounds = |record: &RawRecord| window_of(record.key.as_deref()?).map(|(_, start, end)| (start, end));
+        let highest =
+            self.written.iter().filter(|one| one.record.value.is_some()).max_by_key(|one| number(one.record));
+        let has_all = |other: &RawRecord| {
+            if is_sum { number(other) >= number(last) } else { other.value == last.value }
+        };
+        let bounds =
+            |record: &RawRecord| window_of(record.key.as_deref()?).map(|(_, start, end)| (start, end));
         let includes = |other: &&RawRecord| {
-            let is_wider = bounds(other).zip(bounds(last)).is_some_and(|(other, own)| other != own && other.0 <= own.0 && own.1 <= other.1);
+            let is_wider = bounds(other)
+                .zip(bounds(last))
+                .is_some_and(|(other, own)| other != own && other.0 <= own.0 && own.1 <= other.1);
             is_wider && other.value.is_some() && (!is_sum || has_all(other))
         };
         let is_complete = self.written.iter().any(|one| has_all(one.record)) || wider.iter().any(includes);
-        let versus = |one: &Written<'_>| format!("has {}, but {} has {}", named(one.record), self.reference, shown(last.value.as_ref()));
+        let versus = |one: &Written<'_>| {
+            format!("has {}, but {} has {}", named(one.record), self.reference, shown(last.value.as_ref()))
+        };
         match highest {
-            None if !is_complete => vec![(Kind::Lost, None, format!("lacks {}, which {} has", named(last), self.reference))],
+            None if !is_complete => {
+                vec![(Kind::Lost, None, format!("lacks {}, which {} has", named(last), self.reference))]
+            }
             Some(one) if !is_complete => vec![(Kind::Lost, Some(one.place), versus(one))],
-            Some(one) if is_sum && self.expected.iter().all(|expected| number(one.record) > number(expected)) => {
+            Some(one)
+                if is_sum && self.expected.iter().all(|expected| number(one.record) > number(expected)) =>
+            {
                 vec![(Kind::Repeated, Some(one.place), versus(one))]
             }
             None | Some(_) => found,

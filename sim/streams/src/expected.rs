@@ -33,14 +33,26 @@ struct Input<'a> {
 }
 
 /// The records of each task of a sub-topology before its committed offsets. The journal decides only how its inputs interleave.
-fn inputs<'a>(part: &'a SubTopology, journal: &Journal, read: &'a FinalRead) -> BTreeMap<PartitionIndex, Vec<Input<'a>>> {
+fn inputs<'a>(
+    part: &'a SubTopology,
+    journal: &Journal,
+    read: &'a FinalRead,
+) -> BTreeMap<PartitionIndex, Vec<Input<'a>>> {
     let mut tasks: BTreeMap<PartitionIndex, Vec<Input<'a>>> = BTreeMap::new();
-    for (partition @ TopicPartition { topic, .. }, log) in part.sources.iter().flat_map(|topic| read.partitions(topic)) {
-        let (committed, processed) = (read.committed.get(partition).copied().unwrap_or(0), journal.processed.get(partition));
+    for (partition @ TopicPartition { topic, .. }, log) in
+        part.sources.iter().flat_map(|topic| read.partitions(topic))
+    {
+        let (committed, processed) =
+            (read.committed.get(partition).copied().unwrap_or(0), journal.processed.get(partition));
         let mut processing = None;
         for (offset, record) in log.iter().filter(|(offset, _)| *offset < committed) {
             processing = processed.and_then(|all| all.get(offset).copied()).max(processing);
-            tasks.entry(partition.partition).or_default().push(Input { topic, offset: *offset, record, processing });
+            tasks.entry(partition.partition).or_default().push(Input {
+                topic,
+                offset: *offset,
+                record,
+                processing,
+            });
         }
     }
     tasks.values_mut().for_each(|task| task.sort_by_key(|input| input.processing));
@@ -49,18 +61,29 @@ fn inputs<'a>(part: &'a SubTopology, journal: &Journal, read: &'a FinalRead) -> 
 
 impl Expected {
     fn count(&mut self, plan: &Plan, inputs: &[Input<'_>]) {
-        self.inputs += inputs.iter().filter(|input| !plan.repartition_topics.contains(input.topic)).count() as u64;
+        self.inputs +=
+            inputs.iter().filter(|input| !plan.repartition_topics.contains(input.topic)).count() as u64;
     }
 
-    pub(crate) fn of_steps(pipeline: &Pipeline, plan: &Plan, journal: &Journal, read: &FinalRead) -> Expected {
+    pub(crate) fn of_steps(
+        pipeline: &Pipeline,
+        plan: &Plan,
+        journal: &Journal,
+        read: &FinalRead,
+    ) -> Expected {
         let mut expected = Expected::default();
         for ((index, part), stage) in plan.sub_topologies.iter().enumerate().zip(pipeline.stages()) {
             for (partition, inputs) in inputs(part, journal, read) {
                 let is_right = |topic: &TopicName| stage.join.is_some_and(|join| join.topic == *topic);
-                let sides: Vec<_> = inputs.iter().map(|input| (is_right(input.topic), input.record)).collect();
+                let sides: Vec<_> =
+                    inputs.iter().map(|input| (is_right(input.topic), input.record)).collect();
                 let (results, late) = model::results(&stage, &sides, pipeline.text_of);
                 let sink = part.sinks.first().unwrap_or(&pipeline.to).clone();
-                expected.results.entry(sink).or_default().extend(results.into_iter().map(|result| (Some((index, partition)), result)));
+                expected
+                    .results
+                    .entry(sink)
+                    .or_default()
+                    .extend(results.into_iter().map(|result| (Some((index, partition)), result)));
                 expected.late += late;
                 expected.count(plan, &inputs);
             }
@@ -69,7 +92,13 @@ impl Expected {
     }
 
     /// Each task lives through the whole run. Only its punctuations begin again where those of the real task did.
-    pub(crate) fn of_topology(topology: &Topology, plan: &Plan, config: &Config, journal: &Journal, read: &FinalRead) -> Result<Expected, Error> {
+    pub(crate) fn of_topology(
+        topology: &Topology,
+        plan: &Plan,
+        config: &Config,
+        journal: &Journal,
+        read: &FinalRead,
+    ) -> Result<Expected, Error> {
         let mut expected = Expected::default();
         for (index, part) in plan.sub_topologies.iter().enumerate() {
             if Task::new(plan, &*topology.0, index, 0)?.uses_wall_clock() {
@@ -78,9 +107,13 @@ impl Expected {
             for (partition, inputs) in inputs(part, journal, read) {
                 let mut task = Task::new(plan, &*topology.0, index, partition.0)?;
                 task.on_unreadable(config.on_unreadable.clone());
-                for run in inputs.chunk_by(|one, next| one.processing.map(|it| it.start) == next.processing.map(|it| it.start)) {
+                for run in inputs.chunk_by(|one, next| {
+                    one.processing.map(|it| it.start) == next.processing.map(|it| it.start)
+                }) {
                     task.restart_punctuations();
-                    run.iter().try_for_each(|input| task.process(input.topic, input.offset, input.record.clone()))?;
+                    run.iter().try_for_each(|input| {
+                        task.process(input.topic, input.offset, input.record.clone())
+                    })?;
                 }
                 for (topic, result) in task.outputs() {
                     expected.results.entry(topic).or_default().push((Some((index, partition)), result));

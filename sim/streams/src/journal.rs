@@ -37,6 +37,8 @@ pub struct Journal {
     pub failure: Option<String>,
     sequence: u64,
     starts: u32,
+    /// The latest in which tasks have started.
+    generation: i32,
 }
 
 impl Journal {
@@ -44,8 +46,10 @@ impl Journal {
     #[must_use]
     pub fn has_skipped(&self, read: &FinalRead) -> bool {
         read.committed.iter().any(|(partition, committed)| {
-            let mut passed = read.logs.get(partition).into_iter().flatten().take_while(|(offset, _)| offset < committed);
-            passed.any(|(offset, _)| self.processed.get(partition).is_none_or(|all| !all.contains_key(offset)))
+            let mut passed =
+                read.logs.get(partition).into_iter().flatten().take_while(|(offset, _)| offset < committed);
+            passed
+                .any(|(offset, _)| self.processed.get(partition).is_none_or(|all| !all.contains_key(offset)))
         })
     }
 }
@@ -61,8 +65,14 @@ pub struct FinalRead {
 
 impl FinalRead {
     /// The partitions of a topic, with their records.
-    pub(crate) fn partitions<'a>(&'a self, topic: &'a TopicName) -> impl Iterator<Item = (&'a TopicPartition, &'a [(i64, RawRecord)])> {
-        self.logs.iter().filter(move |(partition, _)| partition.topic == *topic).map(|(partition, log)| (partition, &log[..]))
+    pub(crate) fn partitions<'a>(
+        &'a self,
+        topic: &'a TopicName,
+    ) -> impl Iterator<Item = (&'a TopicPartition, &'a [(i64, RawRecord)])> {
+        self.logs
+            .iter()
+            .filter(move |(partition, _)| partition.topic == *topic)
+            .map(|(partition, log)| (partition, &log[..]))
     }
 
     /// The records of a topic, one partition after the other.
@@ -106,9 +116,9 @@ impl Recorder {
 
 impl Observer for Recorder {
     fn started(&self, generation: i32) {
-        let starts = &mut self.journal.borrow_mut().starts;
-        *starts += 1;
-        self.start.set((generation, *starts));
+        let mut journal = self.journal.borrow_mut();
+        (journal.starts, journal.generation) = (journal.starts + 1, journal.generation.max(generation));
+        self.start.set((generation, journal.starts));
     }
 
     fn processed(&self, partition: &TopicPartition, offset: i64) {
@@ -133,7 +143,8 @@ impl Observer for Recorder {
 
     fn stopped_with(&self, changelog: &TopicPartition, entries: Vec<RawRecord>) {
         let mut journal = self.journal.borrow_mut();
-        if journal.is_ending {
+        // A zombie that has nothing to commit does not notice that its tasks have moved.
+        if journal.is_ending && self.start.get().0 == journal.generation {
             journal.states.insert(changelog.clone(), entries);
         }
     }

@@ -32,7 +32,7 @@ impl PartialEq for Topology {
 #[derive(Clone, PartialEq, Debug)]
 pub enum Program {
     /// Steps. A model computes their results.
-    Steps(Pipeline),
+    Steps(Arc<Pipeline>),
     /// A user's topology. It processes the same records again, without faults.
     Topology(Topology),
     /// A user's function, which whoever starts the run supplies. It has these results in a run without faults, once that is known.

@@ -20,7 +20,9 @@ pub struct StateDifference {
     pub cause: Option<Cause>,
 }
 
-fn latest<'a>(records: impl Iterator<Item = &'a RawRecord>) -> BTreeMap<Option<&'a Bytes>, Option<&'a Bytes>> {
+fn latest<'a>(
+    records: impl Iterator<Item = &'a RawRecord>,
+) -> BTreeMap<Option<&'a Bytes>, Option<&'a Bytes>> {
     records.map(|record| (record.key.as_ref(), record.value.as_ref())).collect()
 }
 
@@ -35,7 +37,12 @@ pub fn compare_states(journal: &Journal, read: &FinalRead) -> (u64, Vec<StateDif
         for key in stored.keys().chain(logged.keys().filter(|key| !stored.contains_key(*key))) {
             let [own, other] = [&stored, &logged].map(|all| all.get(key).copied().flatten());
             if own != other {
-                let text = format!("the store has {} = {}, but {changelog} has {}", shown(*key), shown(own), shown(other));
+                let text = format!(
+                    "the store has {} = {}, but {changelog} has {}",
+                    shown(*key),
+                    shown(own),
+                    shown(other)
+                );
                 let cause = journal.overwritten.contains(changelog).then_some(Cause::Zombie);
                 differences.push(StateDifference { changelog: changelog.clone(), text, cause });
             }

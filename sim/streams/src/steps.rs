@@ -137,7 +137,9 @@ impl Pipeline {
 
 /// FNV-1a, with its high bits folded in.
 fn hash(text: &str) -> u64 {
-    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+    });
     hash ^ hash >> 32
 }
 
@@ -145,11 +147,16 @@ impl Step {
     /// The records that it makes of one.
     pub(crate) fn apply(self, key: Option<String>, value: String) -> Vec<(Option<String>, String)> {
         match self {
-            Step::Filter(millionths) if hash(&value) % 1_000_000 < u64::from(millionths) => vec![(key, value)],
+            Step::Filter(millionths) if hash(&value) % 1_000_000 < u64::from(millionths) => {
+                vec![(key, value)]
+            }
             Step::Filter(_) => Vec::new(),
-            Step::FlatMap(count) => (0..count).map(|number| (key.clone(), format!("{value}.{number}"))).collect(),
+            Step::FlatMap(count) => {
+                (0..count).map(|number| (key.clone(), format!("{value}.{number}"))).collect()
+            }
             Step::Rekey(count) => {
-                let own = key.as_deref().and_then(|key| key.strip_prefix("key-")?.split('@').next()?.parse().ok());
+                let own =
+                    key.as_deref().and_then(|key| key.strip_prefix("key-")?.split('@').next()?.parse().ok());
                 let number = own.unwrap_or_else(|| hash(key.as_deref().unwrap_or(&value)));
                 vec![(Some(format!("key-{}", number % u64::from(count.max(1)))), value)]
             }

@@ -28,7 +28,9 @@ impl Pipeline {
     /// Tombstones are dropped by an operator, so that they do not advance the stream time of a join.
     fn read(&self, builder: &Builder, topic: &str) -> Texts {
         let text_of = self.text_of;
-        builder.stream::<Option<String>, Option<Bytes>>(topic).flat_map_values(move |value| value.map(|value| text_of(&value)))
+        builder
+            .stream::<Option<String>, Option<Bytes>>(topic)
+            .flat_map_values(move |value| value.map(|value| text_of(&value)))
     }
 
     fn join(&self, builder: &Builder, left: &Texts, join: &Join) -> Texts {
@@ -36,17 +38,26 @@ impl Pipeline {
         let (left, name, text_of) = (with_keys(left), Pipeline::JOIN, self.text_of);
         let Some((within, grace)) = join.within else {
             let table = builder.table::<Option<String>, Bytes>(join.topic.as_str());
-            let joined = move |left: String, right: Option<Bytes>| pair(Some(&left), right.map(|right| text_of(&right)).as_deref());
+            let joined = move |left: String, right: Option<Bytes>| {
+                pair(Some(&left), right.map(|right| text_of(&right)).as_deref())
+            };
             return match join.kind {
                 JoinKind::Inner => left.join_table(&table, move |left, right| joined(left, Some(right))),
                 JoinKind::Left | JoinKind::Outer => left.left_join_table(&table, joined),
             };
         };
-        let (right, windows) = (with_keys(&self.read(builder, join.topic.as_str())), JoinWindows::within(within).grace(grace));
+        let (right, windows) =
+            (with_keys(&self.read(builder, join.topic.as_str())), JoinWindows::within(within).grace(grace));
         match join.kind {
-            JoinKind::Inner => left.join(name, &right, windows, |left, right| pair(Some(&left), Some(&right))),
-            JoinKind::Left => left.left_join(name, &right, windows, |left, right| pair(Some(&left), right.as_deref())),
-            JoinKind::Outer => left.outer_join(name, &right, windows, |left, right| pair(left.as_deref(), right.as_deref())),
+            JoinKind::Inner => {
+                left.join(name, &right, windows, |left, right| pair(Some(&left), Some(&right)))
+            }
+            JoinKind::Left => {
+                left.left_join(name, &right, windows, |left, right| pair(Some(&left), right.as_deref()))
+            }
+            JoinKind::Outer => {
+                left.outer_join(name, &right, windows, |left, right| pair(left.as_deref(), right.as_deref()))
+            }
         }
     }
 }
@@ -69,19 +80,33 @@ fn aggregated(stream: &Texts, aggregate: &Aggregate) -> Stream<Option<String>, O
     };
     match window {
         Window::Time { size, advance } => {
-            let table = grouped.windowed_by(TimeWindows::hopping(size, advance).grace(grace)).aggregate(store, String::new, add);
+            let table = grouped.windowed_by(TimeWindows::hopping(size, advance).grace(grace)).aggregate(
+                store,
+                String::new,
+                add,
+            );
             results(&table, aggregate.is_final).rekey(move |window, _| {
                 Some(in_window(window.key.as_deref()?, window.start, window.start + millis(size)))
             })
         }
         Window::Session(gap) => {
-            let merge = move |_: &Option<String>, earlier: String, later: String| function.merge(&earlier, &later);
-            let table = grouped.sessions(SessionWindows::with_gap(gap).grace(grace)).aggregate(store, String::new, add, merge);
-            results(&table, aggregate.is_final).rekey(|session, _| Some(in_window(session.key.as_deref()?, session.start, session.end)))
+            let merge =
+                move |_: &Option<String>, earlier: String, later: String| function.merge(&earlier, &later);
+            let table = grouped.sessions(SessionWindows::with_gap(gap).grace(grace)).aggregate(
+                store,
+                String::new,
+                add,
+                merge,
+            );
+            results(&table, aggregate.is_final)
+                .rekey(|session, _| Some(in_window(session.key.as_deref()?, session.start, session.end)))
         }
     }
 }
 
-fn results<W: Clone + 'static>(table: &WindowedTable<W, String>, is_final: bool) -> Stream<W, Option<String>> {
+fn results<W: Clone + 'static>(
+    table: &WindowedTable<W, String>,
+    is_final: bool,
+) -> Stream<W, Option<String>> {
     if is_final { table.final_results().map_values(Some) } else { table.to_stream() }
 }

@@ -106,6 +106,45 @@ fn a_rebalance_without_a_timer_for_its_second_half_is_caught_and_the_safe_one_en
     breaks(Guarantee::RebalanceEnds, "museum/no-sync-timer.toml", "no-sync-timer");
 }
 
+#[test]
+fn each_bug_of_streams_is_caught_and_the_same_seed_is_clean_without_it() {
+    let bugs = [
+        ("operator-time-forgotten", Guarantee::OneFinalResult),
+        ("commit-before-flush", Guarantee::AtLeastOnceProcessing),
+        ("eager-left-results", Guarantee::ResultsEqualModel),
+        ("state-not-wiped", Guarantee::ExactlyOnceProcessing),
+    ];
+    for (bug, guarantee) in bugs {
+        breaks(guarantee, &format!("museum/{bug}.toml"), bug);
+    }
+}
+
+#[test]
+fn topologies_keep_their_processing_guarantee_under_crashes_and_rebalances() {
+    for name in ["windowed-count", "table-join", "stream-join"] {
+        let verdicts = |label: &str| {
+            let plan = variant(&format!("../sim/tests/streams/{name}.toml"), label);
+            let outcome = run(&plan, 1, RunOptions::default());
+            let guarantees = [
+                Guarantee::AtLeastOnceProcessing,
+                Guarantee::StateEqualsChangelog,
+                Guarantee::ResultsEqualModel,
+            ];
+            guarantees.map(|guarantee| verdict(&plan, &outcome, guarantee))
+        };
+        assert_eq!(
+            verdicts("guarantee=exactly-once"),
+            [Verdict::Held, Verdict::Held, Verdict::Held],
+            "{name}"
+        );
+        let without = verdicts("guarantee=at-least-once");
+        assert!(
+            matches!(without, [Verdict::Held, Verdict::Held, Verdict::Held | Verdict::Allowed { .. }]),
+            "{name}: {without:?}"
+        );
+    }
+}
+
 /// The bug loses an acknowledged record in some seed; in that very seed the safe protocol loses none.
 fn caught(file: &str, bug: &str) {
     breaks(Guarantee::NoAckedRecordLost, file, bug);

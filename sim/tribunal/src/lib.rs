@@ -23,8 +23,12 @@
 //!
 //! The `tribunal` command uses the same code, and its manual describes the scenario format.
 //!
-//! Two parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
-//! Kafka cluster; and [`simulation`], in which a protocol of your own runs on simulated machines.
+//! [`trial_of_topology`] and [`trial_of_function`] put your own code on trial.
+//!
+//! Three parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
+//! Kafka cluster; [`streams`], stream processing with the semantics of Kafka Streams; and [`simulation`], in which a protocol of your own runs on simulated machines.
+
+mod program;
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -32,16 +36,18 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::{fs, io};
 
+pub use program::{ProgramError, ProgramTrial, trial_of_function, trial_of_topology};
 pub use tribunal_engine::client;
 pub use tribunal_reports::artifact::{ExpectationStatus, Figures, Outcome, RunArtifact};
 pub use tribunal_sim::scenario::{Diagnostics, Guarantee};
+pub use tribunal_streams as streams;
 
 use tribunal_reports::{artifact, headline, render};
 use tribunal_sim::campaign::{self, CampaignOptions};
 use tribunal_sim::report;
-use tribunal_sim::run::{self, RunOptions};
+use tribunal_sim::run::{self, RunOptions, RunOutcome};
 use tribunal_sim::scenario::seeds::SeedSet;
-use tribunal_sim::scenario::{self, Diagnostic, Scenario};
+use tribunal_sim::scenario::{self, Diagnostic, Plan, Scenario};
 use tribunal_sim::verdict::{self, Exit};
 
 /// The deterministic runtime: hosts with simulated disks, clocks and a network between them, and what can break about
@@ -66,7 +72,7 @@ pub fn trial(scenario: impl AsRef<Path>) -> Trial {
 pub struct Trial {
     scenario: Result<(Scenario, Vec<Diagnostic>), Diagnostics>,
     seeds: Option<SeedSet>,
-    jobs: usize,
+    jobs: Option<usize>,
 }
 
 impl Trial {
@@ -77,8 +83,7 @@ impl Trial {
     }
 
     fn new(scenario: Result<(Scenario, Vec<Diagnostic>), Diagnostics>) -> Trial {
-        let jobs = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        Trial { scenario, seeds: None, jobs }
+        Trial { scenario, seeds: None, jobs: None }
     }
 
     /// Runs these seeds instead of the scenario's own. Each is another run: other latencies, other moments.
@@ -90,7 +95,7 @@ impl Trial {
     /// Runs so many seeds at the same time; one on each core unless given.
     #[must_use]
     pub fn jobs(self, jobs: usize) -> Trial {
-        Trial { jobs, ..self }
+        Trial { jobs: Some(jobs), ..self }
     }
 
     /// Runs every variant with every seed.
@@ -99,13 +104,8 @@ impl Trial {
     /// Every problem of the scenario.
     pub fn run(self) -> Result<Judged, Diagnostics> {
         let (scenario, warnings) = self.scenario?;
-        let mut options = CampaignOptions::of(&scenario, self.jobs);
-        options.seeds = self.seeds.unwrap_or(options.seeds);
-        let runner = |plan: &_, seed| run::run(plan, seed, RunOptions::default());
-        let campaign = campaign::run(&scenario, &options, &runner, &|_| (), &AtomicBool::new(false));
-        let artifact = report::artifact(&scenario, &warnings, &campaign);
-        let exit = verdict::exit(&scenario, &campaign, &artifact.expectations);
-        Ok(Judged { artifact, exit })
+        let runner = |plan: &Plan, seed| run::run(plan, seed, RunOptions::default());
+        Ok(Judged::of(&scenario, &warnings, (self.seeds, self.jobs), &runner))
     }
 
     /// Runs it, and fails the test unless every expectation is met and every promise of the settings kept.
@@ -123,9 +123,26 @@ impl Trial {
 pub struct Judged {
     artifact: RunArtifact,
     exit: Exit,
+    /// The command cannot replay its runs.
+    is_of_program: bool,
 }
 
 impl Judged {
+    fn of(
+        scenario: &Scenario,
+        warnings: &[Diagnostic],
+        (seeds, jobs): (Option<SeedSet>, Option<usize>),
+        runner: &(dyn Fn(&Plan, u64) -> RunOutcome + Sync),
+    ) -> Judged {
+        let jobs = jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
+        let mut options = CampaignOptions::of(scenario, jobs);
+        options.seeds = seeds.unwrap_or(options.seeds);
+        let campaign = campaign::run(scenario, &options, runner, &|_| (), &AtomicBool::new(false));
+        let artifact = report::artifact(scenario, warnings, &campaign);
+        let exit = verdict::exit(scenario, &campaign, &artifact.expectations);
+        Judged { artifact, exit, is_of_program: false }
+    }
+
     /// Whether every expectation is met and every promise of the settings kept.
     #[must_use]
     pub fn is_met(&self) -> bool {
@@ -153,13 +170,17 @@ impl Judged {
     /// What went wrong, for the message of a test; writes the report beside the other output of cargo.
     fn explanation(&self) -> String {
         let headline = headline(&self.artifact);
-        let mut text = format!("{}: {} {}\n", self.artifact.scenario.name, headline.word, headline.sentence);
+        let mut text = match self.is_of_program {
+            true => program::explanation(&self.artifact),
+            false => format!("{}: {} {}\n", self.artifact.scenario.name, headline.word, headline.sentence),
+        };
         let unmet = self.artifact.expectations.iter().filter(|one| one.status != ExpectationStatus::Met);
         for expectation in unmet {
             text.push_str(&format!("  not met: {}: {}\n", expectation.text, expectation.sentence));
         }
         let folder = target().join("tribunal").join(&self.artifact.run.id);
         match self.write(&folder) {
+            Ok(report) if self.is_of_program => text.push_str(&format!("  report: {}", report.display())),
             Ok(report) => text.push_str(&format!(
                 "  report: {}\n  replay: {}",
                 report.display(),

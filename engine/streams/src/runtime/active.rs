@@ -6,10 +6,11 @@ use tribunal_engine::client::{ConsumedRecord, Consumer, Offsets, Position};
 use tribunal_engine::driver::Platform;
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Now;
 
-use super::{Application, Observer};
-use super::writer::{Changes, Writer};
+use super::writer::{Changes, Writer, done};
+use super::{Application, Failure, Observer};
 use crate::inputs::Inputs;
 use crate::store::Store;
 use crate::{Backend, Dropped, Error, MemoryBackend, Plan, RawRecord, Task};
@@ -32,6 +33,9 @@ pub(super) struct Tasks {
     all: Vec<Active>,
     /// The task and the input of each partition.
     routes: BTreeMap<TopicPartition, (usize, usize)>,
+    /// Where the inputs of joins and merges ended when the tasks started. A fetch session reports only ends that change, so the
+    /// consumer may never learn the lag of a partition that it had before.
+    ends: BTreeMap<TopicPartition, Offset>,
 }
 
 impl Tasks {
@@ -79,6 +83,22 @@ impl Tasks {
         Ok(tasks)
     }
 
+    /// Asks for the ends of the partitions that tasks may have to wait for.
+    pub(super) async fn find_ends<P: Platform>(&mut self, consumer: &Consumer<P>) -> Result<(), Failure> {
+        let joined = self
+            .all
+            .iter()
+            .filter(|active| active.inputs.all.len() > 1)
+            .flat_map(|active| &active.inputs.all);
+        let partitions: Vec<TopicPartition> = joined.map(|input| input.partition.clone()).collect();
+        if !partitions.is_empty() {
+            for (partition, end) in consumer.end_offsets(partitions).await {
+                self.ends.insert(partition, done("find the end of a source", end)?);
+            }
+        }
+        Ok(())
+    }
+
     /// Ends the tasks. What is not committed is dropped.
     pub(super) fn close(mut self, kept: &mut Backends) -> Result<(), Error> {
         for (changelog, store) in self.stores() {
@@ -113,9 +133,16 @@ impl Tasks {
     ) -> Result<u64, Error> {
         let has_several_inputs = self.all.iter().any(|active| active.inputs.all.len() > 1);
         let lags = if has_several_inputs { consumer.metrics().records_lag } else { BTreeMap::new() };
+        let is_at_end = |partition: &TopicPartition| match lags.get(partition) {
+            Some(lag) => *lag == 0,
+            None => consumer
+                .position(partition)
+                .zip(self.ends.get(partition))
+                .is_some_and(|(at, end)| at.offset >= *end),
+        };
         let mut processed = 0;
         for Active { task, inputs, .. } in &mut self.all {
-            while let Some(record) = inputs.next(now.mono, |partition| lags.get(partition) == Some(&0)) {
+            while let Some(record) = inputs.next(now.mono, is_at_end) {
                 let ConsumedRecord { partition, offset, timestamp, key, value, headers, .. } = record;
                 task.process(
                     &partition.topic,

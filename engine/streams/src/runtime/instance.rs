@@ -204,7 +204,8 @@ impl<P: Platform> Instance<P> {
             }
             Phase::Running => {
                 self.tasks.add(records);
-                let (now, observer) = (self.kafka.platform().clock().now(), self.application.observer.as_deref());
+                let (now, observer) =
+                    (self.kafka.platform().clock().now(), self.application.observer.as_deref());
                 self.processed += self.tasks.process(consumer, &mut self.writer, now, observer)?;
                 self.writer.keep_up().await?;
                 let is_due = self.now() >= self.next_commit
@@ -241,6 +242,7 @@ impl<P: Platform> Instance<P> {
         if let Some(observer) = &self.application.observer {
             observer.started(consumer.group_metadata().map_or(-1, |member| member.generation));
         }
+        self.tasks.find_ends(consumer).await?;
         self.committed = self.tasks.offsets(consumer);
         self.phase = Phase::Restoring(
             Restoration::begin(&self.admin, &self.restorer, &self.topics, &mut self.tasks).await?,

@@ -93,7 +93,14 @@ impl Application {
 
     /// With these settings.
     pub fn with_config(config: Config, topology: impl Fn(&Builder) + 'static) -> Application {
-        Application { config, topology: Rc::new(topology), listener: Rc::new(|_| {}), backend: None, observer: None, bug: StreamsBug::None }
+        Application {
+            config,
+            topology: Rc::new(topology),
+            listener: Rc::new(|_| {}),
+            backend: None,
+            observer: None,
+            bug: StreamsBug::None,
+        }
     }
 
     /// Sets `processing.guarantee`.

@@ -101,7 +101,11 @@ fn task_counts(plan: &Plan, external: &BTreeMap<TopicName, i32>) -> Result<Vec<i
 ///
 /// # Errors
 /// [`Error::Topics`] if topics that are joined or merged have different numbers.
-pub fn internal_topics(plan: &Plan, config: &Config, partitions: &BTreeMap<TopicName, i32>) -> Result<Vec<NewTopic>, Error> {
+pub fn internal_topics(
+    plan: &Plan,
+    config: &Config,
+    partitions: &BTreeMap<TopicName, i32>,
+) -> Result<Vec<NewTopic>, Error> {
     let counts = task_counts(plan, partitions)?;
     let mut wanted = Vec::new();
     for (part, partitions) in plan.sub_topologies.iter().zip(counts) {
@@ -138,7 +142,11 @@ pub(super) async fn prepare<P: Platform>(
     external.sort();
     external.dedup();
     let external = await_all(platform, admin, &external).await?;
-    let wanted = internal_topics(plan, config, &external.into_iter().map(|(name, topic)| (name, topic.partitions)).collect())?;
+    let wanted = internal_topics(
+        plan,
+        config,
+        &external.into_iter().map(|(name, topic)| (name, topic.partitions)).collect(),
+    )?;
     let names: Vec<TopicName> = plan.internal_topics().collect();
     if names.is_empty() {
         return Ok(Topics::new());

@@ -108,7 +108,11 @@ async fn ends(stores: Vec<Vec<Sent>>) -> Result<Vec<Option<i64>>, Failure> {
 }
 
 impl<P: Platform> Writer<P> {
-    pub(super) fn new(kafka: &Kafka<P>, application: &Application, transactional_id: &str) -> Result<Writer<P>, Error> {
+    pub(super) fn new(
+        kafka: &Kafka<P>,
+        application: &Application,
+        transactional_id: &str,
+    ) -> Result<Writer<P>, Error> {
         let config = &application.config;
         let mut settings = config.producer_settings();
         settings.extend(config.is_exactly_once().then_some(("transactional.id", transactional_id)));
@@ -188,7 +192,8 @@ impl<P: Platform> Writer<P> {
         }
         self.producer.flush().await;
         self.confirm(0).await?;
-        let changed = || changes.iter().filter(|(_, records)| !records.is_empty()).map(|(changelog, _)| changelog);
+        let changed =
+            || changes.iter().filter(|(_, records)| !records.is_empty()).map(|(changelog, _)| changelog);
         if changed().next().is_some() {
             // Nothing fences a producer without transactions. This keeps most zombies from overwriting their successor's state.
             done("commit offsets", consumer.commit_sync(Some(before.clone())).await)?;

@@ -117,6 +117,7 @@ fn figures(shape: &Shape) -> Figures {
     let all = percentiles(samples, shape.p50_ns, 7_200 * MS);
     let outside = percentiles(samples - SEEDS * 14_000, shape.p50_ns, 21 * shape.p50_ns);
     Figures {
+        streams: Default::default(),
         cross_rack_bytes: None,
         acked: samples,
         failed: SEEDS * 12,

@@ -37,7 +37,10 @@ const NOT_SIMULATED: [(&str, &str, &str); 9] = [
 ];
 
 pub(super) fn keys() -> impl Iterator<Item = &'static str> {
-    SIMULATED.iter().map(|(name, _)| *name).chain(NOT_SIMULATED.iter().map(|(name, ..)| *name).filter(|name| *name != "state.dir"))
+    SIMULATED
+        .iter()
+        .map(|(name, _)| *name)
+        .chain(NOT_SIMULATED.iter().map(|(name, ..)| *name).filter(|name| *name != "state.dir"))
 }
 
 /// For a setting of Kafka Streams that is not simulated: what this value changes in production, if anything.
@@ -57,15 +60,19 @@ fn without_prefix(written: &str) -> Option<(usize, &str)> {
 }
 
 pub(super) fn read(reader: &mut Reader<'_>, entries: &[Entry]) {
-    let mut found: Vec<(usize, Entry)> =
-        entries.iter().filter_map(|entry| without_prefix(&entry.name).map(|(rank, name)| (rank, entry.renamed(name)))).collect();
+    let mut found: Vec<(usize, Entry)> = entries
+        .iter()
+        .filter_map(|entry| without_prefix(&entry.name).map(|(rank, name)| (rank, entry.renamed(name))))
+        .collect();
     if found.is_empty() && !super::spring::is_form(entries) {
         found = entries.iter().map(|entry| (0, entry.clone())).collect();
     }
     found.sort_by_key(|(rank, _)| *rank);
     let is_of_streams = |name: &str| {
-        let of_client = name.split_once("consumer.").or(name.split_once("producer.")).map_or(name, |(_, name)| name);
-        keys().any(|key| key == name) || [Scope::Consumer, Scope::Producer].iter().any(|scope| is_known(*scope, of_client))
+        let of_client =
+            name.split_once("consumer.").or(name.split_once("producer.")).map_or(name, |(_, name)| name);
+        keys().any(|key| key == name)
+            || [Scope::Consumer, Scope::Producer].iter().any(|scope| is_known(*scope, of_client))
     };
     reader.is_understood |= found.iter().any(|(_, entry)| is_of_streams(&entry.name));
     reader.reading.entries.extend(found.into_iter().map(|(_, entry)| entry));

@@ -62,6 +62,7 @@ impl Candidate {
             | Change::Producer(name, _)
             | Change::Consumer(name, _) => Some(*name),
             Change::Replication(_) => Some("replication.factor"),
+            Change::ExactlyOnce => Some("processing.guarantee"),
             Change::Brokers(_) | Change::Commit(_) | Change::Members { .. } => None,
         })
     }

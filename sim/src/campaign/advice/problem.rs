@@ -196,6 +196,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         is_there: |case| violated(case, &[Guarantee::ExactlyOnceProcessing]),
         changes: &[
             ("commit = \"transaction\"", &[Change::Commit(Commit::InTransaction)]),
+            ("processing.guarantee=exactly_once_v2", &[Change::ExactlyOnce]),
             ("isolation.level=read_committed", &[Change::Consumer("isolation.level", "read_committed")]),
             THREE_REPLICAS,
             THREE_BROKERS,

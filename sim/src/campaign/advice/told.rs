@@ -268,7 +268,11 @@ fn is_default(change: &Change) -> bool {
         Change::Topic(name, value) => (Scope::Topic, name, value),
         Change::Producer(name, value) => (Scope::Producer, name, value),
         Change::Consumer(name, value) => (Scope::Consumer, name, value),
-        Change::Replication(_) | Change::Brokers(_) | Change::Commit(_) | Change::Members { .. } => {
+        Change::Replication(_)
+        | Change::Brokers(_)
+        | Change::ExactlyOnce
+        | Change::Commit(_)
+        | Change::Members { .. } => {
             return false;
         }
     };

@@ -61,16 +61,26 @@ impl<'a> Needs<'a> {
 
     /// What a stream needs: all its topics and its group. Its transactional ids are random, and those of others decide what it
     /// reads, so any log of transactions may matter.
-    pub(super) fn of_stream(run: &FinishedRun<'a>, stream: &'a StreamPlan, writers: &BTreeMap<&str, Needs<'a>>) -> Needs<'a> {
+    pub(super) fn of_stream(
+        run: &FinishedRun<'a>,
+        stream: &'a StreamPlan,
+        writers: &BTreeMap<&str, Needs<'a>>,
+    ) -> Needs<'a> {
         let mut needs = Needs { topics: stream.topics().collect(), ..Needs::default() };
         needs.state.extend(stream.group().map(|group| Scope::Log(run.log_of_group(group))));
         needs.state.insert(Scope::Client(stream.name.clone()));
         let feeds = run.plan.writers().filter(|writer| stream.sources.contains(writer.topic));
-        needs.state.extend(feeds.filter_map(|writer| writers.get(writer.name)).flat_map(|its| its.state.iter().cloned()));
-        let matters = |other: &StreamPlan| other.name == stream.name || other.sinks.iter().any(|topic| stream.sources.contains(topic));
+        needs.state.extend(
+            feeds.filter_map(|writer| writers.get(writer.name)).flat_map(|its| its.state.iter().cloned()),
+        );
+        let matters = |other: &StreamPlan| {
+            other.name == stream.name || other.sinks.iter().any(|topic| stream.sources.contains(topic))
+        };
         if run.plan.streams.iter().any(|other| other.config.is_exactly_once() && matters(other)) {
             let logs = 0..run.plan.cluster.config.transaction.state_log_num_partitions;
-            needs.state.extend(logs.map(|index| Scope::Log(TopicPartition::new(TopicName::TRANSACTION_STATE, index))));
+            needs.state.extend(
+                logs.map(|index| Scope::Log(TopicPartition::new(TopicName::TRANSACTION_STATE, index))),
+            );
         }
         needs
     }

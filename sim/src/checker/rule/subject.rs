@@ -188,7 +188,12 @@ impl<'a> Harms<'a> {
             .consumers
             .iter()
             .map(|table| (table.name.as_str(), Needs::of_reader(run, table, &writers)))
-            .chain(run.plan.streams.iter().map(|stream| (stream.name.as_str(), Needs::of_stream(run, stream, &writers))))
+            .chain(
+                run.plan
+                    .streams
+                    .iter()
+                    .map(|stream| (stream.name.as_str(), Needs::of_stream(run, stream, &writers))),
+            )
             .collect();
         let mut harms = Harms {
             entries: BTreeMap::new(),

@@ -37,14 +37,19 @@ fn asked_for(run: &FinishedRun<'_>, stream: &StreamPlan, deviation: &Deviation) 
         };
         Excuse::new(AT_LEAST_ONCE, why)
     });
-    let retried = || (deviation.kind != Kind::Lost && !stream.producer.enable_idempotence).then(no_duplicates::without_idempotence);
+    let retried = || {
+        (deviation.kind != Kind::Lost && !stream.producer.enable_idempotence)
+            .then(no_duplicates::without_idempotence)
+    };
     at_least_once.or_else(retried).or_else(|| unacknowledged(run, stream)).or_else(|| skipped(run, stream))
 }
 
 /// Records that its producer did not wait for may be gone.
 fn unacknowledged(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<Excuse> {
-    let is_own = |scope: &Scope| matches!(scope, Scope::Log(log) if stream.outputs().any(|topic| *topic == log.topic));
-    let was_dropped = || run.ledger.entries().any(|entry| matches!(entry.harm, Harm::Dropped(_)) && is_own(&entry.scope));
+    let is_own =
+        |scope: &Scope| matches!(scope, Scope::Log(log) if stream.outputs().any(|topic| *topic == log.topic));
+    let was_dropped =
+        || run.ledger.entries().any(|entry| matches!(entry.harm, Harm::Dropped(_)) && is_own(&entry.scope));
     match stream.producer.acks {
         Acks::All => None,
         Acks::None => Some(Excuse::new("acks=0", "The application commits its offsets without knowing whether its records were written.")),
@@ -55,7 +60,11 @@ fn unacknowledged(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<Excuse> 
 /// A task without a committed offset begins at the end of its input.
 fn skipped(run: &FinishedRun<'_>, stream: &StreamPlan) -> Option<Excuse> {
     let history = run.history.streams.get(&stream.name)?;
-    let has_skipped = stream.consumer.auto_offset_reset != OffsetReset::Earliest && history.journal.has_skipped(history.read.as_ref()?);
+    let has_skipped = stream.consumer.auto_offset_reset != OffsetReset::Earliest
+        && history.journal.has_skipped(history.read.as_ref()?);
     let value = stream.config.consumer.get("auto.offset.reset").filter(|_| has_skipped)?;
-    Some(Excuse::new(format!("auto.offset.reset={value}"), "A task without a committed offset skips the input that was written before it started."))
+    Some(Excuse::new(
+        format!("auto.offset.reset={value}"),
+        "A task without a committed offset skips the input that was written before it started.",
+    ))
 }

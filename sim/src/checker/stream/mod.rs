@@ -42,11 +42,21 @@ fn violation(stream: &StreamPlan, difference: &Difference) -> Violation {
 /// The differences of these kinds, in all applications.
 fn finding(run: &FinishedRun<'_>, guarantee: Guarantee, kinds: &[Kind]) -> Finding {
     let of_streams = run.comparisons().flat_map(|(stream, comparison)| {
-        comparison.differences.iter().filter(|one| kinds.contains(&one.kind)).map(move |one| violation(stream, one))
+        comparison
+            .differences
+            .iter()
+            .filter(|one| kinds.contains(&one.kind))
+            .map(move |one| violation(stream, one))
     });
     let checked = run.comparisons().map(|(_, comparison)| comparison.inputs).sum();
-    Finding { guarantee, checked, unit: "records that streams processed", violations: of_streams.collect(), undecided: None }
-        .undecided_if(run.incomplete_comparison(|_| true))
+    Finding {
+        guarantee,
+        checked,
+        unit: "records that streams processed",
+        violations: of_streams.collect(),
+        undecided: None,
+    }
+    .undecided_if(run.incomplete_comparison(|_| true))
 }
 
 /// `processing.guarantee=at_least_once`, if one of these applications has it.
@@ -74,7 +84,8 @@ impl<C: Checker> Checker for WithStreams<C> {
         let of_groups = self.0.finish(run);
         all.violations.splice(..0, of_groups.violations);
         let undecided = of_groups.undecided.or(all.undecided.take());
-        Finding { checked: all.checked + of_groups.checked, unit: of_groups.unit, ..all }.undecided_if(undecided)
+        Finding { checked: all.checked + of_groups.checked, unit: of_groups.unit, ..all }
+            .undecided_if(undecided)
     }
 
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
@@ -85,11 +96,17 @@ impl<C: Checker> Checker for WithStreams<C> {
     }
 
     fn unpromised(&self, plan: &Plan) -> Option<String> {
-        self.0.unpromised(plan).or_else(|| without_transactions(plan.streams.iter()).filter(|_| self.1.contains(&Kind::Repeated)))
+        self.0.unpromised(plan).or_else(|| {
+            without_transactions(plan.streams.iter()).filter(|_| self.1.contains(&Kind::Repeated))
+        })
     }
 
     fn nothing_seen(&self, run: &FinishedRun<'_>) -> String {
-        if self.guarantee().judges_clients_of(run.plan) { self.0.nothing_seen(run) } else { NO_INPUT.to_owned() }
+        if self.guarantee().judges_clients_of(run.plan) {
+            self.0.nothing_seen(run)
+        } else {
+            NO_INPUT.to_owned()
+        }
     }
 }
 

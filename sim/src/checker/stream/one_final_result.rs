@@ -16,10 +16,18 @@ impl Checker for OneFinalResult {
     }
 
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
-        let again = run.comparisons().flat_map(|(stream, found)| found.second_finals.iter().map(move |one| super::violation(stream, one)));
+        let again = run.comparisons().flat_map(|(stream, found)| {
+            found.second_finals.iter().map(move |one| super::violation(stream, one))
+        });
         let checked = run.comparisons().map(|(_, found)| found.finals).sum();
-        Finding { guarantee: self.guarantee(), checked, unit: "windows with a final result", violations: again.collect(), undecided: None }
-            .undecided_if(run.incomplete_comparison(StreamPlan::has_final_results))
+        Finding {
+            guarantee: self.guarantee(),
+            checked,
+            unit: "windows with a final result",
+            violations: again.collect(),
+            undecided: None,
+        }
+        .undecided_if(run.incomplete_comparison(StreamPlan::has_final_results))
     }
 
     fn allowance(&self, run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
@@ -31,6 +39,7 @@ impl Checker for OneFinalResult {
     }
 
     fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
-        "no window closed: only a later record closes one, so the load must outlast its size and grace period".to_owned()
+        "no window closed: only a later record closes one, so the load must outlast its size and grace period"
+            .to_owned()
     }
 }

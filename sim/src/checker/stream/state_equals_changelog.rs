@@ -19,8 +19,14 @@ impl Checker for StateEqualsChangelog {
     fn finish(&mut self, run: &FinishedRun<'_>) -> Finding {
         let (mut found, mut checked, mut unread) = (Found::default(), 0, None);
         for stream in run.plan.streams.iter().filter(|stream| !stream.changelogs.is_empty()) {
-            let Some((history, read)) = run.history.streams.get(&stream.name).and_then(|history| Some((history, history.read.as_ref()?))) else {
-                unread = Some(format!("the changelogs of stream {} could not be read at the end", stream.name));
+            let Some((history, read)) = run
+                .history
+                .streams
+                .get(&stream.name)
+                .and_then(|history| Some((history, history.read.as_ref()?)))
+            else {
+                unread =
+                    Some(format!("the changelogs of stream {} could not be read at the end", stream.name));
                 continue;
             };
             let (compared, differences) = compare_states(&history.journal, read);

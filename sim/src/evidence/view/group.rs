@@ -190,8 +190,17 @@ impl GroupView {
             };
             (group.to_owned(), view)
         };
-        let consumers = plan.consumers.iter().filter_map(|table| Some((&table.name, table.group.as_ref()?.id.as_str(), table.topics.iter().collect(), &table.config)));
-        let streams = plan.streams.iter().filter_map(|table| Some((&table.name, table.group()?, table.inputs().collect(), &table.consumer)));
+        let consumers = plan.consumers.iter().filter_map(|table| {
+            Some((
+                &table.name,
+                table.group.as_ref()?.id.as_str(),
+                table.topics.iter().collect(),
+                &table.config,
+            ))
+        });
+        let streams = plan.streams.iter().filter_map(|table| {
+            Some((&table.name, table.group()?, table.inputs().collect(), &table.consumer))
+        });
         consumers.chain(streams).map(of).collect()
     }
 

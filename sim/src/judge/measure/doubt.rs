@@ -110,10 +110,16 @@ impl Doubts<'_> {
             (_, Quantity::Repeated(table) | Quantity::Rebalances(table)) => {
                 self.of_new_attempts(table, quantity)
             }
-            (_, Quantity::Results(name) | Quantity::Late(name) | Quantity::ResultDelay(name)) => Some(Doubt {
-                at_most: if matches!(quantity, Quantity::ResultDelay(_)) { WITHOUT_END } else { ANY_NUMBER },
-                why: self.facts.measured.streams.get(name)?.incomplete.clone()?,
-            }),
+            (_, Quantity::Results(name) | Quantity::Late(name) | Quantity::ResultDelay(name)) => {
+                Some(Doubt {
+                    at_most: if matches!(quantity, Quantity::ResultDelay(_)) {
+                        WITHOUT_END
+                    } else {
+                        ANY_NUMBER
+                    },
+                    why: self.facts.measured.streams.get(name)?.incomplete.clone()?,
+                })
+            }
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost | Quantity::LostBy(_)) => self.of_loss(ANY_NUMBER),

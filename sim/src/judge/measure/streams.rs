@@ -44,7 +44,14 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome) -> BTreeMap<String, StreamFigure
     let all = finished.comparisons().filter_map(|(stream, found)| {
         let (history, mut delay) = (run.history.streams.get(&stream.name)?, Latencies::default());
         history.delays.iter().for_each(|time| delay.record(*time));
-        let figures = StreamFigures { inputs: found.inputs, results: found.results, late: found.late, restored: history.journal.restored, delay, incomplete: found.incomplete.clone() };
+        let figures = StreamFigures {
+            inputs: found.inputs,
+            results: found.results,
+            late: found.late,
+            restored: history.journal.restored,
+            delay,
+            incomplete: found.incomplete.clone(),
+        };
         Some((stream.name.clone(), figures))
     });
     all.collect()

@@ -64,7 +64,12 @@ impl Machines {
             let output = table.output.as_ref().map(|output| &output.properties);
             (table.hosts(), models::client_buffers(output, Some(&table.properties)))
         });
-        let streams = plan.streams.iter().map(|table| (table.hosts(), models::client_buffers(Some(&table.config.producer), Some(&table.config.consumer))));
+        let streams = plan.streams.iter().map(|table| {
+            (
+                table.hosts(),
+                models::client_buffers(Some(&table.config.producer), Some(&table.config.consumer)),
+            )
+        });
         for (names, buffers) in producers.chain(consumers).chain(streams) {
             for host in names.iter().filter_map(|name| self.clients.get(name)) {
                 self.simulation.set_socket_buffers(*host, buffers);
@@ -95,7 +100,8 @@ pub(super) fn traffic_between_racks(
     };
     let producers = hosts_of(plan.producers.iter().flat_map(|table| table.hosts()).collect());
     let instances = plan.streams.iter().flat_map(|table| table.hosts());
-    let consumers = hosts_of(plan.consumers.iter().flat_map(|table| table.hosts()).chain(instances).collect());
+    let consumers =
+        hosts_of(plan.consumers.iter().flat_map(|table| table.hosts()).chain(instances).collect());
     let mut traffic = RackTraffic::default();
     for link in simulation.traffic() {
         if racks.get(&link.from).zip(racks.get(&link.to)).is_some_and(|(from, to)| from != to) {

@@ -132,7 +132,12 @@ impl Cluster {
             halts: Halts::default(),
             client_processes: BTreeMap::new(),
             members: Members::default(),
-            late_clients: plan.consumers.iter().flat_map(ConsumerPlan::late_hosts).chain(plan.streams.iter().flat_map(StreamPlan::late_hosts)).collect(),
+            late_clients: plan
+                .consumers
+                .iter()
+                .flat_map(ConsumerPlan::late_hosts)
+                .chain(plan.streams.iter().flat_map(StreamPlan::late_hosts))
+                .collect(),
             ended: Rc::default(),
             weakened: None,
             sampler: Rc::new(Sampler::new(plan.run.duration)),
@@ -228,7 +233,8 @@ impl Cluster {
     /// Whether a member of a group or an instance of a stream runs on the host.
     fn is_member(&self, name: &str) -> bool {
         let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
-        let mut tables = groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
+        let mut tables =
+            groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
         tables.any(|table| is_client_of(table, name)) && self.clients.contains_key(name)
     }
 

@@ -14,7 +14,7 @@ use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use crate::scenario::distribution::Distribution;
 use crate::scenario::file_loss::{FileLoss, FileLossKind};
-use crate::scenario::plan::{StreamPlan, ConsumerPlan, Cut};
+use crate::scenario::plan::{ConsumerPlan, Cut, StreamPlan};
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
 /// Kafka alone would wait five minutes.

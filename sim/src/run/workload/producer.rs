@@ -335,7 +335,8 @@ impl Client {
     fn event_time(&self, now: Now) -> Timestamp {
         let mut rng = self.rng.borrow_mut();
         let late = self.kind.disorder.filter(|disorder| rng.below(1_000_000) < disorder.millionths.into());
-        let by = late.map_or(0, |disorder| i64::try_from(disorder.by.at(rng.unit()).as_millis()).unwrap_or(i64::MAX));
+        let by = late
+            .map_or(0, |disorder| i64::try_from(disorder.by.at(rng.unit()).as_millis()).unwrap_or(i64::MAX));
         if by == 0 { now.wall } else { Timestamp(now.wall.0.saturating_sub(by).max(0)) }
     }
 
@@ -353,7 +354,8 @@ impl Client {
             Some(_) => self.load.handle.now(),
             None => self.after_wait(intended).unwrap_or(intended),
         };
-        let draft = Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: self.event_time(now) };
+        let draft =
+            Draft { topic: self.kind.topic.clone(), intended, key, size, timestamp: self.event_time(now) };
         super::room_for(&mut self.load.history.borrow_mut().sends[self.index as usize], self.most_records);
         let record = self.load.hand_out(self.index, draft);
         if self.window.is_some() {

@@ -21,7 +21,8 @@ use crate::scenario::Plan;
 use crate::scenario::plan::StreamPlan;
 
 /// A user's async function. It starts its own clients, and runs until its process ends.
-pub type Function = Arc<dyn Fn(Kafka<SimPlatform>) -> LocalBoxFuture<'static, Result<(), Box<dyn Error>>> + Send + Sync>;
+pub type Function =
+    Arc<dyn Fn(Kafka<SimPlatform>) -> LocalBoxFuture<'static, Result<(), Box<dyn Error>>> + Send + Sync>;
 
 /// What the instances of one application share with the run.
 #[derive(Clone, Default)]
@@ -57,10 +58,16 @@ pub(super) fn start(load: &Load, cluster: &mut Cluster, plan: &Plan, stream: &St
             members: cluster.members().clone(),
             journal: Rc::clone(&shared.journal),
         });
-        let (bootstrap, rng, boots, running) = (cluster.bootstrap(), cluster.rng().fork(&format!("stream/{host}")), Cell::new(0_u64), running.clone());
+        let (bootstrap, rng, boots, running) = (
+            cluster.bootstrap(),
+            cluster.rng().fork(&format!("stream/{host}")),
+            Cell::new(0_u64),
+            running.clone(),
+        );
         let process = move |platform: SimPlatform| -> Pin<Box<dyn Future<Output = ()>>> {
             boots.set(boots.get() + 1);
-            let kafka = Kafka::on(platform, bootstrap.clone(), rng.fork(&format!("boot/{}", boots.get()))).client_id(&instance.host);
+            let kafka = Kafka::on(platform, bootstrap.clone(), rng.fork(&format!("boot/{}", boots.get())))
+                .client_id(&instance.host);
             let (instance, running) = (Rc::clone(&instance), running.upgrade());
             Box::pin(async move {
                 let _running = running;
@@ -123,6 +130,9 @@ impl Load {
     pub(in crate::run) fn stop_streams(&self, cluster: &Cluster, plan: &Plan, is_quiet: bool) {
         self.history.borrow_mut().streams.values_mut().for_each(|stream| stream.was_interrupted = !is_quiet);
         self.streams.borrow().values().for_each(|shared| shared.journal.borrow_mut().is_ending = true);
-        plan.streams.iter().flat_map(StreamPlan::hosts).for_each(|host| cluster.members().ask_to_leave(&host));
+        plan.streams
+            .iter()
+            .flat_map(StreamPlan::hosts)
+            .for_each(|host| cluster.members().ask_to_leave(&host));
     }
 }

@@ -267,9 +267,23 @@ pub(super) const TABLE: &[Row] = &[
         false,
         "how often members processed a record that the group had already processed"
     ),
-    row!("results", Results, Stream, Count, false, "number of committed records in the output topic of the stream"),
+    row!(
+        "results",
+        Results,
+        Stream,
+        Count,
+        false,
+        "number of committed records in the output topic of the stream"
+    ),
     row!("late", Late, Stream, Count, false, "number of records that arrived after their windows had closed"),
-    row!("result-delay", ResultDelay, Stream, Duration, false, "longest time from the timestamp of a result until a read_committed consumer received it"),
+    row!(
+        "result-delay",
+        ResultDelay,
+        Stream,
+        Duration,
+        false,
+        "longest time from the timestamp of a result until a read_committed consumer received it"
+    ),
     row!(
         "rto",
         Rto,

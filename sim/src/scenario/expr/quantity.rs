@@ -87,7 +87,9 @@ fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
             Make::Partition(make) => of_partition(tokens).map(make),
             Make::Group(make) => of_group(tokens).map(make),
             Make::Stream(make) => in_parentheses(tokens, |tokens| {
-                tokens.word(codes::BAD_EXPRESSION, "the name of a stream").map(|(name, _)| make(name.to_owned()))
+                tokens
+                    .word(codes::BAD_EXPRESSION, "the name of a stream")
+                    .map(|(name, _)| make(name.to_owned()))
             }),
             Make::Fault(make) => in_parentheses(tokens, |tokens| {
                 let (fault, _) = tokens.word(codes::BAD_EXPRESSION, "the name of a fault")?;

@@ -6,7 +6,9 @@ use tribunal_engine::config::{
     BrokerConfig, ConsumerConfig, ProducerConfig, Properties, Scope, TopicConfig, librdkafka,
 };
 
-use super::{Commit, Plan};
+use tribunal_streams::{Config, ProcessingGuarantee};
+
+use super::{Commit, Plan, StreamPlan};
 
 /// One setting, everywhere it applies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,6 +25,8 @@ pub enum Change {
     Replication(i16),
     /// So many brokers, if there are fewer.
     Brokers(u16),
+    /// Exactly-once processing in every stream.
+    ExactlyOnce,
     /// When groups commit.
     Commit(Commit),
     /// So many members in the group of this consumer table, and at least as many partitions of each topic that it reads.
@@ -67,6 +71,10 @@ impl Plan {
             table.properties.clear();
             table.output.iter_mut().for_each(|output| output.properties.clear());
         }
+        for stream in &mut plan.streams {
+            stream.config.consumer.clear();
+            stream.config.producer.clear();
+        }
         plan
     }
 
@@ -84,12 +92,19 @@ impl Plan {
                     set_for_client(Scope::Producer, &mut output.properties, name, value);
                     output.config = ProducerConfig::from_properties(&output.properties).ok()?;
                 }
+                self.change_streams(|config| {
+                    set_for_client(Scope::Producer, &mut config.producer, name, value);
+                });
+            }
+            Change::ExactlyOnce => {
+                self.change_streams(|config| config.guarantee = ProcessingGuarantee::ExactlyOnce);
             }
             Change::Consumer(name, value) => {
                 for table in &mut self.consumers {
                     set_for_client(Scope::Consumer, &mut table.properties, name, value);
                     table.config = ConsumerConfig::from_properties(&table.properties).ok()?;
                 }
+                self.change_streams(|config| set(&mut config.consumer, name, value));
             }
             Change::Topic(name, value) => {
                 for topic in &mut self.topics {
@@ -121,7 +136,12 @@ impl Plan {
             Change::Members { table, count } => {
                 let table = self.consumers.get_mut(table)?;
                 // Its internal topics would need as many partitions.
-                if self.streams.iter().flat_map(|stream| &stream.sources).any(|topic| table.topics.contains(topic)) {
+                if self
+                    .streams
+                    .iter()
+                    .flat_map(|stream| &stream.sources)
+                    .any(|topic| table.topics.contains(topic))
+                {
                     return None;
                 }
                 table.group.as_mut()?.members = count.into();
@@ -160,6 +180,17 @@ impl Plan {
             }
         }
         Some(())
+    }
+
+    /// Changes the settings of every stream that accepts the change. A function has settings of its own.
+    fn change_streams(&mut self, change: impl Fn(&mut Config)) {
+        for stream in self.streams.iter_mut().filter(|stream| stream.group().is_some()) {
+            let mut config = stream.config.clone();
+            change(&mut config);
+            if let (Ok(()), (Ok(consumer), Ok(producer))) = (config.check(), StreamPlan::clients(&config)) {
+                (stream.config, stream.consumer, stream.producer) = (config, consumer, producer);
+            }
+        }
     }
 
     pub(super) fn read_topics(&mut self) -> Option<()> {

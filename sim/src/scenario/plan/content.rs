@@ -26,7 +26,10 @@ pub(crate) fn id_in_value(value: &[u8]) -> Option<(u32, u64)> {
 
 /// A value for the steps of a stream: the name of a producer's record, or the result of another stream.
 pub(crate) fn text_of_value(value: &[u8]) -> String {
-    id_in_value(value).map_or_else(|| String::from_utf8_lossy(value).into_owned(), |(producer, sequence)| format!("p{producer}#{sequence}"))
+    id_in_value(value).map_or_else(
+        || String::from_utf8_lossy(value).into_owned(),
+        |(producer, sequence)| format!("p{producer}#{sequence}"),
+    )
 }
 
 impl ProducerPlan {

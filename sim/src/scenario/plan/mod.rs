@@ -30,9 +30,9 @@ use super::seeds::SeedSet;
 pub use altered::{Alteration, Altered, Leeway};
 pub(crate) use altered::{UNCHANGEABLE, restarted_with};
 pub use change::Change;
-pub(crate) use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
 pub use content::TOMBSTONE_HEADER;
 pub(in crate::scenario) use content::mean_value_bytes;
+pub(crate) use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
 pub(crate) use fault::late_brokers;
 pub use fault::{Action, Cut, FaultPlan, Moment, Strike, Trigger};
 pub use load::{

@@ -140,26 +140,35 @@ impl Plan {
     pub fn settle_max(&self) -> Duration {
         match self.run.settle_stated {
             true => self.run.settle,
-            false => {
-                self.run.settle.max(self.bearable(
-                    self.recovery_time() + self.time_for_buffers() + self.time_for_new_partitions() + self.time_for_streams(),
-                ))
-            }
+            false => self.run.settle.max(self.bearable(
+                self.recovery_time()
+                    + self.time_for_buffers()
+                    + self.time_for_new_partitions()
+                    + self.time_for_streams(),
+            )),
         }
     }
 
     /// Each stream may read the results of the one before.
     fn time_for_streams(&self) -> Duration {
-        self.streams.iter().map(StreamPlan::time_for_commits).fold(Duration::ZERO, Duration::saturating_add).min(TIMEOUTS_MAX)
+        self.streams
+            .iter()
+            .map(StreamPlan::time_for_commits)
+            .fold(Duration::ZERO, Duration::saturating_add)
+            .min(TIMEOUTS_MAX)
     }
 
     /// How long a task may be without an owner: until the session of a dead instance ends, and its transaction is aborted.
     fn takeover_time(&self, stream: &StreamPlan) -> Duration {
         let broker = &self.cluster.config;
-        let session = stream.consumer.membership.as_ref().map(|member| member.session_timeout).unwrap_or_default();
+        let session =
+            stream.consumer.membership.as_ref().map(|member| member.session_timeout).unwrap_or_default();
         let aborted = stream.producer.transaction_timeout + broker.transaction.abort_timed_out_interval;
         let request = stream.consumer.request_timeout.max(stream.producer.request_timeout);
-        session + broker.group.initial_rebalance_delay + request + if stream.config.is_exactly_once() { aborted } else { Duration::ZERO }
+        session
+            + broker.group.initial_rebalance_delay
+            + request
+            + if stream.config.is_exactly_once() { aborted } else { Duration::ZERO }
     }
 
     /// A group reads a partition that a fault has added only after it has refreshed its metadata.

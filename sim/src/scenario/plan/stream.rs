@@ -1,9 +1,8 @@
 //! The stream processing applications of a plan.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tribunal_engine::config::{ConsumerConfig, ProducerConfig};
+use tribunal_engine::config::{ConfigError, ConsumerConfig, ProducerConfig, Properties};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 use tribunal_stream_model::Program;
@@ -11,9 +10,13 @@ use tribunal_streams::{Config, ProcessingGuarantee, RawRecord};
 
 use super::{Plan, TopicPlan, member_host};
 
+type Checked<T> = Result<T, Vec<ConfigError>>;
+
 /// Each guarantee with its name in scenario files.
-pub const PROCESSING_GUARANTEES: &[(&str, ProcessingGuarantee)] =
-    &[("at-least-once", ProcessingGuarantee::AtLeastOnce), ("exactly-once", ProcessingGuarantee::ExactlyOnce)];
+pub const PROCESSING_GUARANTEES: &[(&str, ProcessingGuarantee)] = &[
+    ("at-least-once", ProcessingGuarantee::AtLeastOnce),
+    ("exactly-once", ProcessingGuarantee::ExactlyOnce),
+];
 
 /// A user's own program, for the `[stream.NAME]` that has no `steps`.
 #[derive(Clone, PartialEq, Debug)]
@@ -93,7 +96,8 @@ impl StreamPlan {
     /// Whether only streams may use a topic, because its records are not those of producers.
     #[must_use]
     pub fn owns(&self, topic: &TopicName) -> bool {
-        self.outputs().any(|own| own == topic) || !matches!(self.program, Program::Steps(_)) && self.sources.contains(topic)
+        self.outputs().any(|own| own == topic)
+            || !matches!(self.program, Program::Steps(_)) && self.sources.contains(topic)
     }
 
     /// Whether it writes one result for each window.
@@ -106,12 +110,24 @@ impl StreamPlan {
     pub(super) fn time_for_commits(&self) -> Duration {
         let stages = u32::try_from(self.repartitions.len() + 1).unwrap_or(u32::MAX);
         let idle = self.config.task_idle_max.unwrap_or_default();
-        (self.config.effective_commit_interval().saturating_add(idle).saturating_add(self.producer.linger)).saturating_mul(stages)
+        (self.config.effective_commit_interval().saturating_add(idle).saturating_add(self.producer.linger))
+            .saturating_mul(stages)
     }
 
-    /// The numbers of partitions of its sources.
-    pub(in crate::scenario) fn partitions(topics: &[TopicPlan]) -> BTreeMap<TopicName, i32> {
-        topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect()
+    /// The settings of the consumer and of the producer that an application starts.
+    pub(in crate::scenario) fn clients(
+        config: &Config,
+    ) -> (Checked<ConsumerConfig>, Checked<ProducerConfig>) {
+        let properties = |settings: Vec<(&str, &str)>| -> Properties {
+            settings.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+        };
+        let mut of_producer = config.producer_settings();
+        of_producer
+            .extend(config.is_exactly_once().then_some(("transactional.id", config.application.as_str())));
+        (
+            ConsumerConfig::from_properties(&properties(config.consumer_settings())),
+            ProducerConfig::from_properties(&properties(of_producer)),
+        )
     }
 }
 

@@ -36,7 +36,8 @@ type Reader<'a> = &'a dyn Fn(Source<'_>) -> Reading;
 pub(super) fn of_stream(sink: &mut Sink<'_>, section: &Section<'_>) -> [(&'static str, Layer); 3] {
     let table = section.table(sink, "config").and_then(|entry| entry.node.table());
     let entries = table.iter().flat_map(|table| &table.entries);
-    let settings = entries.map(|entry| Written { entry: entry.clone(), name: None, default_of: None }).collect();
+    let settings =
+        entries.map(|entry| Written { entry: entry.clone(), name: None, default_of: None }).collect();
     [
         ("properties-file", of_file(sink, section, &tribunal_settings::read_streams)),
         ("properties", of_text(sink, section, &tribunal_settings::read_streams)),
@@ -97,8 +98,7 @@ fn read(
     place: &dyn Fn(&Range<usize>) -> Span,
     node: &Node,
 ) -> Layer {
-    let Reading { entries, remarks, partitions, replicas, commits_early, .. } =
-        reader(source);
+    let Reading { entries, remarks, partitions, replicas, commits_early, .. } = reader(source);
     let lines = lines(source.text);
     let span = |line: usize| place(&lines.get(line.saturating_sub(1)).cloned().unwrap_or_default());
     for remark in remarks {

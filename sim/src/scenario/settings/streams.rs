@@ -13,10 +13,15 @@ use crate::scenario::read::Section;
 use crate::scenario::tree::Entry;
 
 /// From the lowest precedence to the highest.
-const PREFIXES: [(&str, Scope); 4] =
-    [("consumer.", Scope::Consumer), ("main.consumer.", Scope::Consumer), ("producer.", Scope::Producer), ("topic.", Scope::Topic)];
+const PREFIXES: [(&str, Scope); 4] = [
+    ("consumer.", Scope::Consumer),
+    ("main.consumer.", Scope::Consumer),
+    ("producer.", Scope::Producer),
+    ("topic.", Scope::Topic),
+];
 /// Kafka Streams sets these itself, whatever its user says.
-const OVERRIDDEN: [&str; 4] = ["enable.auto.commit", "group.id", "partition.assignment.strategy", "transactional.id"];
+const OVERRIDDEN: [&str; 4] =
+    ["enable.auto.commit", "group.id", "partition.assignment.strategy", "transactional.id"];
 /// These matter only to a user's own topology.
 const OF_TOPOLOGIES: [&str; 2] = ["deserialization.exception.handler", "errors.dead.letter.queue.topic.name"];
 
@@ -43,7 +48,9 @@ impl GivenToStream {
             let mut sorted = Sorted::default();
             for written in layer.settings {
                 let name = written.entry.key.as_str();
-                if SIMULATED.iter().any(|(known, _)| *known == name) || is_own_program && OF_TOPOLOGIES.contains(&name) {
+                if SIMULATED.iter().any(|(known, _)| *known == name)
+                    || is_own_program && OF_TOPOLOGIES.contains(&name)
+                {
                     own.push(written.entry);
                 } else {
                     sorted.add(sink, written);
@@ -55,7 +62,8 @@ impl GivenToStream {
         });
         let [consumer, producer, topic] = [Scope::Consumer, Scope::Producer, Scope::Topic].map(|scope| {
             let layers = layers.each_ref().map(|(from, all)| {
-                let settings = all.iter().filter(|(_, own, _)| *own == scope).map(|(.., written)| written.clone());
+                let settings =
+                    all.iter().filter(|(_, own, _)| *own == scope).map(|(.., written)| written.clone());
                 (*from, Layer { settings: settings.collect(), ..Layer::default() })
             });
             Given::of_layers(sink, section, scope, layers)
@@ -67,27 +75,36 @@ impl GivenToStream {
 impl Sorted {
     fn add(&mut self, sink: &mut Sink<'_>, mut written: Written) {
         let (name, span) = (written.entry.key.clone(), written.entry.key_span);
-        let prefixed = (1..).zip(PREFIXES).find_map(|(rank, (prefix, scope))| Some((rank, scope, name.strip_prefix(prefix)?)));
+        let prefixed = (1..)
+            .zip(PREFIXES)
+            .find_map(|(rank, (prefix, scope))| Some((rank, scope, name.strip_prefix(prefix)?)));
         let rest = prefixed.map_or(name.as_str(), |(.., rest)| rest);
-        let unused = ["admin.", "restore.consumer.", "global.consumer."].iter().any(|prefix| name.starts_with(prefix));
+        let unused =
+            ["admin.", "restore.consumer.", "global.consumer."].iter().any(|prefix| name.starts_with(prefix));
         match not_simulated(rest, &written.entry.node.scalar().unwrap_or_default()) {
             Some(Some(effect)) => return self.left_out.not_simulated.push((written.entry, effect)),
             Some(None) => return,
-            None if unused || OVERRIDDEN.contains(&rest) => return self.left_out.without_effect.push((name, span)),
+            None if unused || OVERRIDDEN.contains(&rest) => {
+                return self.left_out.without_effect.push((name, span));
+            }
             None => rest.clone_into(&mut written.entry.key),
         }
         if let Some((rank, scope, _)) = prefixed {
             return self.clients.push((rank, scope, written));
         }
         if let Some((meant, _)) = SIMULATED.iter().find(|(known, _)| is_slip(&name, known)) {
-            let problem = TextProblem::new(codes::UNKNOWN_SETTING, 0..0, format!("unknown streams setting `{name}`"));
-            return sink.push(span, problem.label("unknown setting").help(format!("did you mean `{meant}`?")));
+            let problem =
+                TextProblem::new(codes::UNKNOWN_SETTING, 0..0, format!("unknown streams setting `{name}`"));
+            return sink
+                .push(span, problem.label("unknown setting").help(format!("did you mean `{meant}`?")));
         }
         // Without a prefix, it is for each client that has it.
         let both = [Scope::Consumer, Scope::Producer];
         let mut scopes: Vec<Scope> = both.into_iter().filter(|scope| key(*scope, &name).is_some()).collect();
         if scopes.is_empty() {
-            scopes.push(both.into_iter().find(|scope| setting(*scope, &name).is_some()).unwrap_or(Scope::Consumer));
+            scopes.push(
+                both.into_iter().find(|scope| setting(*scope, &name).is_some()).unwrap_or(Scope::Consumer),
+            );
         }
         self.clients.extend(scopes.into_iter().map(|scope| (0, scope, written.clone())));
     }

@@ -145,8 +145,7 @@ pub(super) fn of_restart(
     let is_producer = |target: &Target| matches!(target.base(), Target::Producer(_));
     let scope = if targets.0.iter().any(is_producer) { Scope::Producer } else { Scope::Consumer };
     let is_consumer = |target: &Target| matches!(target.base(), Target::Consumer(_));
-    if !targets.0.iter().all(is_producer) && !targets.0.iter().all(is_consumer)
-    {
+    if !targets.0.iter().all(is_producer) && !targets.0.iter().all(is_consumer) {
         let problem = TextProblem::new(
             codes::BAD_FAULT,
             0..0,

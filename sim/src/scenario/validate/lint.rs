@@ -15,7 +15,8 @@ use super::super::plan::{Owner, Plan, Stops, TopicPlan};
 use super::Marks;
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
-    let is_idle = |plan: &Plan| plan.producers.is_empty() && plan.streams.iter().all(|stream| stream.input.is_empty());
+    let is_idle =
+        |plan: &Plan| plan.producers.is_empty() && plan.streams.iter().all(|stream| stream.input.is_empty());
     if !variants.is_empty() && variants.iter().all(|(plan, _)| is_idle(plan)) {
         let problem = TextProblem::new(codes::NO_LOAD, 0..0, "the scenario has no producer")
             .label("nothing is written");
@@ -220,7 +221,8 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
     let transaction = &plan.cluster.config.transaction;
     let table = |name: &str| mark_of(plan, name);
     let writers = plan.writers().map(|writer| (table(writer.name), writer.config));
-    let writers = writers.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.producer)));
+    let writers = writers
+        .chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.producer)));
     for (mark, config) in writers.filter(|(_, config)| config.transactional_id.is_some()) {
         let (timeout, max) = (config.transaction_timeout.as_millis(), transaction.max_timeout_ms);
         if timeout == 0 || timeout > u128::try_from(max).unwrap_or(0) {
@@ -233,17 +235,15 @@ fn brokers_refuse(sink: &mut Sink<'_>, plan: &Plan, marks: &Marks) {
                 "{} brokers cannot hold {copies} replicas of __transaction_state",
                 plan.cluster.brokers
             );
-            push(
-                mark,
-                message,
-                "lower transaction.state.log.replication.factor, or add brokers",
-            );
+            push(mark, message, "lower transaction.state.log.replication.factor, or add brokers");
         }
     }
     let group = &plan.cluster.config.group;
     let groups = plan.consumers.iter().filter(|consumer| consumer.group.is_some());
     let groups = groups.map(|consumer| (format!("consumer.{}", consumer.name), &consumer.config));
-    for (mark, config) in groups.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.consumer))) {
+    for (mark, config) in
+        groups.chain(plan.streams.iter().map(|stream| (format!("stream.{}", stream.name), &stream.consumer)))
+    {
         let membership = config.membership.as_ref();
         let classic = membership.filter(|membership| membership.group_protocol == GroupProtocol::Classic);
         let sessions = group.min_session_timeout..=group.max_session_timeout;

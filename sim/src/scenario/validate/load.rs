@@ -9,7 +9,9 @@ use tribunal_engine::id::TopicName;
 use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
-use super::super::plan::{ClusterPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes};
+use super::super::plan::{
+    ClusterPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes,
+};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
@@ -81,7 +83,9 @@ pub(super) fn load(
         check_name(sink, entry, "a stream");
         marks.insert(format!("stream.{}", entry.key), entry.key_span);
         load.stream_names.push(entry.key.clone());
-        let plan = with_section("stream", entry, |section| stream::stream(sink, section, &entry.key, (cluster.as_ref(), &load), settings));
+        let plan = with_section("stream", entry, |section| {
+            stream::stream(sink, section, &entry.key, (cluster.as_ref(), &load), settings)
+        });
         if let Some((plan, topics)) = plan.flatten() {
             load.streams.push(plan);
             internal.extend(topics);

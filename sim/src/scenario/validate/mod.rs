@@ -150,13 +150,11 @@ fn plan(
     hosts::check(sink, &top, &load);
     group::one_table_each(sink, &top, &load.consumers);
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
-    let read = load.topics.len() + load.producers.len() + load.consumers.len() + load.streams.len() + faults.len();
+    let read =
+        load.topics.len() + load.producers.len() + load.consumers.len() + load.streams.len() + faults.len();
     let named = [&load.topic_names, &load.producer_names, &load.consumer_names, &load.stream_names];
     let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
-    if sink.has_errors()
-        && read
-            < named.map(Vec::len).iter().sum::<usize>() + fault_tables
-    {
+    if sink.has_errors() && read < named.map(Vec::len).iter().sum::<usize>() + fault_tables {
         return None;
     }
     let axis_values: BTreeMap<String, String> = matrix

@@ -28,7 +28,8 @@ pub(in crate::scenario) fn add(
             _ => false,
         };
         if !can {
-            let message = format!("`{target}` cannot be added: `add` takes a broker id, a consumer group or a stream");
+            let message =
+                format!("`{target}` cannot be added: `add` takes a broker id, a consumer group or a stream");
             let problem = TextProblem::new(codes::BAD_TARGET, 0..0, message).label("cannot be added");
             let help = "a new broker has no role yet, so use its id: target = \"broker 4\", or \"consumer \
                 billing\" with `members`";

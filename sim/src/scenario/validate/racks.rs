@@ -119,7 +119,8 @@ pub(super) fn of_clients(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load, cl
     let producers = load.producers.iter().map(|table| ("producer", &table.name, None));
     let consumers =
         load.consumers.iter().map(|table| ("consumer", &table.name, table.properties.get("client.rack")));
-    let streams = load.streams.iter().map(|table| ("stream", &table.name, table.config.consumer.get("client.rack")));
+    let streams =
+        load.streams.iter().map(|table| ("stream", &table.name, table.config.consumer.get("client.rack")));
     for (kind, name, client_rack) in producers.chain(consumers).chain(streams) {
         let Some(entry) = top.node(kind).and_then(Node::table).and_then(|tables| tables.get(name)) else {
             continue;

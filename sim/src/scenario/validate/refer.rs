@@ -130,7 +130,9 @@ impl<'p> Names<'p> {
             Target::Link(a, b) | Target::Except(a, b) => {
                 self.check_target(sink, node, a) & self.check_target(sink, node, b)
             }
-            Target::Coordinator(name) => self.streams.contains(&name.as_str()) || self.check_group(sink, node, name),
+            Target::Coordinator(name) => {
+                self.streams.contains(&name.as_str()) || self.check_group(sink, node, name)
+            }
             Target::TransactionCoordinator(name) => {
                 let writers: Vec<&str> = self.producers.iter().chain(&self.consumers).copied().collect();
                 self.check_name(sink, node, "producer", name, &writers)

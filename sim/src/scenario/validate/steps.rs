@@ -29,7 +29,12 @@ fn refuse<T>(sink: &mut Sink<'_>, span: Span, message: &str, help: &str) -> Opti
 }
 
 /// The steps of an application that reads `from`.
-pub(super) fn pipeline(sink: &mut Sink<'_>, section: &Section<'_>, from: Option<TopicName>, topics: &[String]) -> Option<Pipeline> {
+pub(super) fn pipeline(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    from: Option<TopicName>,
+    topics: &[String],
+) -> Option<Pipeline> {
     let (node, path) = (section.node("steps")?, section.path_of("steps"));
     let Some(nodes) = node.array() else {
         sink.wrong_type(node, &path, "a list of tables");
@@ -43,15 +48,25 @@ pub(super) fn pipeline(sink: &mut Sink<'_>, section: &Section<'_>, from: Option<
     let mut steps = Vec::new();
     for node in nodes {
         match node.table() {
-            Some(table) => steps.push(step(sink, &Section { path: &path, table, head: node.span }, topics).map(|read| (read, node.span))),
+            Some(table) => steps.push(
+                step(sink, &Section { path: &path, table, head: node.span }, topics)
+                    .map(|read| (read, node.span)),
+            ),
             None => sink.wrong_type(node, &path, "tables like { to = \"revenue\" }"),
         }
     }
-    let steps: Vec<(Read, Span)> = steps.into_iter().collect::<Option<_>>().filter(|all: &Vec<_>| all.len() == nodes.len())?;
-    let copies = steps.iter().filter_map(|(read, _)| if let Read::Plain(Step::FlatMap(count)) = read { Some(*count) } else { None });
+    let steps: Vec<(Read, Span)> =
+        steps.into_iter().collect::<Option<_>>().filter(|all: &Vec<_>| all.len() == nodes.len())?;
+    let copies = steps.iter().filter_map(|(read, _)| {
+        if let Read::Plain(Step::FlatMap(count)) = read { Some(*count) } else { None }
+    });
     if copies.fold(1, u32::saturating_mul) > FLAT_MAP_MAX {
-        let problem = TextProblem::new(codes::BAD_RANGE, 0..0, format!("`{path}` makes too many records of each one"));
-        sink.push(node.span, problem.label(format!("expected at most {FLAT_MAP_MAX} over all `flat-map` steps")));
+        let problem =
+            TextProblem::new(codes::BAD_RANGE, 0..0, format!("`{path}` makes too many records of each one"));
+        sink.push(
+            node.span,
+            problem.label(format!("expected at most {FLAT_MAP_MAX} over all `flat-map` steps")),
+        );
         return None;
     }
     in_order(sink, from?, steps, node.span)
@@ -65,18 +80,35 @@ fn in_order(sink: &mut Sink<'_>, from: TopicName, steps: Vec<(Read, Span)>, all:
             _ if to.is_some() => return refuse(sink, span, "a step follows `to`", "`to` is the last step"),
             Read::Aggregate(read) if aggregate.is_none() => {
                 if read.is_final && window.is_none() {
-                    return refuse(sink, span, "emit = \"closed\" needs a window", "add a step before it: { window = \"tumbling\", size = \"5s\" }");
+                    return refuse(
+                        sink,
+                        span,
+                        "emit = \"closed\" needs a window",
+                        "add a step before it: { window = \"tumbling\", size = \"5s\" }",
+                    );
                 }
                 aggregate = Some(Aggregate { window: window.take(), ..read });
             }
             _ if window.is_some() => {
-                return refuse(sink, span, "`window` must be followed by `aggregate`", "add a step: { aggregate = \"count\" }");
+                return refuse(
+                    sink,
+                    span,
+                    "`window` must be followed by `aggregate`",
+                    "add a step: { aggregate = \"count\" }",
+                );
             }
             Read::To(topic) => to = Some(topic),
             _ if aggregate.is_some() => return refuse(sink, span, "only `to` can follow `aggregate`", CHAIN),
-            Read::Join(_) if join.is_some() => return refuse(sink, span, "a stream has at most one `join`", CHAIN),
+            Read::Join(_) if join.is_some() => {
+                return refuse(sink, span, "a stream has at most one `join`", CHAIN);
+            }
             Read::Join(read) if read.topic == from => {
-                return refuse(sink, span, "a topic cannot be joined with itself", "join another topic than `from`");
+                return refuse(
+                    sink,
+                    span,
+                    "a topic cannot be joined with itself",
+                    "join another topic than `from`",
+                );
             }
             Read::Join(read) => join = Some((read, Vec::new())),
             Read::Plain(step) => join.as_mut().map_or(&mut first, |(_, second)| second).push(step),
@@ -84,7 +116,9 @@ fn in_order(sink: &mut Sink<'_>, from: TopicName, steps: Vec<(Read, Span)>, all:
             Read::Aggregate(_) => {}
         }
     }
-    let Some(to) = to else { return refuse(sink, all, "the steps do not end with `to`", "add a last step: { to = \"revenue\" }") };
+    let Some(to) = to else {
+        return refuse(sink, all, "the steps do not end with `to`", "add a last step: { to = \"revenue\" }");
+    };
     Some(Pipeline { from, first, join, aggregate, to, text_of: text_of_value })
 }
 
@@ -92,16 +126,26 @@ fn step(sink: &mut Sink<'_>, step: &Section<'_>, topics: &[String]) -> Option<Re
     let names = || STREAM_STEPS.iter().map(|keys| keys.built[0]);
     let Some(keys) = STREAM_STEPS.iter().find(|keys| step.entry(keys.built[0]).is_some()) else {
         let near = step.table.entries.iter().find_map(|entry| nearest(&entry.key, names()));
-        let help = near.map_or_else(|| format!("a step has one of {}", list(names())), |near| format!("did you mean `{near}`?"));
+        let help = near.map_or_else(
+            || format!("a step has one of {}", list(names())),
+            |near| format!("did you mean `{near}`?"),
+        );
         return refuse(sink, step.head, "this is not a step", &help);
     };
     let kind = keys.built[0];
     if let Some(other) = names().find(|other| *other != kind && step.entry(other).is_some()) {
-        return refuse(sink, step.head, &format!("`{kind}` and `{other}` are in one step"), "give each its own { ... }");
+        return refuse(
+            sink,
+            step.head,
+            &format!("`{kind}` and `{other}` are in one step"),
+            "give each its own { ... }",
+        );
     }
     step.check_keys(sink, keys);
     let count = |sink: &mut Sink<'_>, most: i64| u32::try_from(step.integer(sink, kind, 1, most)?).ok();
-    let topic = |sink: &mut Sink<'_>| step.text(sink, kind).and_then(|(name, node)| known_topic(sink, node, name, topics));
+    let topic = |sink: &mut Sink<'_>| {
+        step.text(sink, kind).and_then(|(name, node)| known_topic(sink, node, name, topics))
+    };
     match kind {
         "filter" => {
             let share = step.quantity(sink, kind, "a percentage", ["%", "%"], units::share)?;
@@ -127,7 +171,12 @@ fn length(sink: &mut Sink<'_>, step: &Section<'_>, key: &str) -> Option<Duration
     };
     let length = step.duration(sink, key)?;
     if length < Duration::from_millis(1) {
-        return refuse(sink, node.span, &format!("`{key}` is too short"), "timestamps are in milliseconds: write at least \"1ms\"");
+        return refuse(
+            sink,
+            node.span,
+            &format!("`{key}` is too short"),
+            "timestamps are in milliseconds: write at least \"1ms\"",
+        );
     }
     Some(length)
 }
@@ -154,7 +203,9 @@ fn window(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Read> {
         "hopping" => {
             let (size, advance) = (length(sink, step, "size")?, length(sink, step, "advance")?);
             without(sink, step, &["gap"], "a hopping window")?;
-            if !(advance.as_millis()..=advance.as_millis() * u128::from(WINDOWS_OVERLAP_MAX)).contains(&size.as_millis()) {
+            if !(advance.as_millis()..=advance.as_millis() * u128::from(WINDOWS_OVERLAP_MAX))
+                .contains(&size.as_millis())
+            {
                 let help = format!("`advance` is at most `size`, and at least 1/{WINDOWS_OVERLAP_MAX} of it");
                 return refuse(sink, step.node("advance")?.span, "`advance` does not fit `size`", &help);
             }
@@ -171,7 +222,8 @@ fn window(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Read> {
 
 fn aggregate(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Aggregate> {
     let name = step.word(sink, "aggregate", &["count", "sum", "last"]);
-    let emit = step.entry("emit").map_or(Some("updates"), |_| step.word(sink, "emit", &["updates", "closed"]));
+    let emit =
+        step.entry("emit").map_or(Some("updates"), |_| step.word(sink, "emit", &["updates", "closed"]));
     let store = step.entry("store").map_or(name, |_| Some(step.text(sink, "store")?.0));
     let function = match name? {
         "count" => Function::Count,
@@ -182,7 +234,10 @@ fn aggregate(sink: &mut Sink<'_>, step: &Section<'_>) -> Option<Aggregate> {
 }
 
 fn join(sink: &mut Sink<'_>, step: &Section<'_>, topic: Option<TopicName>) -> Option<Join> {
-    let kind = match step.entry("kind").map_or(Some("inner"), |_| step.word(sink, "kind", &["inner", "left", "outer"]))? {
+    let kind = match step
+        .entry("kind")
+        .map_or(Some("inner"), |_| step.word(sink, "kind", &["inner", "left", "outer"]))?
+    {
         "inner" => JoinKind::Inner,
         "left" => JoinKind::Left,
         _ => JoinKind::Outer,
@@ -197,7 +252,12 @@ fn join(sink: &mut Sink<'_>, step: &Section<'_>, topic: Option<TopicName>) -> Op
     }
     without(sink, step, &["within", "grace"], "a join with a table")?;
     if kind == JoinKind::Outer {
-        return refuse(sink, step.node("kind")?.span, "a join with a table cannot be outer", "only the stream has results: write \"inner\" or \"left\"");
+        return refuse(
+            sink,
+            step.node("kind")?.span,
+            "a join with a table cannot be outer",
+            "only the stream has results: write \"inner\" or \"left\"",
+        );
     }
     Some(Join { topic: topic?, kind, within: None })
 }

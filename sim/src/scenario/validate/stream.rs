@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tribunal_engine::config::{ConfigErrors, ConsumerConfig, ProducerConfig, Properties, Scope, TopicConfig};
+use tribunal_engine::config::{ConfigErrors, Properties, Scope, TopicConfig};
 use tribunal_engine::id::TopicName;
 use tribunal_settings::streams::SIMULATED;
 use tribunal_stream_model::Program;
@@ -11,7 +11,9 @@ use tribunal_streams::{Config, Error, ProcessingGuarantee};
 use super::super::codes;
 use super::super::diagnostic::{Sink, Span, TextProblem};
 use super::super::limits::CLIENTS_MAX;
-use super::super::plan::{ClusterPlan, Origin, OwnProgram, PROCESSING_GUARANTEES, Setting, StreamPlan, TopicPlan};
+use super::super::plan::{
+    ClusterPlan, Origin, OwnProgram, PROCESSING_GUARANTEES, Setting, StreamPlan, TopicPlan,
+};
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::{GivenToStream, origin};
@@ -30,12 +32,16 @@ pub(super) fn stream(
     settings: &mut Vec<Setting>,
 ) -> Option<(StreamPlan, Vec<TopicPlan>)> {
     section.check_keys(sink, schema::STREAM);
-    let instances = section.entry("instances").map_or(Some(1), |_| section.integer(sink, "instances", 1, CLIENTS_MAX));
+    let instances =
+        section.entry("instances").map_or(Some(1), |_| section.integer(sink, "instances", 1, CLIENTS_MAX));
     let own = program(sink, section, &load.topic_names);
     let given = GivenToStream::read(sink, section, section.entry("steps").is_none());
     let config = config(sink, section, name, &given)?;
     list_settings(sink, section, (&config, &given), settings);
-    let (consumer, producer) = clients(sink, section, &config, &given)?;
+    let (consumer, producer) = StreamPlan::clients(&config);
+    let consumer = consumer.map_err(|errors| given.consumer.refused(sink, section, errors)).ok();
+    let (consumer, producer) =
+        consumer.zip(producer.map_err(|errors| given.producer.refused(sink, section, errors)).ok())?;
     let OwnProgram { program, input, outputs } = own?;
     let mut stream = StreamPlan {
         name: name.to_owned(),
@@ -54,10 +60,20 @@ pub(super) fn stream(
     let internal = match topics(&mut stream, cluster?, &load.topics) {
         Ok(internal) => internal,
         // A topic with an error of its own is missing.
-        Err(_) if load.topic_names.iter().any(|name| load.topics.iter().all(|topic| topic.name.as_str() != name)) => return None,
+        Err(_)
+            if load
+                .topic_names
+                .iter()
+                .any(|name| load.topics.iter().all(|topic| topic.name.as_str() != name)) =>
+        {
+            return None;
+        }
         Err((message, help)) => {
             let span = section.entry("steps").map_or(section.head, |entry| entry.key_span);
-            sink.push(span, TextProblem::new(codes::BAD_STREAM, 0..0, message).label("cannot run").help(help));
+            sink.push(
+                span,
+                TextProblem::new(codes::BAD_STREAM, 0..0, message).label("cannot run").help(help),
+            );
             return None;
         }
     };
@@ -65,16 +81,20 @@ pub(super) fn stream(
 }
 
 fn program(sink: &mut Sink<'_>, section: &Section<'_>, topics: &[String]) -> Option<OwnProgram> {
-    if let Some(own) = sink.own_program.filter(|_| section.entry("steps").is_none() && section.entry("from").is_none()) {
+    if let Some(own) =
+        sink.own_program.filter(|_| section.entry("steps").is_none() && section.entry("from").is_none())
+    {
         return Some(own.clone());
     }
-    for (key, line) in [("from", "from = \"orders\""), ("steps", "steps = [{ aggregate = \"count\" }, { to = \"totals\" }]")] {
+    for (key, line) in
+        [("from", "from = \"orders\""), ("steps", "steps = [{ aggregate = \"count\" }, { to = \"totals\" }]")]
+    {
         if section.entry(key).is_none() {
             section.missing(sink, key, line);
         }
     }
     let from = section.text(sink, "from").and_then(|(name, node)| known_topic(sink, node, name, topics));
-    let program = Program::Steps(steps::pipeline(sink, section, from, topics)?);
+    let program = Program::Steps(steps::pipeline(sink, section, from, topics)?.into());
     Some(OwnProgram { program, input: [].into(), outputs: Vec::new() })
 }
 
@@ -108,11 +128,16 @@ fn config(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, given: &GivenT
         config.guarantee = PROCESSING_GUARANTEES.iter().find(|(name, _)| *name == word)?.1;
         let in_config = section.node("config").and_then(Node::table).and_then(|table| table.get(GUARANTEE));
         if let Some(entry) = in_config {
-            let problem = TextProblem::new(codes::BAD_STREAM, 0..0, format!("`{GUARANTEE}` is already set by `guarantee`"));
+            let problem = TextProblem::new(
+                codes::BAD_STREAM,
+                0..0,
+                format!("`{GUARANTEE}` is already set by `guarantee`"),
+            );
             sink.push(entry.key_span, problem.label("set twice").help("remove one of them"));
         }
     }
-    (config.consumer, config.producer) = (given.consumer.properties.clone(), given.producer.properties.clone());
+    (config.consumer, config.producer) =
+        (given.consumer.properties.clone(), given.producer.properties.clone());
     config.topic = given.topic.properties.clone();
     if config.is_exactly_once() {
         // Kafka Streams overrides these.
@@ -126,23 +151,21 @@ fn config(sink: &mut Sink<'_>, section: &Section<'_>, name: &str, given: &GivenT
     is_valid.then_some(config)
 }
 
-fn clients(sink: &mut Sink<'_>, section: &Section<'_>, config: &Config, given: &GivenToStream) -> Option<(ConsumerConfig, ProducerConfig)> {
-    let properties = |settings: Vec<(&str, &str)>| -> Properties {
-        settings.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
-    };
-    let mut of_producer = config.producer_settings();
-    of_producer.extend(config.is_exactly_once().then_some(("transactional.id", config.application.as_str())));
-    let consumer = ConsumerConfig::from_properties(&properties(config.consumer_settings()));
-    let consumer = consumer.map_err(|errors| given.consumer.refused(sink, section, errors)).ok();
-    let producer = ProducerConfig::from_properties(&properties(of_producer));
-    consumer.zip(producer.map_err(|errors| given.producer.refused(sink, section, errors)).ok())
-}
-
 /// The settings of Kafka Streams that are in force, and those of its clients that were given.
-fn list_settings(sink: &Sink<'_>, section: &Section<'_>, (config, given): (&Config, &GivenToStream), settings: &mut Vec<Setting>) {
+fn list_settings(
+    sink: &Sink<'_>,
+    section: &Section<'_>,
+    (config, given): (&Config, &GivenToStream),
+    settings: &mut Vec<Setting>,
+) {
     let values = [
         config.application.clone(),
-        if config.guarantee == ProcessingGuarantee::ExactlyOnce { "exactly_once_v2" } else { "at_least_once" }.to_owned(),
+        if config.guarantee == ProcessingGuarantee::ExactlyOnce {
+            "exactly_once_v2"
+        } else {
+            "at_least_once"
+        }
+        .to_owned(),
         config.effective_commit_interval().as_millis().to_string(),
         config.task_idle_max.map_or("-1".to_owned(), |idle| idle.as_millis().to_string()),
         config.replication_factor.to_string(),
@@ -156,7 +179,9 @@ fn list_settings(sink: &Sink<'_>, section: &Section<'_>, (config, given): (&Conf
             settings.push(Setting { table: section.path.to_owned(), name, value, default, origin });
         }
     }
-    for (given, scope) in [(&given.consumer, Scope::Consumer), (&given.producer, Scope::Producer), (&given.topic, Scope::Topic)] {
+    for (given, scope) in
+        [(&given.consumer, Scope::Consumer), (&given.producer, Scope::Producer), (&given.topic, Scope::Topic)]
+    {
         let path = section.path_of(&scope.to_string());
         let table = given.table(sink, &Section { path: &path, ..*section }, scope);
         settings.extend(table.into_iter().filter(|setting| setting.origin != Origin::Default));
@@ -164,20 +189,39 @@ fn list_settings(sink: &Sink<'_>, section: &Section<'_>, (config, given): (&Conf
 }
 
 /// Notes which topics the program uses, and returns the internal ones. An error is a message and its help.
-fn topics(stream: &mut StreamPlan, cluster: &ClusterPlan, known: &[TopicPlan]) -> Result<Vec<TopicPlan>, (String, String)> {
-    let plan = stream.program.topology().map(|topology| tribunal_streams::Plan::of(&stream.config.application, &*topology.0));
-    let plan = plan.transpose().map_err(|error| (error.to_string(), "the names of internal topics include those of the application and its stores".to_owned()))?;
+fn topics(
+    stream: &mut StreamPlan,
+    cluster: &ClusterPlan,
+    known: &[TopicPlan],
+) -> Result<Vec<TopicPlan>, (String, String)> {
+    let plan = stream
+        .program
+        .topology()
+        .map(|topology| tribunal_streams::Plan::of(&stream.config.application, &*topology.0));
+    let plan = plan.transpose().map_err(|error| {
+        (
+            error.to_string(),
+            "the names of internal topics include those of the application and its stores".to_owned(),
+        )
+    })?;
     if let Some(plan) = &plan {
         let is_external = |topic: &&TopicName| !plan.repartition_topics.contains(*topic);
-        if let Some(unread) = stream.sources.iter().find(|topic| !plan.sources().any(|source| source == *topic)) {
-            return Err((format!("the topology does not read `{unread}`"), "give input only for its source topics".to_owned()));
+        if let Some(unread) =
+            stream.sources.iter().find(|topic| !plan.sources().any(|source| source == *topic))
+        {
+            return Err((
+                format!("the topology does not read `{unread}`"),
+                "give input only for its source topics".to_owned(),
+            ));
         }
         stream.sources = plan.sources().filter(is_external).cloned().collect();
-        stream.sinks = plan.sub_topologies.iter().flat_map(|part| &part.sinks).filter(is_external).cloned().collect();
+        stream.sinks =
+            plan.sub_topologies.iter().flat_map(|part| &part.sinks).filter(is_external).cloned().collect();
         if let tribunal_streams::OnUnreadable::DeadLetter(topic) = &stream.config.on_unreadable {
             stream.sinks.push(TopicName::new(topic));
         }
-        (stream.repartitions, stream.changelogs) = plan.internal_topics().partition(|topic| plan.repartition_topics.contains(topic));
+        (stream.repartitions, stream.changelogs) =
+            plan.internal_topics().partition(|topic| plan.repartition_topics.contains(topic));
     }
     for topics in [&mut stream.sources, &mut stream.sinks] {
         topics.sort();
@@ -189,23 +233,46 @@ fn topics(stream: &mut StreamPlan, cluster: &ClusterPlan, known: &[TopicPlan]) -
         return Err((format!("there is no topic `{name}`"), format!("define it: [topic.{name}]")));
     }
     if let Some(taken) = stream.repartitions.iter().chain(&stream.changelogs).find(|name| is_known(name)) {
-        return Err((format!("its internal topic `{taken}` exists already"), "rename the topic, the store or the application".to_owned()));
+        return Err((
+            format!("its internal topic `{taken}` exists already"),
+            "rename the topic, the store or the application".to_owned(),
+        ));
     }
     let Some(plan) = plan else { return Ok(Vec::new()) };
     let help = || "give them the same number of partitions, or add a `rekey` step before the join".to_owned();
-    let internal = tribunal_streams::internal_topics(&plan, &stream.config, &StreamPlan::partitions(known));
-    let internal = internal.map_err(|error| (error.to_string().split("; ").next().unwrap_or_default().to_owned(), help()))?;
+    let partitions = known.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect();
+    let internal = tribunal_streams::internal_topics(&plan, &stream.config, &partitions);
+    let internal = internal
+        .map_err(|error| (error.to_string().split("; ").next().unwrap_or_default().to_owned(), help()))?;
     internal.into_iter().map(|topic| internal_topic(topic, cluster)).collect()
 }
 
-fn internal_topic(topic: tribunal_engine::client::NewTopic, cluster: &ClusterPlan) -> Result<TopicPlan, (String, String)> {
-    let replication = if topic.replication_factor > 0 { topic.replication_factor } else { cluster.config.default_replication_factor };
+fn internal_topic(
+    topic: tribunal_engine::client::NewTopic,
+    cluster: &ClusterPlan,
+) -> Result<TopicPlan, (String, String)> {
+    let replication = if topic.replication_factor > 0 {
+        topic.replication_factor
+    } else {
+        cluster.config.default_replication_factor
+    };
     if i32::from(replication) > i32::from(cluster.brokers) {
-        let message = format!("`{}` needs {replication} brokers, the cluster has {}", topic.name, cluster.brokers);
+        let message =
+            format!("`{}` needs {replication} brokers, the cluster has {}", topic.name, cluster.brokers);
         return Err((message, "lower replication.factor, or raise `brokers` in [cluster]".to_owned()));
     }
-    let properties: Properties = topic.configs.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    let properties: Properties =
+        topic.configs.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
     let config = TopicConfig::from_properties(&properties, cluster.config.topic_defaults);
-    let config = config.map_err(|errors| (ConfigErrors::from(errors).to_string(), "change the settings with the prefix `topic.`".to_owned()))?;
-    Ok(TopicPlan { name: TopicName::new(&topic.name), partitions: topic.partitions, replication, replicas: Vec::new(), properties, config })
+    let config = config.map_err(|errors| {
+        (ConfigErrors::from(errors).to_string(), "change the settings with the prefix `topic.`".to_owned())
+    })?;
+    Ok(TopicPlan {
+        name: TopicName::new(&topic.name),
+        partitions: topic.partitions,
+        replication,
+        replicas: Vec::new(),
+        properties,
+        config,
+    })
 }

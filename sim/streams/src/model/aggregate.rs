@@ -9,7 +9,9 @@ pub(super) fn results(aggregate: &Aggregate, items: Vec<Item>, late: &mut u64) -
     let records = items.into_iter().filter_map(whole);
     match aggregate.window {
         None => totals(aggregate, records),
-        Some((Window::Time { size, advance }, grace)) => windows(aggregate, [size, advance, grace].map(millis), records, late),
+        Some((Window::Time { size, advance }, grace)) => {
+            windows(aggregate, [size, advance, grace].map(millis), records, late)
+        }
         Some((Window::Session(gap), grace)) => sessions(aggregate, [gap, grace].map(millis), records, late),
     }
 }
@@ -40,16 +42,24 @@ fn windows(
         time = timestamp.max(time);
         let is_open = |start: i64| start + size + grace > time;
         let numbers = (timestamp - size).max(0) / advance..=timestamp / advance;
-        let starts: Vec<i64> = numbers.map(|number| number * advance).filter(|start| timestamp < start + size && is_open(*start)).collect();
+        let starts: Vec<i64> = numbers
+            .map(|number| number * advance)
+            .filter(|start| timestamp < start + size && is_open(*start))
+            .collect();
         *late += u64::from(starts.is_empty());
         for start in starts {
             let total = open.entry((start, key.clone())).or_default();
             *total = (aggregate.function.add(&total.0, &value), total.1.max(timestamp));
-            results.extend((!aggregate.is_final).then(|| result(in_window(&key, start, start + size), &total.0, total.1)));
+            results.extend(
+                (!aggregate.is_final)
+                    .then(|| result(in_window(&key, start, start + size), &total.0, total.1)),
+            );
         }
         while let Some(first) = open.first_entry().filter(|first| !is_open(first.key().0)) {
             let ((start, key), (value, timestamp)) = first.remove_entry();
-            results.extend(aggregate.is_final.then(|| result(in_window(&key, start, start + size), &value, timestamp)));
+            results.extend(
+                aggregate.is_final.then(|| result(in_window(&key, start, start + size), &value, timestamp)),
+            );
         }
     }
     results
@@ -67,8 +77,11 @@ fn sessions(
     for (key, value, timestamp) in records {
         time = timestamp.max(time);
         let near = open.range((timestamp - gap, String::new(), 0)..).map(|(session, _)| session);
-        let touched: Vec<_> = near.filter(|(_, own, start)| *own == key && *start <= timestamp + gap).cloned().collect();
-        let (start, end) = touched.iter().fold((timestamp, timestamp), |(from, to), (end, _, start)| (from.min(*start), to.max(*end)));
+        let touched: Vec<_> =
+            near.filter(|(_, own, start)| *own == key && *start <= timestamp + gap).cloned().collect();
+        let (start, end) = touched
+            .iter()
+            .fold((timestamp, timestamp), |(from, to), (end, _, start)| (from.min(*start), to.max(*end)));
         if end + gap + grace < time {
             *late += 1;
             continue;
@@ -77,7 +90,11 @@ fn sessions(
         for session in touched {
             total = aggregate.function.merge(&total, &open.remove(&session).unwrap_or_default());
             if !aggregate.is_final && start < end {
-                results.push(Item { key: Some(in_window(&key, session.2, session.0)), value: None, timestamp: session.0 });
+                results.push(Item {
+                    key: Some(in_window(&key, session.2, session.0)),
+                    value: None,
+                    timestamp: session.0,
+                });
             }
         }
         total = aggregate.function.add(&total, &value);

@@ -32,27 +32,40 @@ fn joined(key: &str, is_right: bool, own: &str, other: Option<&str>, timestamp: 
     Item { key: Some(key.to_owned()), value: Some(value), timestamp }
 }
 
-fn with_stream(kind: JoinKind, [within, grace]: [i64; 2], records: Vec<(bool, Item)>, late: &mut u64) -> Vec<Item> {
+fn with_stream(
+    kind: JoinKind,
+    [within, grace]: [i64; 2],
+    records: Vec<(bool, Item)>,
+    late: &mut u64,
+) -> Vec<Item> {
     let mut results = Vec::new();
     // All records so far, by side, key and timestamp, and the highest timestamp of each side.
     let mut seen: BTreeMap<(bool, String, i64), Vec<String>> = BTreeMap::new();
     let mut times = [-1_i64; 2];
     // Those that wait for a match, by timestamp, with the right side first.
     let mut waiting: BTreeMap<(i64, bool, String), Vec<String>> = BTreeMap::new();
-    for (is_right, (key, value, timestamp)) in records.into_iter().filter_map(|(is_right, item)| Some((is_right, whole(item)?))) {
+    for (is_right, (key, value, timestamp)) in
+        records.into_iter().filter_map(|(is_right, item)| Some((is_right, whole(item)?)))
+    {
         times[usize::from(is_right)] = times[usize::from(is_right)].max(timestamp);
         let time = times[0].max(times[1]);
-        while let Some(first) = waiting.first_entry().filter(|first| timestamp == time && first.key().0 + within + grace < time) {
+        while let Some(first) =
+            waiting.first_entry().filter(|first| timestamp == time && first.key().0 + within + grace < time)
+        {
             let ((at, is_left, key), values) = first.remove_entry();
             results.extend(values.iter().map(|value| joined(&key, !is_left, value, None, at)));
         }
         // A side keeps a record until its own time is past every window that the record can be in.
         let is_kept = |side: bool, at: i64| at + 2 * within + grace > times[usize::from(side)];
-        let near = seen.range((!is_right, key.clone(), timestamp - within)..=(!is_right, key.clone(), timestamp + within));
+        let near = seen.range(
+            (!is_right, key.clone(), timestamp - within)..=(!is_right, key.clone(), timestamp + within),
+        );
         let before = results.len();
         for ((_, _, at), others) in near.filter(|((side, _, at), _)| is_kept(*side, *at)) {
             waiting.remove(&(*at, is_right, key.clone()));
-            results.extend(others.iter().map(|other| joined(&key, is_right, &value, Some(other), timestamp.max(*at))));
+            results.extend(
+                others.iter().map(|other| joined(&key, is_right, &value, Some(other), timestamp.max(*at))),
+            );
         }
         if results.len() == before && (kind == JoinKind::Outer || kind == JoinKind::Left && !is_right) {
             match timestamp + within < time {

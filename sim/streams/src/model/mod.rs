@@ -17,7 +17,11 @@ struct Item {
 
 /// The results of one task, and how many records were too late for their windows. With each input comes whether it is of the right
 /// side of the join.
-pub(crate) fn results(stage: &Stage<'_>, inputs: &[(bool, &RawRecord)], text_of: fn(&[u8]) -> String) -> (Vec<RawRecord>, u64) {
+pub(crate) fn results(
+    stage: &Stage<'_>,
+    inputs: &[(bool, &RawRecord)],
+    text_of: fn(&[u8]) -> String,
+) -> (Vec<RawRecord>, u64) {
     let mut sides = Vec::new();
     for (is_right, record) in inputs {
         let key = record.key.as_deref().map(|key| String::from_utf8_lossy(key).into_owned());

@@ -39,6 +39,19 @@ fn the_manual_shows_the_client_as_it_is() {
 }
 
 #[test]
+fn the_guides_to_streams_show_code_that_is_tested() {
+    let read = |path: &str| {
+        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a file of the project")
+    };
+    let tested = ["examples/revenue.rs", "tests/it/programs.rs"].map(read).concat();
+    for page in ["../../docs/streams.md", "../../docs/test-your-code.md"].map(read) {
+        for shown in page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()) {
+            assert!(tested.contains(shown), "the manual shows other code:\n{shown}");
+        }
+    }
+}
+
+#[test]
 fn a_client_writes_and_reads() {
     let served = Served::start(&["--port", "0", "--brokers", "1"]);
     let said = example("client", &[&served.bootstrap[0].to_string()]);

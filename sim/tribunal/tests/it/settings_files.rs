@@ -29,6 +29,20 @@ fn trial(folder: &Path, files: &str, parts: &[&str]) {
 }
 
 #[test]
+fn the_settings_of_a_streams_application_run_a_stream_and_are_refused_for_a_consumer() {
+    let folder = with_files("streams");
+    let read = [
+        "processing.guarantee=exactly_once_v2 streams.yml:7",
+        "session.timeout.ms=10000 streams.yml:8",
+        "Stream results are correct ✔ held",
+    ];
+    trial(&folder, "--streams streams.yml", &read);
+    let refused = tribunal(&folder, "trial --consumer streams.yml");
+    let said = on_one_line(&String::from_utf8_lossy(&refused.stderr));
+    assert!(refused.status.code() == Some(2) && said.contains("with --streams"), "{said}");
+}
+
+#[test]
 fn the_variables_of_a_container_are_broker_settings() {
     let folder = with_files("containers");
     let read = [

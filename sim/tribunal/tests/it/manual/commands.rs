@@ -104,6 +104,7 @@ tested! {
     serve: "docs/serve.md",
     settings_files: "docs/settings-files.md",
     shrink: "docs/shrink.md",
+    stream_scenarios: "docs/stream-scenarios.md",
     test_a_change: "docs/test-a-change.md",
     write_a_scenario: "docs/write-a-scenario.md",
 }

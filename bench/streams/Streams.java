@@ -1,0 +1,47 @@
+// Kafka Streams' side of run.sh: Streams SERVERS stateless|windowed RECORDS NAME STATE_DIRECTORY. It mirrors ../examples/streams.rs.
+
+import java.time.Duration;
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.kstream.Consumed;
+import org.apache.kafka.streams.kstream.KStream;
+import org.apache.kafka.streams.kstream.Materialized;
+import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.kstream.WindowedSerdes;
+import org.apache.kafka.streams.state.Stores;
+
+public class Streams {
+    private static final Duration WINDOW = Duration.ofSeconds(60);
+    private static long seen;
+
+    public static void main(String[] arguments) {
+        long records = Long.parseLong(arguments[2]);
+        StreamsBuilder builder = new StreamsBuilder();
+        KStream<String, String> input = builder.stream("input", Consumed.with(Serdes.String(), Serdes.String())).peek((key, value) -> {
+            seen++;
+            if (seen == records / 2 || seen == records) {
+                System.out.println(seen == records ? "done" : "warm");
+            }
+        });
+        if (arguments[1].equals("windowed")) {
+            input.groupByKey()
+                .windowedBy(TimeWindows.ofSizeWithNoGrace(WINDOW))
+                .count(Materialized.as(Stores.inMemoryWindowStore("counts", WINDOW, WINDOW, false)))
+                .toStream()
+                .to("output", Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, WINDOW.toMillis()), Serdes.Long()));
+        } else {
+            input.filter((key, value) -> !value.isEmpty())
+                .mapValues(value -> value.toUpperCase())
+                .to("output", Produced.with(Serdes.String(), Serdes.String()));
+        }
+        Properties settings = new Properties();
+        settings.put("bootstrap.servers", arguments[0]);
+        settings.put("application.id", arguments[3]);
+        settings.put("state.dir", arguments[4]);
+        settings.put("statestore.cache.max.bytes", 0);
+        new KafkaStreams(builder.build(), settings).start();
+    }
+}
