@@ -175,7 +175,7 @@ impl Judged {
             false => format!("{}: {} {}\n", self.artifact.scenario.name, headline.word, headline.sentence),
         };
         let unmet = self.artifact.expectations.iter().filter(|one| one.status != ExpectationStatus::Met);
-        for expectation in unmet {
+        for expectation in unmet.filter(|_| !self.is_of_program) {
             text.push_str(&format!("  not met: {}: {}\n", expectation.text, expectation.sentence));
         }
         let folder = target().join("tribunal").join(&self.artifact.run.id);

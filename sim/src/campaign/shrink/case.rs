@@ -58,6 +58,7 @@ impl Case {
     pub(super) fn size(&self, symptom: &Symptom) -> Size {
         let plan = self.plan();
         let members = plan.consumers.iter().map(|it| it.group.as_ref().map_or(1, |group| group.members));
+        let members = members.chain(plan.streams.iter().map(|it| it.instances));
         let is_given = |origin: &Origin| {
             matches!(origin, Origin::File { .. } | Origin::Matrix { .. } | Origin::Library { .. })
         };

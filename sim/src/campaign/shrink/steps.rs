@@ -13,7 +13,8 @@ use crate::scenario::units;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// Keys whose number is the better the smaller it is.
-const COUNTS: [&str; 7] = ["brokers", "partitions", "replication", "count", "members", "keys", "times"];
+const COUNTS: [&str; 8] =
+    ["brokers", "partitions", "replication", "count", "members", "instances", "keys", "times"];
 
 /// A smaller scenario.
 pub(super) struct Step<'c> {
