@@ -82,6 +82,13 @@ pub const WORDS: &[Word] = &[
         kafka: "`process.roles`",
     },
     Word {
+        word: "changelog",
+        also: &["state store"],
+        meaning: "The compacted topic to which a stream processing application writes every change of a state \
+                  store. After a crash or a rebalance, the store is restored from it.",
+        kafka: "Streams: fault tolerance",
+    },
+    Word {
         word: "committed offset",
         also: &["commit", "commits", "offset commit", "auto commit"],
         meaning: "The offset of the next record that a consumer group has to process in a partition. A \
@@ -480,6 +487,14 @@ pub const WORDS: &[Word] = &[
         kafka: "at least once delivery",
     },
     Word {
+        word: "processing.guarantee",
+        also: &["commit.interval.ms"],
+        meaning: "With at_least_once, a stream processing application repeats its work since the last commit \
+                  after a failure. With exactly_once_v2, results, state and offsets are committed in one \
+                  transaction. It commits every commit.interval.ms: by default 30 s and 100 ms.",
+        kafka: "Streams configuration `processing.guarantee`",
+    },
+    Word {
         word: "producer id, sequence number",
         also: &["producer id", "pid", "sequence number", "sequence numbers"],
         meaning: "Each idempotent producer gets an id and numbers its records per partition. The leader \
@@ -618,6 +633,13 @@ pub const WORDS: &[Word] = &[
         kafka: "`group.instance.id`, KIP-345",
     },
     Word {
+        word: "stream time",
+        also: &[],
+        meaning: "The highest timestamp that an operator has seen in its partition. A window closes when stream \
+                  time reaches its end plus its grace period, so without new records no window closes.",
+        kafka: "Streams: time",
+    },
+    Word {
         word: "takeover",
         also: &["takeover max", "takeover p50"],
         meaning: "The time from the failure of a group member until another member owns its partition. Most \
@@ -647,6 +669,13 @@ pub const WORDS: &[Word] = &[
         meaning: "A named stream of records, for example orders. Producers write to it, and consumers read \
                   from it. It is divided into partitions.",
         kafka: "topic",
+    },
+    Word {
+        word: "topology",
+        also: &["repartition"],
+        meaning: "The operators of a stream processing application, from its source topics to its sinks. After \
+                  a change of keys, records pass through a repartition topic before they are joined or aggregated.",
+        kafka: "Streams: stream processing topology",
     },
     Word {
         word: "transaction",

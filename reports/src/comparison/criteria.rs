@@ -41,7 +41,7 @@ const SKIPPED_ALONE: &str = "no-skipped-records";
 /// The guarantees about records, the most important first: what is said if one held, and if it did not.
 const OF_RECORDS: &[(&str, &str, &str)] = &[
     (FIRST_QUESTION, "lost nothing", "lost records"),
-    (EXACTLY_ONCE, "wrote exactly one output record per input record", "had duplicate or missing output"),
+    (EXACTLY_ONCE, "processed each record exactly once", "did not process each record exactly once"),
     (ATOMIC, "kept transactions atomic", "broke transaction atomicity"),
     ("no-duplicates", "wrote no duplicates", "wrote duplicates"),
     ("order-per-partition", "kept records in order", "reordered records"),

@@ -342,6 +342,10 @@ pub(crate) fn explanation(artifact: &RunArtifact) -> String {
                 verdict.with_outcome().seeds
             );
             verdict.examples.iter().take(EXAMPLES_MAX).for_each(|example| _ = writeln!(text, "  {example}"));
+            let _ = writeln!(
+                text,
+                "  usual causes: state outside a store, a clock, a random number, a commit before the write"
+            );
             verdict
                 .first_seed
                 .into_iter()

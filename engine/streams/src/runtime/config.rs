@@ -138,7 +138,9 @@ impl Config {
         }
         // The value may be a password.
         is_known.then_some(()).ok_or_else(|| {
-            Error::Config(format!("{name} is not a setting of a streams application or of its clients"))
+            Error::Config(format!(
+                "{name} is not a supported setting of a streams application or of its clients"
+            ))
         })
     }
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use proptest::prelude::{ProptestConfig, any, proptest};
 use tribunal_streams::{
     Application, Builder, Config, Error, JoinWindows, Json, OnUnreadable, Plan, Processor, Punctuation,
-    RawRecord, Serde, Session, SessionWindows, TestDriver, TimeWindows, Windowed,
+    RawRecord, Record, Serde, Session, SessionWindows, TestDriver, TimeWindows, Windowed,
 };
 
 fn ms(millis: u64) -> Duration {
@@ -219,4 +219,25 @@ fn settings_go_to_their_clients_or_are_refused_by_name() {
         [("processing.guarantee", "exactly_once_v2"), ("isolation.level", "read_uncommitted")];
     let refused = Application::new("app", sums).settings(&unsafe_settings).unwrap().plan().unwrap_err();
     assert!(refused.to_string().contains("isolation.level must be read_committed"));
+}
+
+#[test]
+fn a_processor_with_a_store_drops_duplicates() {
+    fn first_of_each_id(builder: &Builder) {
+        let seen = builder.store::<String, i64>("seen");
+        let deduplicate = Processor::new(move |context, payment: Record<String, String>| {
+            if context.get(seen, &payment.key)?.is_some() {
+                return Ok(());
+            }
+            context.put(seen, &payment.key, &payment.timestamp)?;
+            context.forward(payment.key, payment.value)
+        });
+        builder.stream("payments").process(deduplicate.store(seen)).to("unique-payments");
+    }
+    let mut test = TestDriver::new(first_of_each_id).unwrap();
+    for id in ["a", "b", "a"] {
+        test.pipe("payments", id, "paid", 0).unwrap();
+    }
+    let unique = test.read::<String, String>("unique-payments").unwrap();
+    assert_eq!(unique.iter().map(|record| record.key.as_str()).collect::<Vec<_>>(), ["a", "b"]);
 }

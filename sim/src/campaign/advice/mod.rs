@@ -148,7 +148,10 @@ fn without_trial(
 /// those that are alike the dearest, which is the step a reader thinks about leaving. A planted bug is no matter of settings.
 fn worth_it<'a>(scenario: &Scenario, campaign: &'a Campaign, problem: &Problem) -> Option<&'a VariantResult> {
     let has = |result: &&VariantResult| {
-        scenario.variants[result.variant].has_default_protocol()
+        let plan = &scenario.variants[result.variant];
+        // The producers of a stream's input are not what its scenario asks about, and its runs take ten times as long.
+        plan.has_default_protocol()
+            && (problem.kind != Kind::WritersWait || plan.streams.is_empty())
             && result.summaries().any(|summary| (problem.is_there)(&Case { summary }))
     };
     let rank = |result: &&VariantResult| {

@@ -190,7 +190,7 @@ pub(super) const PROBLEMS: &[Problem] = &[
         about: &[Guarantee::ExactlyOnceProcessing],
         kind: Kind::Happens,
         remedies: &[],
-        solved: "each input record had exactly one output record",
+        solved: "each record was processed exactly once",
         costs_during_faults: false,
         may_be_normal: false,
         is_there: |case| violated(case, &[Guarantee::ExactlyOnceProcessing]),

@@ -211,7 +211,12 @@ fn topics(
         {
             return Err((
                 format!("the topology does not read `{unread}`"),
-                "give input only for its source topics".to_owned(),
+                format!(
+                    "its source topics are {}",
+                    tribunal_engine::config::nearest::list(
+                        plan.sources().filter(is_external).map(TopicName::as_str)
+                    )
+                ),
             ));
         }
         stream.sources = plan.sources().filter(is_external).cloned().collect();
