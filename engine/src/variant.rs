@@ -45,6 +45,21 @@ pub enum StreamsBug {
     StateNotWiped,
 }
 
+/// What a connector that captures a database does wrong.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum CaptureBug {
+    /// Nothing.
+    #[default]
+    None,
+    /// It confirms to the slot what it has read, and trusts the slot's position when it starts (DBZ-1766).
+    ConfirmBeforeAcknowledged,
+    /// After a restart it skips changes whose own position is before the stored one, though they were committed later (DBZ-8312).
+    ResumeByLargestLsn,
+    /// It streams from the end of the log as it is after the snapshot (DBZ-2288).
+    SkipBetweenSnapshotAndStream,
+}
+
 /// How the metadata quorum keeps what it has committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum QuorumMemory {
@@ -315,6 +330,8 @@ pub struct ProtocolVariant {
     pub offsets_settled: Guard,
     /// The bug of stream processing applications.
     pub streams: StreamsBug,
+    /// The bug of connectors that capture a database.
+    pub capture: CaptureBug,
 }
 
 impl ProtocolVariant {
@@ -359,6 +376,7 @@ impl ProtocolVariant {
         pending_offsets: Guard::On,
         offsets_settled: Guard::On,
         streams: StreamsBug::None,
+        capture: CaptureBug::None,
     };
 
     /// What `tribunal serve` runs: Kafka's protocol, with elections that a lost disk does not win, leaders that start at
@@ -624,6 +642,21 @@ impl ProtocolVariant {
             "state-not-wiped",
             ProtocolVariant { streams: StreamsBug::StateNotWiped, ..Self::SAFE },
             "a streams application keeps the state changes of an aborted transaction, and applies them again",
+        ),
+        (
+            "confirm-before-acknowledged",
+            ProtocolVariant { capture: CaptureBug::ConfirmBeforeAcknowledged, ..Self::SAFE },
+            "a connector lets the database discard changes that Kafka has not acknowledged yet (DBZ-1766)",
+        ),
+        (
+            "resume-by-largest-lsn",
+            ProtocolVariant { capture: CaptureBug::ResumeByLargestLsn, ..Self::SAFE },
+            "after a restart, a connector skips the changes of a transaction that was open at its stored position (DBZ-8312)",
+        ),
+        (
+            "skip-between-snapshot-and-stream",
+            ProtocolVariant { capture: CaptureBug::SkipBetweenSnapshotAndStream, ..Self::SAFE },
+            "a connector misses the changes that are committed while it takes its snapshot (DBZ-2288)",
         ),
     ];
 

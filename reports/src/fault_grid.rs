@@ -1,8 +1,8 @@
 //! Variants by faults: what each fault cost each variant. The page and the terminal show the same cells.
 
 use crate::artifact::{Outcome, RunArtifact, Variant};
-use crate::format;
 use crate::variant::{OUTAGE_MIN, outage};
+use crate::{connectors, format};
 
 /// With more faults, those that did no harm in any variant share a column.
 const FAULT_COLUMNS_MAX: usize = 6;
@@ -47,6 +47,15 @@ impl FaultGrid {
     pub const LEGEND: &str =
         "Records lost in all runs (▲), and the longest time unavailable for writes (△ from 1 s).";
 
+    /// [`FaultGrid::LEGEND`], or what takes its place in a run with connectors alone.
+    #[must_use]
+    pub fn legend(artifact: &RunArtifact) -> &'static str {
+        match artifact.variants.iter().any(Variant::has_producers) {
+            true => FaultGrid::LEGEND,
+            false => "Changes that were lost (▲) or written again, in all runs.",
+        }
+    }
+
     /// The grid of a run.
     #[must_use]
     pub fn of(artifact: &RunArtifact) -> FaultGrid {
@@ -55,7 +64,9 @@ impl FaultGrid {
         let mut add = |name: &str, cell: &dyn Fn(&Variant) -> FaultCell| {
             columns.push((name.to_owned(), variants.iter().map(cell).collect()));
         };
-        let faults = fault_names(artifact);
+        // The figures of a fault are about producers.
+        let has_producers = variants.iter().any(Variant::has_producers);
+        let faults = if has_producers { fault_names(artifact) } else { Vec::new() };
         // An axis of faults leaves some out of each variant on purpose.
         let is_missing = |one: &Variant, fault: &str| {
             outage_by(one, fault).is_none() && one.axes.iter().all(|axis| !axis.of_faults)
@@ -77,7 +88,7 @@ impl FaultGrid {
             add(&name, &|variant| of_faults(variant, &shared));
         }
         let other = |variant: &Variant| (variant.lost_otherwise(), outage_by(variant, "").unwrap_or(0));
-        if faults.is_empty() {
+        if faults.is_empty() && has_producers {
             add("Whole run", &|variant| {
                 harm(
                     variant,
@@ -90,6 +101,9 @@ impl FaultGrid {
         }
         if variants.iter().any(|variant| !variant.figures.groups.is_empty()) {
             add("Consumer groups", &consumers);
+        }
+        if variants.iter().any(|variant| !variant.figures.connectors.is_empty()) {
+            add("Connectors", &captured);
         }
         add("Guarantees", &guarantees);
         let row = |(index, variant): (usize, &Variant)| {
@@ -160,6 +174,18 @@ fn consumers(variant: &Variant) -> FaultCell {
         _ => stopped.map(|share| format!("stopped {} of the time", format::millionths(share))),
     };
     FaultCell { color: (skipped > 0).then_some(Outcome::Broken), first, second: second.unwrap_or_default() }
+}
+
+fn captured(variant: &Variant) -> FaultCell {
+    let Some(all) = connectors::total(variant) else {
+        return FaultCell { color: None, first: "no connector".to_owned(), second: String::new() };
+    };
+    let (color, first) = match (all.missing, all.is_incomplete) {
+        (0, true) => (Outcome::NotTested, "? loss unknown".to_owned()),
+        (0, false) => (Outcome::Held, "✔ 0 changes lost".to_owned()),
+        (missing, _) => (Outcome::Broken, format!("▲ {} lost", format::plural(missing, "change"))),
+    };
+    FaultCell { color: Some(color), first, second: format::plural(all.duplicates, "duplicate") }
 }
 
 fn guarantees(variant: &Variant) -> FaultCell {

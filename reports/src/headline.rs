@@ -615,7 +615,15 @@ fn held(artifact: &RunArtifact) -> String {
     let not_tested = verdicts().filter(|verdict| verdict.outcome == Outcome::NotTested).count() as u64;
     let seeds = format::total(artifact.variants.iter().map(|variant| variant.seeds));
     let acked = format::total(artifact.variants.iter().map(|variant| variant.figures.acked));
-    let records = format::plural(acked, "acknowledged record");
+    let captured =
+        format::total(artifact.variants.iter().filter_map(crate::connectors::total).map(|all| all.captured));
+    let (records, changes) =
+        (format::plural(acked, "acknowledged record"), format::plural(captured, "captured change"));
+    let records = match (acked, captured) {
+        (_, 0) => records,
+        (0, _) => changes,
+        _ => format!("{records} and {changes}"),
+    };
     let mut text = format!("Every tested guarantee held for {records} in {}", format::plural(seeds, "run"));
     if not_tested > 0 {
         let counted =

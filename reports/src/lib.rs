@@ -12,6 +12,7 @@ mod backlog;
 mod catch_up;
 mod chart;
 mod comparison;
+mod connectors;
 mod costs;
 mod embed;
 mod fault_grid;

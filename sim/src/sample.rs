@@ -160,6 +160,7 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
         ledger: crate::ledger::Ledger::default(),
         history: History {
             streams: BTreeMap::new(),
+            connectors: BTreeMap::new(),
             producers: vec![producer],
             sends: vec![sends],
             readers: vec![reader],

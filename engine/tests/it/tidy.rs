@@ -121,12 +121,14 @@ fn sources() -> Vec<(PathBuf, String)> {
     let mut files = Vec::new();
     for part in [
         "engine",
+        "engine/connect",
         "engine/exporter",
         "engine/serve",
         "engine/streams",
         "reports",
         "sim",
         "sim/alerts",
+        "sim/connect",
         "sim/settings",
         "sim/streams",
         "sim/tribunal",

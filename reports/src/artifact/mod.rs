@@ -9,6 +9,7 @@
 
 mod alerts;
 mod configuration;
+mod connector;
 mod exhibit;
 mod group;
 mod load;
@@ -22,6 +23,7 @@ mod verdict;
 
 pub use alerts::{AlertFinding, AlertRule, AlertTrial, FindingKind, FiredAlert, RuleStatus};
 pub use configuration::{Coverage, NotTested, Setting, Warning};
+pub use connector::{CapturePoint, CaptureTrack, ConnectorFigures};
 pub use exhibit::{
     BrokerLane, BrokerState, Exhibit, FaultBand, IsrStep, IsrTrack, LagTrack, LagWindow, LatencyWindow,
     Outage, OutcomeWindow, Phase, Recovery, ReplicaRole, RoleInterval, StateInterval, StoryStep,

@@ -64,6 +64,9 @@ pub struct Figures {
     /// The stream processing applications, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub streams: BTreeMap<String, super::StreamFigures>,
+    /// The connectors, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub connectors: BTreeMap<String, super::ConnectorFigures>,
     /// The longest outage of each fault that fired and affected something, in the order of the scenario; empty in older files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outage_by_fault: Vec<FaultOutage>,
@@ -182,6 +185,8 @@ pub struct Spreads {
     pub late_millionths: Spread,
     /// The median delay of a stream's results. It has no seeds without streams.
     pub result_delay_ns: Spread,
+    /// The changes that connectors wrote again. It has no seeds without connectors.
+    pub duplicate_changes: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

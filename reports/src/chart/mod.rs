@@ -4,6 +4,7 @@
 //! classes, patterns and an exact common scale. No drawing measures text with a font of the machine.
 
 mod bars;
+mod capture;
 mod grid;
 mod heat;
 mod ladder;
@@ -22,6 +23,7 @@ mod svg;
 mod time_scale;
 
 pub(crate) use bars::latency_bars;
+pub(crate) use capture::{CAPTURE_LINES, capture};
 pub(crate) use grid::offset_grid;
 pub(crate) use heat::heat_map;
 pub(crate) use ladder::{RUNGS_MAX, ladder};

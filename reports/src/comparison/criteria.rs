@@ -9,7 +9,7 @@ use crate::backlog::{gets_through, heaped_up, left_of};
 use crate::sends::{FAILED_MIN, because, failed_of, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, SKIPPED, by_retention, end_to_end, outage, was_down};
 use crate::violations::title;
-use crate::{format, readers, streams};
+use crate::{connectors, format, readers, streams};
 
 /// One thing that variants are compared on.
 #[derive(Clone, Copy)]
@@ -41,6 +41,8 @@ const SKIPPED_ALONE: &str = "no-skipped-records";
 /// The guarantees about records, the most important first: what is said if one held, and if it did not.
 const OF_RECORDS: &[(&str, &str, &str)] = &[
     (FIRST_QUESTION, "lost nothing", "lost records"),
+    ("every-change-arrives", "captured every change", "missed changes"),
+    ("topic-equals-table", "had topics equal to their tables", "had topics that differ from their tables"),
     (EXACTLY_ONCE, "processed each record exactly once", "did not process each record exactly once"),
     (ATOMIC, "kept transactions atomic", "broke transaction atomicity"),
     ("no-duplicates", "wrote no duplicates", "wrote duplicates"),
@@ -50,8 +52,14 @@ const OF_RECORDS: &[(&str, &str, &str)] = &[
 ];
 
 /// The guarantees about progress. All others are about safety.
-const OF_PROGRESS: &[&str] =
-    &["assignment-complete", "rebalance-ends", "groups-progress", "transactions-end", "recovers"];
+const OF_PROGRESS: &[&str] = &[
+    "assignment-complete",
+    "rebalance-ends",
+    "groups-progress",
+    "transactions-end",
+    "slot-moves-on",
+    "recovers",
+];
 
 const MILLION: u64 = 1_000_000;
 const HALF: Margin = Margin { percent: 50, absolute: 0 };
@@ -182,6 +190,16 @@ static LATE: Measure = Measure {
     problem_from: Some(MILLION / 1_000),
 };
 
+static DUPLICATE_CHANGES: Measure = Measure {
+    priority: Priority::Availability,
+    margin: HALF,
+    total: |variant| connectors::total(variant).map(|all| all.duplicates.div_ceil(variant.seeds.max(1))),
+    spread: |costs| costs.spreads.duplicate_changes,
+    says: |_, changes| format!("wrote {} again in an average run", format::plural(changes, "change")),
+    print: |changes| format::plural(changes, "duplicate"),
+    problem_from: None,
+};
+
 static WRITE_OUTAGE: Measure = Measure {
     priority: Priority::Availability,
     margin: OF_WAITS,
@@ -301,7 +319,7 @@ static CROSS_RACK: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 17] = [
+static MEASURES: [&Measure; 18] = [
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
@@ -313,6 +331,7 @@ static MEASURES: [&Measure; 17] = [
     &STOPPED,
     &CONSUMER_WAIT,
     &REPROCESSED,
+    &DUPLICATE_CHANGES,
     &RESULT_DELAY,
     &PRODUCE_P50,
     &PRODUCE_P99,

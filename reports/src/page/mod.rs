@@ -7,6 +7,7 @@
 mod alerts;
 mod campaign;
 mod configuration;
+mod connectors;
 mod glossary;
 mod groups;
 mod guarantees;

@@ -56,7 +56,7 @@ fn grid(artifact: &RunArtifact) -> Markup {
         div.faults {
             h2 { "What each fault cost, in " (format::plural(runs, "run")) @if has_labels { " of each variant" } }
             @for (part, names) in grid.columns.chunks(each).enumerate() { (table(part * each, names)) }
-            p.small { (FaultGrid::LEGEND) }
+            p.small { (FaultGrid::legend(artifact)) }
             @if let Some(trial) = &artifact.alerts { (alerts::summary(trial)) }
         }
     }

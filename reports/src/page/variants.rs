@@ -146,15 +146,19 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                     p.muted { (UNLIMITED_LATENCY) }
                 }
                 (table(&artifact.variants))
-                (streams(&artifact.variants))
+                (programs(&artifact.variants, "Streams", STREAMS, &Variant::stream_rows(&artifact.variants)))
+                (programs(&artifact.variants, "Connectors", CONNECTORS, &Variant::connector_rows(&artifact.variants)))
             }
         }
     }
 }
 
-/// The figures of stream processing applications, a row for each variant.
-fn streams(variants: &[Variant]) -> Markup {
-    let rows = Variant::stream_rows(variants);
+const STREAMS: &str =
+    "The delay of a result is the time from its timestamp until a read_committed consumer received it.";
+const CONNECTORS: &str = "Changes are counted over all seeds. An unstored change is in Kafka, but would be written again after a restart.";
+
+/// The figures of stream processing applications or of connectors, a row for each variant.
+fn programs(variants: &[Variant], title: &str, note: &str, rows: &[(String, Vec<String>)]) -> Markup {
     let table = |figures: &[(String, Vec<String>)]| {
         let body = html! {
             tbody {
@@ -167,13 +171,18 @@ fn streams(variants: &[Variant]) -> Markup {
             }
         };
         let names = [words("Variant")].into_iter().chain(figures.iter().map(|(name, _)| numbers(name)));
-        parts::table("figures many untitled", "Figures of streams", &names.collect::<Vec<_>>(), &body)
+        parts::table(
+            "figures many untitled",
+            &format!("Figures of {}", title.to_lowercase()),
+            &names.collect::<Vec<_>>(),
+            &body,
+        )
     };
     let stream = |(name, _): &(String, Vec<String>)| name.split(':').next().map(str::to_owned);
     html! {
         @if !rows.is_empty() {
-            h3 { "Streams" }
-            p.muted { "The delay of a result is the time from its timestamp until a read_committed consumer received it." }
+            h3 { (title) }
+            p.muted { (note) }
             @for figures in rows.chunk_by(|one, next| stream(one) == stream(next)) { (table(figures)) }
         }
     }

@@ -62,11 +62,35 @@ pub fn read(source: Source<'_>, scope: Scope) -> Reading {
     reader.finish()
 }
 
+/// The settings in the properties of a Kafka Connect worker or connector, as they are written.
+#[must_use]
+pub fn read_connect(source: Source<'_>) -> Reading {
+    let mut reader = Reader::new(source, Scope::Producer);
+    reader.program = Some("Kafka Connect");
+    reader.expected = Some("pass the worker's properties, such as connect-standalone.properties".to_owned());
+    if matches!(Form::of(source.file, source.text.trim_start_matches(BYTE_ORDER_MARK)), Form::Properties) {
+        let entries = form::properties::entries(&mut reader, source.text, 1);
+        let prefixes = [
+            "offset.",
+            "key.converter",
+            "value.converter",
+            "producer.",
+            "connector.",
+            "snapshot.",
+            "errors.",
+        ];
+        reader.is_understood |=
+            entries.iter().any(|entry| prefixes.iter().any(|prefix| entry.name.starts_with(prefix)));
+        reader.reading.entries = entries;
+    }
+    reader.finish()
+}
+
 /// The settings that a source has for a Kafka Streams application. Those of its clients keep their prefixes.
 #[must_use]
 pub fn read_streams(source: Source<'_>) -> Reading {
     let mut reader = Reader::new(source, Scope::Consumer);
-    reader.is_for_streams = true;
+    (reader.is_for_streams, reader.program) = (true, Some("Kafka Streams"));
     reader.expected = Some(
         "pass the application's properties, or the application.yml of Spring Boot or Quarkus".to_owned(),
     );

@@ -104,6 +104,8 @@ pub(crate) struct Reader<'a> {
     pub(crate) reading: Reading,
     /// It reads the settings of a Kafka Streams application, which has clients of both kinds.
     pub(crate) is_for_streams: bool,
+    /// What messages call the settings, if not by their scope.
+    pub(crate) program: Option<&'static str>,
     /// Whether the file is about this scope.
     pub(crate) is_understood: bool,
     /// What would have been read, for the error if nothing was.
@@ -121,6 +123,7 @@ impl<'a> Reader<'a> {
         Reader {
             scope,
             is_for_streams: false,
+            program: None,
             reading,
             is_understood: false,
             expected: None,
@@ -224,7 +227,7 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn finish(mut self) -> Reading {
         let scope = self.scope;
-        let kind = if self.is_for_streams { "Kafka Streams".to_owned() } else { scope.to_string() };
+        let kind = self.program.map_or_else(|| scope.to_string(), str::to_owned);
         let first = content(self.source.text.trim_start_matches(BYTE_ORDER_MARK))
             .find(|(_, line)| !line.starts_with('!'));
         if let Some(wanted) = self.wanted.first() {

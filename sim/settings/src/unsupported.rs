@@ -15,8 +15,8 @@ pub enum Unsupported {
 
 const STREAMS: &str = "this is a Kafka Streams application, not one of its clients. Give the settings to a [stream.NAME], or to a \
     trial with --streams; `tribunal run windowed-analytics` is an example";
-const CONNECT: &str = "Kafka Connect is not simulated: after a crash, a connector repeats the records since its last offset \
-    flush. To test only its client, pass a file with the `producer.` or `consumer.` settings alone";
+const CONNECT: &str = "this is Kafka Connect, not one of its clients: after a crash, a connector repeats the records since its last \
+    offset flush. Give the settings to a [connector.NAME], or to a trial with --worker; `tribunal run offset-flush` is an example";
 
 /// Settings of clients under any prefix: the name, the values that are harmless, and the reason.
 const OF_CLIENTS: &[(&str, &[&str], &str)] = &[

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tribunal_reports::artifact::ConnectorFigures;
 use tribunal_reports::heaped_up;
 
 use super::RunSummary;
@@ -94,6 +95,7 @@ pub(crate) struct RunFigures {
     pub(crate) cross_rack_bytes: u64,
     pub(crate) late_millionths: u64,
     pub(crate) result_delay_ns: u64,
+    pub(crate) duplicate_changes: u64,
 }
 
 impl RunFigures {
@@ -131,6 +133,7 @@ impl RunFigures {
                 .max()
                 .unwrap_or(0),
             cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
+            duplicate_changes: measured.connectors.values().map(|one| one.duplicates).sum(),
             late_millionths: measured
                 .streams
                 .values()
@@ -199,6 +202,9 @@ pub struct Totals {
     /// The stream processing applications, by the name of their table.
     #[serde(default)]
     pub streams: BTreeMap<String, StreamFigures>,
+    /// The connectors, by the name of their table.
+    #[serde(default)]
+    pub connectors: BTreeMap<String, ConnectorFigures>,
     /// What writes cost in each seed.
     #[serde(default)]
     pub costs: SeedCosts,
@@ -276,6 +282,7 @@ impl Totals {
             recovery,
             groups: measured.groups,
             streams: measured.streams,
+            connectors: measured.connectors,
             // The phase lasts longer if its end waits for a process that is stopping.
             load: measured.load.length().min(plan.run.duration),
             simulated_ns: summary.simulated_ns,
@@ -308,6 +315,9 @@ impl Totals {
         }
         for (name, figures) in &other.streams {
             self.streams.entry(name.clone()).or_default().add(figures);
+        }
+        for (name, figures) in &other.connectors {
+            self.connectors.entry(name.clone()).or_default().add(figures);
         }
         self.add_loss(other);
         for (fault, outage) in &other.outage_by_fault {

@@ -30,4 +30,6 @@ pub struct Known<'a> {
     pub(super) readership: OnceCell<Readership>,
     /// Of each stream, in the order of the plan.
     pub(super) comparisons: OnceCell<Vec<tribunal_stream_model::Comparison>>,
+    /// Of each connector whose topics could be read, in the order of the plan.
+    pub(super) captures: OnceCell<Vec<Option<tribunal_capture_model::Comparison>>>,
 }

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use tribunal_capture_model::Kind as Differs;
 use tribunal_engine::id::{NodeId, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
@@ -20,6 +21,7 @@ use crate::ledger::Ledger;
 use crate::scenario::{Guarantee, Plan};
 
 mod backlog;
+pub mod connector;
 mod found;
 pub mod group;
 pub mod high_watermark_never_back;
@@ -98,6 +100,10 @@ pub enum Case {
     Pending(Pending),
     /// A result or a store of a stream is not as it should be.
     Stream(stream::Deviation),
+    /// A topic of a connector differs from its table.
+    Capture(connector::Deviation),
+    /// The slot of this connector has not reached the end of its log.
+    Slot(String),
 }
 
 /// What a checker found in one run.
@@ -238,6 +244,11 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::ResultsEqualModel => Box::new(stream::results_equal_model::ResultsEqualModel),
         Guarantee::OneFinalResult => Box::new(stream::one_final_result::OneFinalResult),
         Guarantee::StateEqualsChangelog => Box::new(stream::state_equals_changelog::StateEqualsChangelog),
+        Guarantee::TopicEqualsTable => Box::new(connector::Captured(guarantee, Differs::Stale)),
+        Guarantee::EveryChangeArrives => Box::new(connector::Captured(guarantee, Differs::Missing)),
+        Guarantee::ChangesInOrder => Box::new(connector::Captured(guarantee, Differs::Reordered)),
+        Guarantee::NoChangeTwice => Box::new(connector::Captured(guarantee, Differs::Repeated)),
+        Guarantee::SlotMovesOn => Box::new(connector::slot_moves_on::SlotMovesOn),
         Guarantee::SingleLeaderPerEpoch => Box::new(single_leader_per_epoch::SingleLeaderPerEpoch::default()),
         Guarantee::MetadataQuorumSafe => Box::new(metadata_quorum_safe::MetadataQuorumSafe::default()),
         Guarantee::ReplicasIdenticalBelowHighWatermark => {

@@ -182,6 +182,16 @@ fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {
             names(&stream.sinks)
         )?;
     }
+    for connector in &plan.connectors {
+        let topics: Vec<&str> = connector.topics.iter().map(TopicName::as_str).collect();
+        let (name, flush) = (&connector.name, show(connector.worker.flush_interval));
+        writeln!(
+            text,
+            "connector    {name}: database {} into {}, offsets stored every {flush}",
+            connector.database,
+            topics.join(", ")
+        )?;
+    }
     Ok(())
 }
 

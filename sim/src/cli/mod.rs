@@ -9,6 +9,7 @@ mod case;
 mod check;
 mod compare;
 mod completions;
+mod connect;
 mod cost;
 mod demo;
 mod doctor;
@@ -113,6 +114,8 @@ enum Command {
     Doctor(doctor::Arguments),
     /// Start a cluster for real Kafka clients
     Serve(serve::Arguments),
+    /// Run a standalone Kafka Connect worker: files, and the changes of a PostgreSQL database
+    Connect(connect::Arguments),
     /// List scenarios: lessons and known bugs
     List(list::Arguments),
     /// Print the JSON schema of scenario files, for editors
@@ -186,6 +189,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Compare(arguments) => compare::execute(&arguments, streams),
         Command::Doctor(arguments) => doctor::execute(&arguments, streams),
         Command::Serve(arguments) => serve::execute(&arguments, streams),
+        Command::Connect(arguments) => connect::execute(&arguments, streams),
         Command::List(arguments) => list::execute(&arguments, streams),
         Command::Schema => schema(streams),
         Command::Explain(arguments) => explain::execute(&arguments, streams),

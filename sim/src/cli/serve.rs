@@ -4,7 +4,6 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::Sender;
 
 use clap::Args;
 use tribunal_engine::config::properties::decode;
@@ -114,7 +113,8 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             return Ok(Exit::Usage);
         }
     };
-    stop_on_interrupt(running.waker());
+    let waker = running.waker();
+    on_interrupt(move || waker.send(Wake::Interrupted).is_ok());
     if running.wait_until_ready() {
         writeln!(streams.out, "ready: bootstrap.servers={}", bootstrap.join(","))?;
         if let Some(address) = metrics {
@@ -218,12 +218,12 @@ fn properties(arguments: &Arguments, problems: &mut Vec<Problem>) -> io::Result<
     Ok(properties)
 }
 
-/// The first Ctrl-C or SIGTERM asks to stop, a later one ends the process.
-fn stop_on_interrupt(waker: Sender<Wake>) {
+/// The first Ctrl-C or SIGTERM calls `stop`, which says whether anybody heard. A later one ends the process.
+pub(super) fn on_interrupt(stop: impl Fn() -> bool + Send + 'static) {
     let interrupts = Interrupts::default();
     let handler = move || {
         let ends = match interrupts.hear() {
-            Interrupt::Stop => waker.send(Wake::Interrupted).is_err(),
+            Interrupt::Stop => !stop(),
             Interrupt::Echo => false,
             Interrupt::End => true,
         };

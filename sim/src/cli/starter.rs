@@ -46,6 +46,9 @@ pub(super) struct Files {
     /// The settings of a Kafka Streams application. It runs a windowed count in place of the consumer
     #[arg(long, value_name = "FILE", conflicts_with = "consumer")]
     streams: Option<PathBuf>,
+    /// The settings of a Kafka Connect worker. It captures the changes of a database, beside the other clients
+    #[arg(long, value_name = "FILE")]
+    worker: Option<PathBuf>,
     /// The rack or zone of each broker, by ascending id: a,b,c. A shorter list repeats. Each rack then fails in turn
     #[arg(long, value_name = "RACKS", value_delimiter = ',', value_parser = rack)]
     racks: Vec<String>,
@@ -171,7 +174,16 @@ pub(super) fn starter(name: &str, files: &Files, folder: &Path) -> Result<Starte
         ("reader-keys", readers),
     ];
     values.extend(faults(&shape, topic_name, &files.racks, restart_seconds(&of_broker)));
-    Ok(Starter { text: filled(include_str!("new.toml"), &values), assumed: shape.assumed })
+    let mut text = filled(include_str!("new.toml"), &values);
+    if let Some(worker) = open(&files.worker)? {
+        values.extend([
+            ("worker-file", worker.line()),
+            ("replicas", shape.replicas.min(shape.brokers).to_string()),
+        ]);
+        text += &filled(include_str!("new_connector.toml"), &values);
+        shape.assumed.push("a connector that captures 20 changes a second".to_owned());
+    }
+    Ok(Starter { text, assumed: shape.assumed })
 }
 
 fn consumer_table(group: &str, topic: &str, given: &Reading, file: &str) -> String {
@@ -311,6 +323,8 @@ fn faults(shape: &Shape, topic: &str, racks: &[String], away: u64) -> Vec<(&'sta
         ("restart", restart),
         ("cut", cut),
         ("consumer-crash", consumer_crash),
+        ("worker-crash", consumer_crash + 3),
+        ("database-crash", consumer_crash + 7),
         ("end", end),
     ];
     let others = [
@@ -340,7 +354,7 @@ fn is_plain(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.len() <= 40
         && name.chars().all(|one| one.is_ascii_lowercase() || one.is_ascii_digit() || one == '-')
-        && !["shop", "orders", "billing", "counts"].contains(&name)
+        && !["shop", "orders", "billing", "counts", "capture"].contains(&name)
 }
 
 /// Kafka's programs ignore each other's settings, so files that have changed places would get the verdict of the defaults.

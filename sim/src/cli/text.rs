@@ -330,6 +330,7 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
     }
     let durations =
         |first: u64, second: u64| format!("{} / {}", format::duration(first), format::duration(second));
+    let of_producers = rows.len();
     rows.push(plain("produce p50 / p99 outside faults", &|variant| {
         let latency = &variant.figures.latency.outside_faults;
         if latency.samples == 0 { "–".to_owned() } else { durations(latency.p50_ns, latency.p99_ns) }
@@ -372,10 +373,17 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
         let counts = [figures.acked, figures.failed, figures.unknown].map(format::count);
         counts.join(" / ")
     }));
+    if !artifact.variants.iter().any(Variant::has_producers) {
+        rows.truncate(of_producers);
+    }
     let between_racks = Variant::cross_rack_rows(&artifact.variants)
         .into_iter()
         .map(|(name, cells)| (name.to_owned(), cells));
-    for (name, cells) in Variant::stream_rows(&artifact.variants).into_iter().chain(between_racks) {
+    for (name, cells) in Variant::stream_rows(&artifact.variants)
+        .into_iter()
+        .chain(Variant::connector_rows(&artifact.variants))
+        .chain(between_racks)
+    {
         let place =
             |variant: &Variant| artifact.variants.iter().position(|other| std::ptr::eq(other, variant));
         rows.push(plain(&name, &|variant| {

@@ -49,6 +49,7 @@ fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
         && one.producers == other.producers
         && one.consumers == other.consumers
         && one.streams == other.streams
+        && one.connectors == other.connectors
         && one.protocol == other.protocol
 }
 
@@ -65,6 +66,11 @@ fn same_choices(one: &Plan, other: &Plan) -> bool {
         producer.headers.clone_from(&like.headers);
         producer.disorder = like.disorder;
     }
+    other
+        .connectors
+        .iter_mut()
+        .zip(&one.connectors)
+        .for_each(|(connector, like)| connector.workload.clone_from(&like.workload));
     other.streams.iter_mut().zip(&one.streams).for_each(|(stream, like)| stream.added_max = like.added_max);
     for (consumer, like) in other.consumers.iter_mut().zip(&one.consumers) {
         if let Some((group, like)) = consumer.group.as_mut().zip(like.group.as_ref()) {
@@ -123,6 +129,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         recovery_times: faults.iter().filter_map(|fault| recovery(fault, totals)).collect(),
         groups: group_figures(&totals.groups),
         streams: totals.streams.iter().map(|(name, one)| (name.clone(), stream(one))).collect(),
+        connectors: totals.connectors.clone(),
         acked_late: totals.counts.late,
         acked_per_second: (totals.counts.acked - totals.counts.late - totals.counts.afterwards)
             .saturating_mul(1_000)
@@ -199,6 +206,9 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
     }
     if plan.producers.iter().any(ProducerPlan::has_steps) && !result.totals.groups.is_empty() {
         spreads.catch_up_ns = of(|run| run.catch_up_ns);
+    }
+    if !plan.connectors.is_empty() {
+        spreads.duplicate_changes = of(|run| run.duplicate_changes);
     }
     if !plan.streams.is_empty() {
         (spreads.late_millionths, spreads.result_delay_ns) =

@@ -82,6 +82,7 @@ impl<'a> Run<'a> {
         let is_quiet = streams::wait_for_functions(&mut self.cluster, plan);
         let traffic = self.cluster.traffic_between_racks().zip(at_boot);
         self.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
+        self.load.note_connectors(&self.cluster, plan, healed);
         self.enter(Phase::FinalRead);
         if matches!(recovery, Recovery::Pending(_)) {
             self.wait_for_leaders(healed);
@@ -99,6 +100,10 @@ impl<'a> Run<'a> {
             self.wait_for(&reading, patience);
         }
         self.read_streams(plan, is_quiet);
+        for connector in &plan.connectors {
+            let reading = workload::read_connector(&self.load, &mut self.cluster, plan, connector);
+            self.wait_for(&reading, FINAL_READ);
+        }
         self.finish(faults, recovery, None)
     }
 
@@ -258,6 +263,7 @@ impl<'a> Run<'a> {
                 || groups_lag(cluster)
                 || members_return(cluster, load)
                 || streams::have_input(cluster, load, plan)
+                || load.awaits_connectors(cluster, plan)
                 || commits_early && is_pending(cluster)
             {
                 return true;

@@ -148,6 +148,9 @@ codes! {
         "`steps` has any number of `filter`, `flat-map` and `rekey`, at most one `join` among them, then at most one \
          `aggregate` with its `window`, and ends with `to`. Only other streams may read the topic that it writes. \
          docs/stream-scenarios.md describes each step.";
+    BAD_CONNECTOR = "T036" local "a connector that cannot run":
+        "Each [database.NAME] is captured by exactly one [connector.NAME], and nobody else uses that connector's topics. \
+         docs/connector-scenarios.md describes both tables.";
     NO_LOAD = "T101" whole "nothing is produced":
         "Without a producer no record is written, and most guarantees end as `not tested`.";
     MIN_INSYNC_UNUSED = "T102" whole "min.insync.replicas protects no write":

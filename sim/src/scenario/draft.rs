@@ -51,14 +51,10 @@ impl Draft {
             given.push((vec!["consumer", &table.name], &table.properties));
             given.extend(table.output.iter().map(|to| (vec!["consumer", &table.name, "to"], &to.properties)));
         }
-        let of_streams: Vec<Properties> =
-            plan.streams.iter().map(|stream| of_stream(plan, &stream.name)).collect();
-        given.extend(
-            plan.streams
-                .iter()
-                .zip(&of_streams)
-                .map(|(it, properties)| (vec!["stream", it.name.as_str()], properties)),
-        );
+        let streams = plan.streams.iter().map(|table| ["stream", table.name.as_str()]);
+        let programs = streams.chain(plan.connectors.iter().map(|table| ["connector", table.name.as_str()]));
+        let programs: Vec<_> = programs.map(|path| (path, of_program(plan, &path.join(".")))).collect();
+        given.extend(programs.iter().map(|(path, properties)| (path.to_vec(), properties)));
         for (path, properties) in given {
             let Some(table) = self.table_mut(&path) else { continue };
             let (file, text) = (table.remove("properties-file"), table.remove("properties"));
@@ -103,12 +99,11 @@ impl Draft {
     }
 }
 
-/// The settings that were given to a stream, those of its clients with their prefixes.
-fn of_stream(plan: &Plan, name: &str) -> Properties {
-    let table = format!("stream.{name}");
+/// The settings that were given to a stream or a connector, those of its clients with their prefixes.
+fn of_program(plan: &Plan, table: &str) -> Properties {
     let given =
         plan.settings.iter().filter(|setting| setting.origin != Origin::Default).filter_map(|setting| {
-            let name = match setting.table.strip_prefix(&table)? {
+            let name = match setting.table.strip_prefix(table)? {
                 "" => setting.name.to_owned(),
                 client => format!("{}.{}", client.strip_prefix('.')?, setting.name),
             };

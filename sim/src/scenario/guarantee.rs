@@ -37,6 +37,10 @@ enum Needs {
     FinalResults,
     /// A stream with state stores.
     Stores,
+    /// A connector.
+    Connector,
+    /// Nothing, but in a scenario that has only connectors, their own guarantees take its place.
+    Producers,
 }
 
 macro_rules! guarantees {
@@ -68,7 +72,7 @@ guarantees! {
         definition: "Every acknowledged record is readable after all faults end, unless compaction replaced it, or retention deleted it after all consumers read it or with no acknowledged commit of its transaction.",
         how_checked: "New consumers look for every acknowledged record after all faults end. A record missing from a new leader is lost even if its key was rewritten; with acks=0, detecting that requires that consumers received everything stored.",
         jepsen: "lost-write",
-        needs: Needs::Nothing,
+        needs: Needs::Producers,
     }
     /// One producer's records keep their order within a partition.
     OrderPerPartition {
@@ -77,7 +81,7 @@ guarantees! {
         definition: "Records from one producer to one partition are stored in the order they were sent.",
         how_checked: "For each producer and partition, the final read is compared with the send order. Records removed by retention or compaction count if a consumer received them.",
         jepsen: "nonmonotonic-send",
-        needs: Needs::Nothing,
+        needs: Needs::Producers,
     }
     /// A record sent once is stored once.
     NoDuplicates {
@@ -86,7 +90,7 @@ guarantees! {
         definition: "A record that was sent once is stored at most once.",
         how_checked: "Each value is unique; the final read is searched for values that appear twice. Records removed by retention or compaction count if a consumer received them.",
         jepsen: "duplicate",
-        needs: Needs::Nothing,
+        needs: Needs::Producers,
     }
     /// An offset stands for one record, for every reader, for ever.
     OffsetMeansOneRecord {
@@ -96,7 +100,7 @@ guarantees! {
             from any replica.",
         how_checked: "All consumer reads and the final read are compared offset by offset.",
         jepsen: "inconsistent-offsets",
-        needs: Needs::Nothing,
+        needs: Needs::Producers,
     }
     /// A reader that reads on misses nothing.
     NoSkippedRecords {
@@ -106,7 +110,7 @@ guarantees! {
         how_checked: "The records each consumer received are compared with the records between its first and \
             last offset.",
         jepsen: "poll-skip",
-        needs: Needs::Nothing,
+        needs: Needs::Producers,
     }
     /// A partition has one owner in its group at a time.
     SingleOwnerPerGeneration {
@@ -265,6 +269,51 @@ guarantees! {
         jepsen: "",
         needs: Needs::Stores,
     }
+    /// A topic is a copy of its table.
+    TopicEqualsTable {
+        name: "topic-equals-table",
+        title: "The topic equals the table",
+        definition: "The last record of each key in a connector's topic is the row that the table has, or a deletion if it has none.",
+        how_checked: "Once the connector has stored the position of the last change, its topics are read and compared with the tables, row for row.",
+        jepsen: "",
+        needs: Needs::Connector,
+    }
+    /// A connector misses no change.
+    EveryChangeArrives {
+        name: "every-change-arrives",
+        title: "Every change arrives",
+        definition: "Every change that the database committed after the slot was created, and before the stored position, is in its topic.",
+        how_checked: "The database's log is compared with the records of the topics at the end of the run.",
+        jepsen: "",
+        needs: Needs::Connector,
+    }
+    /// The changes of a row keep their order.
+    ChangesInOrder {
+        name: "changes-in-order",
+        title: "Changes keep their order for each key",
+        definition: "The records of a key follow the order of the commits. A replay may begin again at an earlier change, but leaves none out.",
+        how_checked: "The records of each key are compared with the database's log. Those of snapshots are not counted.",
+        jepsen: "",
+        needs: Needs::Connector,
+    }
+    /// A connector repeats no change.
+    NoChangeTwice {
+        name: "no-change-twice",
+        title: "No change is written twice",
+        definition: "Each change of the database has at most one record in its topic.",
+        how_checked: "The records of the topics are counted by change. Those of snapshots are not counted.",
+        jepsen: "",
+        needs: Needs::Connector,
+    }
+    /// The database can free its log.
+    SlotMovesOn {
+        name: "slot-moves-on",
+        title: "The replication slot advances",
+        definition: "After the faults, the replication slot reaches the end of the database's log, so the database can free it.",
+        how_checked: "The run waits for two offset flushes after the last change was captured, and for every timeout of the connection.",
+        jepsen: "",
+        needs: Needs::Connector,
+    }
     /// At most one broker leads a partition in one leader epoch.
     SingleLeaderPerEpoch {
         name: "single-leader-per-epoch",
@@ -378,6 +427,8 @@ impl Guarantee {
             Needs::Transactions => plan.has_transactions(),
             Needs::Output => plan.consumers.iter().any(|consumer| consumer.output.is_some()),
             Needs::Stream | Needs::FinalResults | Needs::Stores => false,
+            Needs::Producers => plan.connectors.is_empty() || !plan.producers.is_empty(),
+            Needs::Connector => !plan.connectors.is_empty(),
         }
     }
 
@@ -388,6 +439,10 @@ impl Guarantee {
             Needs::Nothing => "there was nothing to check",
             Needs::Group => "there is no consumer group (a consumer with `members`)",
             Needs::Stream => "there is no [stream.NAME]",
+            Needs::Producers => {
+                "it is about producers; a connector has every-change-arrives, changes-in-order and no-change-twice"
+            }
+            Needs::Connector => "there is no [connector.NAME]",
             Needs::FinalResults => "no stream has emit = \"closed\"",
             Needs::Stores => "no stream has an aggregate or a join",
             Needs::Transactions => "no producer uses transactions",

@@ -33,6 +33,8 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("top", "producer", "object", "[producer.NAME]"),
     ("top", "consumer", "object", "[consumer.NAME]"),
     ("top", "stream", "object", "[stream.NAME]: a stream processing application"),
+    ("top", "database", "object", "[database.NAME]: tables that change, with a log and a replication slot"),
+    ("top", "connector", "object", "[connector.NAME]: a Connect worker that captures a database"),
     ("top", "fault", "object", "[fault.NAME]: what breaks, and when"),
     ("expect", "that", "string", "holds GUARANTEE, breaks GUARANTEE in some seed, or a condition"),
     ("expect", "on", "object", "The variants it applies to: { acks = \"all\" }"),
@@ -159,6 +161,28 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("steps", "store", "string", "Name of the aggregate's state store"),
     ("steps", "emit", "string", "updates, or closed for one result when a window closes"),
     ("steps", "to", "string", "Topic for the results"),
+    ("database", "tables", "object", "Each table with its number of rows at the start: { orders = 1000 }"),
+    ("database", "rate", "string", "Rate of transactions: \"40/s\""),
+    ("database", "rows", "string", "Rows that each transaction changes: \"1..5\""),
+    (
+        "database",
+        "mix",
+        "object",
+        "Weights of the kinds of changes: { insert = 50, update = 40, delete = 8, key-change = 2 }",
+    ),
+    ("database", "rollback", "string", "Percentage of transactions that are rolled back"),
+    ("database", "long", "object", "Transactions that stay open: { share = \"1%\", for = \"5s\" }"),
+    ("database", "rack", "array", "The rack of the database"),
+    ("mix", "insert", "integer", "Weight of inserts"),
+    ("mix", "update", "integer", "Weight of updates"),
+    ("mix", "delete", "integer", "Weight of deletes"),
+    ("mix", "key-change", "integer", "Weight of updates that change the primary key"),
+    ("long", "share", "string", "Percentage of transactions that stay open"),
+    ("long", "for", "string", "How long they stay open"),
+    ("connector", "class", "string", "postgres-source"),
+    ("connector", "database", "string", "The [database.NAME] that it captures"),
+    ("connector", "workers", "integer", "Number of workers; only 1 is supported"),
+    ("connector", "rack", "array", "The rack of its worker"),
     ("fault", "at", "string", "Fires once, at this time: \"10s\" or a range"),
     ("fault", "when", "string", "Fires once, when this condition becomes true"),
     ("fault", "after", "string", "Fires after another fault: \"other + 2s\", \"other.end + 2s\""),
@@ -224,6 +248,10 @@ pub fn json_schema() -> Value {
     });
     let steps = json!({ "items": { "anyOf": kinds.collect::<Value>() }, "minItems": 1, "maxItems": limits::STREAM_STEPS_MAX });
     extend(&mut stream["properties"]["steps"], steps);
+    let mut database = table("database", schema::DATABASE);
+    extend(&mut database["properties"]["mix"], table("mix", schema::MIX));
+    extend(&mut database["properties"]["long"], table("long", schema::LONG));
+    database["properties"]["rows"]["type"] = json!(["string", "integer"]);
     let mut fault = table("fault", schema::FAULT);
     fault["properties"]["pick"]["items"] = table("fault", schema::STRIKE);
     fault["properties"]["pick"]["items"]["required"] = json!(["action"]);
@@ -237,6 +265,8 @@ pub fn json_schema() -> Value {
         ("producer", each(producer)),
         ("consumer", each(consumer)),
         ("stream", each(stream)),
+        ("database", each(database)),
+        ("connector", each(table("connector", schema::CONNECTOR))),
         ("fault", each(fault)),
     ];
     for (name, table) in tables {
@@ -257,13 +287,15 @@ fn required_keys() -> Value {
     let of_scenario =
         json!({ "required": ["name", "run"], "properties": { "run": { "required": ["duration"] } } });
     let of_variant = json!({
-        "required": ["topic"],
+        "anyOf": [{ "required": ["topic"] }, { "required": ["connector"] }],
         "properties": {
             "producer": { "additionalProperties": {
                 "required": ["topic", "rate"],
                 "properties": { "keys": { "required": ["distinct"] }, "time": { "required": ["out-of-order", "by"] } },
             } },
             "stream": { "additionalProperties": { "required": ["from", "steps"] } },
+            "database": { "additionalProperties": { "required": ["tables", "rate"] } },
+            "connector": { "additionalProperties": { "required": ["class", "database"] } },
             "consumer": { "additionalProperties": {
                 "required": ["topics"],
                 "properties": { "to": { "required": ["topic"] } },
@@ -363,6 +395,7 @@ fn words(key: &str) -> Option<Vec<&'static str>> {
         "window" => vec!["tumbling", "hopping", "session"],
         "aggregate" => vec!["count", "sum", "last"],
         "emit" => vec!["updates", "closed"],
+        "class" => vec!["postgres-source"],
         "cut" => vec!["full", "one-way"],
         _ => return None,
     })
@@ -381,6 +414,8 @@ fn range(key: &str) -> Option<(i64, i64)> {
         "distinct" | "rekey" => (1, limits::KEYS_MAX),
         "records" => (1, limits::RECORDS_MAX.into()),
         "times" | "requests" => (1, limits::TIMES_MAX),
+        "insert" | "update" | "delete" | "key-change" => (0, limits::WEIGHT_MAX),
+        "workers" => (1, 1),
         "weight" => (1, limits::WEIGHT_MAX),
         "bits" => (1, limits::BITS_MAX),
         "factor" => (2, limits::FACTOR_MAX),
@@ -410,6 +445,10 @@ mod tests {
             ("to", schema::TO),
             ("time", schema::TIME),
             ("stream", schema::STREAM),
+            ("database", schema::DATABASE),
+            ("mix", schema::MIX),
+            ("long", schema::LONG),
+            ("connector", schema::CONNECTOR),
             ("fault", schema::FAULT),
             ("fault", schema::STRIKE),
         ];

@@ -51,6 +51,14 @@ pub(super) const STREAM_STEPS_MAX: usize = 32;
 pub(super) const FLAT_MAP_MAX: u32 = 100;
 /// Most hopping windows that a record is in.
 pub(super) const WINDOWS_OVERLAP_MAX: u32 = 100;
+/// Most tables of a database.
+pub(super) const TABLES_MAX: usize = 20;
+/// Most rows of a table at the start.
+pub(super) const TABLE_ROWS_MAX: i64 = 100_000;
+/// Most transactions of a database in a second.
+pub(super) const TRANSACTIONS_PER_SECOND_MAX: u32 = 10_000;
+/// Most rows that a transaction of a database changes.
+pub(super) const TRANSACTION_ROWS_MAX: u32 = 1_000;
 /// Most times a fault can be asked to fire.
 pub(super) const TIMES_MAX: i64 = 1_000_000;
 /// Largest weight of an entry of `pick`.
@@ -157,6 +165,10 @@ pub fn all() -> Vec<Limit> {
             &["advance"],
             &[codes::BAD_STREAM],
         ),
+        Limit::new("Tables of a database", &TABLES_MAX, &["tables"], RANGE),
+        Limit::new("Rows of a table at the start", &TABLE_ROWS_MAX, &["tables"], RANGE),
+        Limit::new("Transactions of a database per second", &TRANSACTIONS_PER_SECOND_MAX, &["rate"], RANGE),
+        Limit::new("Rows that a transaction of a database changes", &TRANSACTION_ROWS_MAX, &["rows"], RANGE),
         Limit::new("Firings of a repeating fault", &TIMES_MAX, &["times"], RANGE),
         Limit::new("Actions that a fault picks from", &PICKS_MAX, &["pick"], RANGE),
         Limit::new("Weight of an action", &WEIGHT_MAX, &["weight"], RANGE),

@@ -149,7 +149,12 @@ impl RequestFault {
             Sender::Reader => stream.inputs().chain(&stream.changelogs).any(is_about),
             Sender::Anybody => stream.topics().any(is_about),
         });
+        let connectors = plan.connectors.iter().filter(|connector| {
+            matches!(sender, Sender::Writer | Sender::Anybody)
+                && plan.topics.iter().any(|topic| connector.writes(&topic.name) && is_about(&topic.name))
+        });
         producers
+            .chain(connectors.map(|connector| connector.worker_host()))
             .chain(consumers.flat_map(|table| table.hosts()))
             .chain(streams.flat_map(|stream| stream.hosts()))
             .collect()

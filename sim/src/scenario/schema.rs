@@ -25,6 +25,8 @@ pub(crate) const TOP: &Keys = &Keys {
         "producer",
         "consumer",
         "stream",
+        "database",
+        "connector",
         "fault",
     ],
     later: &["report"],
@@ -116,6 +118,16 @@ pub(crate) const STREAM_STEPS: &[Keys] = &[
     Keys { built: &["aggregate", "store", "emit"], later: &[] },
     Keys { built: &["to"], later: &[] },
 ];
+pub(crate) const DATABASE: &Keys =
+    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack"], later: &[] };
+/// `mix = { ... }` of a database.
+pub(crate) const MIX: &Keys = &Keys { built: &["insert", "update", "delete", "key-change"], later: &[] };
+/// `long = { ... }` of a database.
+pub(crate) const LONG: &Keys = &Keys { built: &["share", "for"], later: &[] };
+pub(crate) const CONNECTOR: &Keys = &Keys {
+    built: &["class", "database", "workers", "rack", "properties-file", "properties", "config"],
+    later: &[],
+};
 /// Of the keys of a consumer, those that only a group has.
 pub(crate) const GROUP: &[&str] = &["work", "commit", "group", "to"];
 pub(crate) const FAULT: &Keys = &Keys {
@@ -182,6 +194,8 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
         ("in [fault.NAME]", FAULT),
         ("in an entry of `pick` of a fault", STRIKE),
         ("in [stream.NAME]", STREAM),
+        ("in [database.NAME]", DATABASE),
+        ("in [connector.NAME]", CONNECTOR),
         ("in `time = { ... }` of a producer", TIME),
         ("in a step of a producer's rate: rate = [{ from = \"0s\", rate = \"50/s\", ramp = \"30s\" }]", STEP),
     ];

@@ -4,6 +4,7 @@
 //! not built, and a value the engine cannot honour are each an error of their own. What Kafka takes and means nothing here is
 //! accepted with one note, and so is whatever else the file of a real program has.
 
+mod connector;
 mod librdkafka;
 mod source;
 mod streams;
@@ -24,6 +25,7 @@ use super::diagnostic::{Sink, Span, TextProblem, nearest};
 use super::plan::{Origin, Setting};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
+pub(crate) use connector::{GivenToConnector, OF_CONNECTOR, OF_WORKER};
 use source::Layer;
 pub(crate) use source::Written;
 pub(crate) use streams::GivenToStream;

@@ -61,6 +61,10 @@ pub enum Target {
     Topic(String),
     /// Every instance of `[stream.NAME]` that there is at present.
     Stream(String),
+    /// The worker that runs `[connector.NAME]`.
+    Worker(String),
+    /// The server of `[database.NAME]`.
+    Database(String),
 }
 
 /// One or more targets. Empty for actions that name their targets otherwise (`partition`, `slow-link`, `stall-connections`).
@@ -83,6 +87,8 @@ const BUILT: &[&str] = &[
     "producer",
     "consumer",
     "stream",
+    "worker",
+    "database",
     "rest",
     "link",
     "disk",
@@ -110,6 +116,8 @@ impl fmt::Display for Target {
             Target::Producer(name) => write!(formatter, "producer {name}"),
             Target::Consumer(name) => write!(formatter, "consumer {name}"),
             Target::Stream(name) => write!(formatter, "stream {name}"),
+            Target::Worker(name) => write!(formatter, "worker({name})"),
+            Target::Database(name) => write!(formatter, "database {name}"),
             Target::Rest => formatter.write_str("rest"),
             Target::Link(a, b) => write!(formatter, "link({a}, {b})"),
             Target::Disk(host) => write!(formatter, "disk({host})"),
@@ -172,7 +180,14 @@ impl Target {
     /// Whether it is about clients.
     #[must_use]
     pub fn is_client(&self) -> bool {
-        matches!(self.base(), Target::Producer(_) | Target::Consumer(_) | Target::Stream(_))
+        matches!(
+            self.base(),
+            Target::Producer(_)
+                | Target::Consumer(_)
+                | Target::Stream(_)
+                | Target::Worker(_)
+                | Target::Database(_)
+        )
     }
 
     /// Reads one target.
@@ -262,6 +277,15 @@ fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
         }
         "stream" => {
             tokens.word(code, "the name of a stream").map(|(name, _)| Target::Stream(name.to_owned()))
+        }
+        "database" => {
+            tokens.word(code, "the name of a database").map(|(name, _)| Target::Database(name.to_owned()))
+        }
+        "worker" => {
+            tokens.expect(code, "(")?;
+            let (name, _) = tokens.word(code, "the name of a connector")?;
+            tokens.expect(code, ")")?;
+            Ok(Target::Worker(name.to_owned()))
         }
         "coordinator" => {
             tokens.expect(code, "(")?;
@@ -377,6 +401,8 @@ mod tests {
             "disk(any(all-brokers))",
             "any(consumer billing)",
             "any(stream revenue)",
+            "worker(capture)",
+            "database shop",
             "coordinator(billing)",
             "rest",
             "controller 2",

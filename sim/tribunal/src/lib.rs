@@ -26,7 +26,8 @@
 //! [`trial_of_topology`] and [`trial_of_function`] put your own code on trial.
 //!
 //! Three parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
-//! Kafka cluster; [`streams`], stream processing with the semantics of Kafka Streams; and [`simulation`], in which a protocol of your own runs on simulated machines.
+//! Kafka cluster; [`streams`], stream processing with the semantics of Kafka Streams; [`connect`], a Connect worker
+//! for your own connectors; and [`simulation`], in which a protocol of your own runs on simulated machines.
 
 mod program;
 
@@ -37,6 +38,7 @@ use std::sync::atomic::AtomicBool;
 use std::{fs, io};
 
 pub use program::{ProgramError, ProgramTrial, trial_of_function, trial_of_topology};
+pub use tribunal_connect as connect;
 pub use tribunal_engine::client;
 pub use tribunal_reports::artifact::{ExpectationStatus, Figures, Outcome, RunArtifact};
 pub use tribunal_sim::scenario::{Diagnostics, Guarantee};

@@ -221,6 +221,7 @@ impl Trial<'_> {
             producers(variant) == producers(&changed)
                 && variant.consumers == changed.consumers
                 && variant.streams == changed.streams
+                && variant.connectors == changed.connectors
                 && variant.topics == changed.topics
                 && variant.cluster.config == changed.cluster.config
         })

@@ -4,7 +4,9 @@ use tribunal_reports::artifact::{Expectation, ExpectationStatus, Outcome};
 
 use super::{outcome_of_run, silent_faults};
 use crate::campaign::Campaign;
-use crate::scenario::Scenario;
+use crate::judge::promise::Verdict;
+use crate::judge::summary::RunSummary;
+use crate::scenario::{Guarantee, Scenario};
 
 /// Why the command ended, as a number. The numbers never change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -75,11 +77,14 @@ impl Exit {
 #[must_use]
 pub fn exit(scenario: &Scenario, campaign: &Campaign, expectations: &[Expectation]) -> Exit {
     let status = |wanted| expectations.iter().any(|expectation| expectation.status == wanted);
-    let tested = campaign
-        .variants
-        .iter()
-        .flat_map(|variant| variant.summaries())
-        .any(|summary| summary.acked > 0 && outcome_of_run(summary) != Outcome::NotTested);
+    let has_captured = |summary: &RunSummary| {
+        summary
+            .judged(Guarantee::EveryChangeArrives)
+            .is_some_and(|judged| judged.checked > 0 || matches!(judged.verdict, Verdict::Undecided { .. }))
+    };
+    let tested = campaign.variants.iter().flat_map(|variant| variant.summaries()).any(|summary| {
+        (summary.acked > 0 || has_captured(summary)) && outcome_of_run(summary) != Outcome::NotTested
+    });
     let silent = silent_faults(scenario, campaign).any(|silent| !silent.optional);
     let abandoned = campaign
         .variants

@@ -8,7 +8,7 @@ use tribunal_engine::id::{TopicName, TopicPartition};
 
 use crate::checker::FinishedRun;
 use crate::ledger::Scope;
-use crate::scenario::plan::{ConsumerPlan, StreamPlan};
+use crate::scenario::plan::{ConnectorPlan, ConsumerPlan, StreamPlan};
 
 /// The logs and the state that the clients of a table depend on.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +57,12 @@ impl<'a> Needs<'a> {
             }
         }
         needs
+    }
+
+    /// What a connector needs: its topics, and that of its offsets.
+    pub(super) fn of_connector(run: &FinishedRun<'a>, connector: &ConnectorPlan) -> Needs<'a> {
+        let topics = run.plan.topics.iter().map(|topic| &topic.name).filter(|topic| connector.writes(topic));
+        Needs { topics: topics.collect(), ..Needs::default() }
     }
 
     /// What a stream needs: all its topics and its group. Its transactional ids are random, and those of others decide what it

@@ -194,6 +194,12 @@ impl<'a> Harms<'a> {
                     .iter()
                     .map(|stream| (stream.name.as_str(), Needs::of_stream(run, stream, &writers))),
             )
+            .chain(
+                run.plan
+                    .connectors
+                    .iter()
+                    .map(|connector| (connector.name.as_str(), Needs::of_connector(run, connector))),
+            )
             .collect();
         let mut harms = Harms {
             entries: BTreeMap::new(),

@@ -4,6 +4,7 @@
 //! ([`RecordId`]), so that reading it back identifies the send. Times are true virtual time. Nothing here is
 //! judged.
 
+mod connector;
 mod content;
 mod group;
 mod progress;
@@ -25,6 +26,7 @@ use tribunal_engine::time::{Instant, Timestamp};
 
 use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
 
+pub use connector::ConnectorHistory;
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
 pub use progress::Progress;
 pub use stream::StreamHistory;
@@ -273,6 +275,8 @@ pub struct History {
     pub committed_read: Option<CommittedRead>,
     /// The stream processing applications, by the name of their table.
     pub streams: BTreeMap<String, StreamHistory>,
+    /// The connectors, by the name of their table.
+    pub connectors: BTreeMap<String, ConnectorHistory>,
 }
 
 impl History {

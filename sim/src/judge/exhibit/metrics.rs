@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_reports::artifact::{MetricSeries, Metrics};
+use tribunal_reports::artifact::{CaptureTrack, MetricSeries, Metrics};
 
 use crate::evidence::metrics::{Samples, Series, Source};
 use crate::scenario::metric::KafkaMetric;
@@ -10,7 +10,7 @@ use crate::scenario::metric::KafkaMetric;
 /// A metric with more sources has only the series over all of them.
 const SOURCES_MAX: usize = 16;
 
-pub(super) fn of(samples: &Samples) -> Metrics {
+pub(super) fn of(samples: &Samples, connectors: Vec<CaptureTrack>) -> Metrics {
     let sampled: BTreeSet<KafkaMetric> =
         samples.sources.values().flat_map(|all| all.keys().copied()).collect();
     let mut series = Vec::new();
@@ -20,7 +20,11 @@ pub(super) fn of(samples: &Samples) -> Metrics {
             series.extend(samples.of(metric).map(|(source, values)| stored(metric, name(source), values)));
         }
     }
-    Metrics { interval_ns: u64::try_from(samples.interval.as_nanos()).unwrap_or(u64::MAX), series }
+    Metrics {
+        interval_ns: u64::try_from(samples.interval.as_nanos()).unwrap_or(u64::MAX),
+        series,
+        connectors,
+    }
 }
 
 fn name(source: &Source) -> String {

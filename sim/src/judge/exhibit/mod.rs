@@ -1,5 +1,6 @@
 //! One run, as the page shows it.
 
+mod connectors;
 mod group_story;
 mod groups;
 mod incidents;
@@ -70,7 +71,7 @@ pub fn exhibit(
         latency: windows::latency(run, window_ns),
         lag: lag::tracks(plan, run, window_ns, duration_ns),
         groups: groups::tracks(plan, run, measured.end),
-        metrics: metrics::of(&run.metrics),
+        metrics: metrics::of(&run.metrics, connectors::tracks(run, window_ns)),
         recoveries: recoveries(plan, run, measured),
         losses: loss::losses(&losses),
         story,

@@ -120,6 +120,10 @@ impl Doubts<'_> {
                     why: self.facts.measured.streams.get(name)?.incomplete.clone()?,
                 })
             }
+            (_, Quantity::Duplicates(name)) => self.facts.measured.connectors.get(name)?.is_incomplete.then(|| Doubt {
+                at_most: ANY_NUMBER,
+                why: format!("connector {name} had not caught up when the run ended, or its topics no longer had every record"),
+            }),
             (_, Quantity::Unavailable(partition)) => self.of_outage(partition),
             (_, Quantity::Rto(fault)) => self.of_recovery(fault),
             (_, Quantity::Lost | Quantity::LostBy(_)) => self.of_loss(ANY_NUMBER),

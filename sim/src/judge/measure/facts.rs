@@ -88,6 +88,8 @@ impl RunFacts<'_> {
                 Some(Value::Count(u64::try_from(most).unwrap_or(0)))
             }
             Quantity::Lag(table) => self.group(table)?.max_lag.map(|(records, _)| Value::Count(records)),
+            Quantity::Unstored(name) => Some(Value::Count(self.measured.connectors.get(name)?.unstored_max)),
+            Quantity::WalHeld(name) => Some(Value::Count(self.measured.connectors.get(name)?.wal_held_max)),
             Quantity::Members(table) => self.run.view.group_of(table).map(most_members),
             Quantity::Sampled(metric) => self.sampled(*metric, f64::max),
             _ => self.value(quantity, None),
@@ -147,6 +149,14 @@ impl Facts for RunFacts<'_> {
             Quantity::Results(name) => Some(Value::Count(self.measured.streams.get(name)?.results)),
             Quantity::Late(name) => Some(Value::Count(self.measured.streams.get(name)?.late)),
             Quantity::ResultDelay(name) => self.measured.streams.get(name)?.delay.max().map(Value::Duration),
+            Quantity::Captured(name) => Some(Value::Count(self.measured.connectors.get(name)?.captured)),
+            Quantity::Duplicates(name) => Some(Value::Count(self.measured.connectors.get(name)?.duplicates)),
+            Quantity::Unstored(name) => {
+                Some(Value::Count(self.run.history.connectors.get(name)?.journal.progress().unstored()))
+            }
+            Quantity::WalHeld(name) => {
+                Some(Value::Count(self.run.history.connectors.get(name)?.journal.progress().wal_held))
+            }
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
             Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
             Quantity::Sampled(metric) => self.sampled(*metric, |_, later| later),

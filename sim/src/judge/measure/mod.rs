@@ -15,6 +15,7 @@
 
 mod availability;
 mod blame;
+mod connectors;
 mod counts;
 mod delay;
 mod doubt;
@@ -224,6 +225,8 @@ pub struct Measured {
     pub between_racks: Option<RackTraffic>,
     /// The stream processing applications, by the name of their table.
     pub streams: BTreeMap<String, StreamFigures>,
+    /// The connectors, by the name of their table.
+    pub connectors: BTreeMap<String, tribunal_reports::artifact::ConnectorFigures>,
 }
 
 impl Measured {
@@ -353,6 +356,7 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         lost_window: losses.map(loss::window),
         between_racks: run.between_racks,
         streams: streams::of(plan, run),
+        connectors: connectors::of(plan, run),
         lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
         outage_by_firing: BTreeMap::new(),
     };

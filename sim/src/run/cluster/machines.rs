@@ -70,7 +70,10 @@ impl Machines {
                 models::client_buffers(Some(&table.config.producer), Some(&table.config.consumer)),
             )
         });
-        for (names, buffers) in producers.chain(consumers).chain(streams) {
+        let workers = plan.connectors.iter().map(|table| {
+            (vec![table.worker_host()], models::client_buffers(Some(&table.worker.producer), None))
+        });
+        for (names, buffers) in producers.chain(consumers).chain(streams).chain(workers) {
             for host in names.iter().filter_map(|name| self.clients.get(name)) {
                 self.simulation.set_socket_buffers(*host, buffers);
             }
@@ -98,7 +101,13 @@ pub(super) fn traffic_between_racks(
     let hosts_of = |names: Vec<String>| {
         names.iter().filter_map(|name| clients.get(name).copied()).collect::<BTreeSet<_>>()
     };
-    let producers = hosts_of(plan.producers.iter().flat_map(|table| table.hosts()).collect());
+    let producers = hosts_of(
+        plan.producers
+            .iter()
+            .flat_map(|table| table.hosts())
+            .chain(plan.connectors.iter().flat_map(|table| table.hosts()))
+            .collect(),
+    );
     let instances = plan.streams.iter().flat_map(|table| table.hosts());
     let consumers =
         hosts_of(plan.consumers.iter().flat_map(|table| table.hosts()).chain(instances).collect());

@@ -230,12 +230,13 @@ impl Cluster {
         self.plan.producers.iter().any(|producer| is_client_of(&producer.name, name))
     }
 
-    /// Whether a member of a group or an instance of a stream runs on the host.
+    /// Whether a member of a group, an instance of a stream or a worker runs on the host.
     fn is_member(&self, name: &str) -> bool {
         let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
         let mut tables =
             groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
         tables.any(|table| is_client_of(table, name)) && self.clients.contains_key(name)
+            || self.plan.connectors.iter().any(|connector| connector.worker_host() == name)
     }
 
     /// Lets time pass in pieces: whoever interrupts the process does not wait for an hour in which nothing happens.

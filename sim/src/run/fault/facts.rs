@@ -40,6 +40,9 @@ impl Facts for RunningFacts<'_> {
             Quantity::Lag(table) => Some(count(self.view.group_of(table)?.lag_now())),
             Quantity::Members(table) => Some(count(self.view.group_of(table)?.members.len() as u64)),
             Quantity::Rebalances(table) => Some(count(self.view.group_of(table)?.rebalances.len() as u64)),
+            Quantity::Captured(name) => Some(count(self.counts.capture(name)?.captured)),
+            Quantity::Unstored(name) => Some(count(self.counts.capture(name)?.unstored())),
+            Quantity::WalHeld(name) => Some(count(self.counts.capture(name)?.wal_held)),
             // Only known when all is over.
             _ => None,
         }

@@ -5,6 +5,7 @@ use tribunal_engine::rng::Rng;
 
 use crate::evidence::view::{ClusterView, Committed};
 use crate::run::cluster::{Host, OPERATOR, World};
+use crate::scenario::plan::{database_host, worker_host};
 use crate::scenario::target::{Target, TargetExpr};
 
 /// The machines of a list of targets; empty if none of them exists at present (a partition without a leader). Several
@@ -84,6 +85,8 @@ pub(super) fn resolve_one(target: &Target, world: &impl World, rng: &mut Rng) ->
                 .is_some_and(|number| number.parse::<u32>().is_ok())
         }),
         Target::Consumer(name) | Target::Stream(name) => world.members(name),
+        Target::Worker(name) => vec![Host::Client(worker_host(name))],
+        Target::Database(name) => vec![Host::Client(database_host(name))],
         Target::Coordinator(name) => nodes(world.coordinator(name).into_iter().collect()),
         Target::TransactionCoordinator(name) => {
             nodes(world.transaction_coordinator(name).into_iter().collect())

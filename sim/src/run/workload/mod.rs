@@ -6,6 +6,7 @@
 
 mod arrivals;
 mod backlog;
+mod connector;
 mod consumer;
 mod group;
 mod keys;
@@ -29,7 +30,7 @@ use tribunal_engine::time::Instant;
 pub use members::{Members, SlowWork};
 pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
-    probe, read_committed, read_everything, read_stream, reassign, set_quotas,
+    probe, read_committed, read_connector, read_everything, read_stream, reassign, set_quotas,
 };
 pub use stream::Function;
 pub(super) use unlimited::fault_without_load;
@@ -38,7 +39,7 @@ use crate::evidence::history::{DIED, History, ProducerInfo, Reader, RecordId, Se
 use crate::run::cluster::{Cluster, Sampler};
 use crate::runtime::{SimHandle, SimPlatform};
 use crate::scenario::Plan;
-use crate::scenario::plan::{ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
+use crate::scenario::plan::{ConnectorPlan, ConsumerPlan, ProducerPlan, StreamPlan, TopicPlan};
 
 /// What all clients of a run share: the history they write, and when to stop.
 #[derive(Clone)]
@@ -66,6 +67,8 @@ pub struct Counts {
     /// Members with records to work on that the lag of their group does not show, because they commit them first.
     in_hand: Busy,
     unlimited: unlimited::Volume,
+    /// The journals of connectors, by the names of their tables.
+    connectors: RefCell<BTreeMap<String, tribunal_capture_model::Shared>>,
 }
 
 impl Counts {
@@ -85,6 +88,11 @@ impl Counts {
     #[must_use]
     pub fn consumed(&self) -> u64 {
         self.consumed.get()
+    }
+
+    /// How far a connector has come.
+    pub(crate) fn capture(&self, connector: &str) -> Option<tribunal_capture_model::Progress> {
+        Some(self.connectors.borrow().get(connector)?.journal().progress())
     }
 
     /// Whether a client still writes transactions: between two of them it waits for nothing.
@@ -140,7 +148,8 @@ impl Load {
     pub fn hosts(plan: &Plan) -> Vec<String> {
         let producers = plan.producers.iter().flat_map(ProducerPlan::hosts);
         let clients = producers.chain(plan.consumers.iter().flat_map(ConsumerPlan::hosts));
-        clients.chain(plan.streams.iter().flat_map(StreamPlan::hosts)).collect()
+        let clients = clients.chain(plan.streams.iter().flat_map(StreamPlan::hosts));
+        clients.chain(plan.connectors.iter().flat_map(ConnectorPlan::hosts)).collect()
     }
 
     /// Starts every client of the plan; producers stop at `stop_at`.
@@ -160,6 +169,7 @@ impl Load {
         for stream in plan.streams.iter().filter(|stream| !stream.input.is_empty()) {
             operator::write_input(self, cluster, plan, stream);
         }
+        plan.connectors.iter().for_each(|kind| connector::start(self, cluster, plan, kind, stop_at));
     }
 
     /// Starts the consumers and the streams of the plan.
@@ -189,6 +199,9 @@ impl Load {
         let mut history = self.history.take();
         for (name, shared) in self.streams.borrow().iter() {
             history.streams.entry(name.clone()).or_default().journal = shared.journal.take();
+        }
+        for (name, shared) in self.counts.connectors.borrow().iter() {
+            history.connectors.entry(name.clone()).or_default().journal = shared.finish();
         }
         history
     }

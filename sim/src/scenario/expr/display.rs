@@ -100,7 +100,10 @@ impl fmt::Display for Quantity {
             return match about {
                 About::Nothing => formatter.write_str(name),
                 About::Partition(partition) => write!(formatter, "{name}({partition})"),
-                About::Group(about) | About::Stream(about) | About::Fault(about) => {
+                About::Group(about)
+                | About::Stream(about)
+                | About::Connector(about)
+                | About::Fault(about) => {
                     write!(formatter, "{name}({about})")
                 }
                 About::Guarantee(guarantee) => write!(formatter, "{name}({guarantee})"),

@@ -78,6 +78,14 @@ pub enum Quantity {
     Late(String),
     /// The longest time from the timestamp of one of its results until a consumer had it.
     ResultDelay(String),
+    /// Changes of a database that Kafka has acknowledged to `[connector.NAME]`.
+    Captured(String),
+    /// Of those, the ones after its stored position.
+    Unstored(String),
+    /// The bytes of the database's log that its slot holds.
+    WalHeld(String),
+    /// Further records of changes that were in their topic already.
+    Duplicates(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -90,6 +98,8 @@ pub(super) enum About<'q> {
     Group(&'q String),
     /// A stream.
     Stream(&'q String),
+    /// A connector.
+    Connector(&'q String),
     /// A fault.
     Fault(&'q String),
     /// A guarantee.
@@ -106,6 +116,8 @@ pub(super) enum Make {
     Group(fn(String) -> Quantity),
     /// Of a stream.
     Stream(fn(String) -> Quantity),
+    /// Of a connector.
+    Connector(fn(String) -> Quantity),
     /// Of a fault.
     Fault(fn(String) -> Quantity),
     /// Of a guarantee.
@@ -285,6 +297,38 @@ pub(super) const TABLE: &[Row] = &[
         "longest time from the timestamp of a result until a read_committed consumer received it"
     ),
     row!(
+        "captured",
+        Captured,
+        Connector,
+        Count,
+        true,
+        "number of the database's changes that Kafka has acknowledged"
+    ),
+    row!(
+        "unstored",
+        Unstored,
+        Connector,
+        Count,
+        true,
+        "number of captured changes that a restart of the worker would write again"
+    ),
+    row!(
+        "wal-held",
+        WalHeld,
+        Connector,
+        Count,
+        true,
+        "bytes of the database's log that the replication slot holds"
+    ),
+    row!(
+        "duplicates",
+        Duplicates,
+        Connector,
+        Count,
+        false,
+        "number of further records of changes that were already in their topic"
+    ),
+    row!(
         "rto",
         Rto,
         Fault,
@@ -371,6 +415,7 @@ pub fn measures() -> impl Iterator<Item = (&'static str, &'static str, &'static 
             Make::Partition(_) => "(orders/0)",
             Make::Group(_) => "(GROUP)",
             Make::Stream(_) => "(STREAM)",
+            Make::Connector(_) => "(CONNECTOR)",
             Make::Fault(_) => "(FAULT)",
             Make::Guarantee(_) => "(GUARANTEE)",
         };
@@ -437,6 +482,16 @@ impl Quantity {
         match (self, self.row()) {
             (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.stream(),
             (_, Some((_, About::Stream(stream)))) => Some(stream),
+            _ => None,
+        }
+    }
+
+    /// The connector that it is about.
+    #[must_use]
+    pub fn connector(&self) -> Option<&str> {
+        match (self, self.row()) {
+            (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.connector(),
+            (_, Some((_, About::Connector(connector)))) => Some(connector),
             _ => None,
         }
     }

@@ -73,6 +73,9 @@ fn constant(word: &str) -> Result<Value, TextProblem> {
         .label("counts are whole numbers, durations have a unit")
         .help(format!("did you mean `{word}s` or `{word}ms`?")));
     }
+    if word.ends_with('B') {
+        return units::size(word).map(Value::Count);
+    }
     units::duration(word).map(Value::Duration)
 }
 
@@ -89,6 +92,11 @@ fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
             Make::Stream(make) => in_parentheses(tokens, |tokens| {
                 tokens
                     .word(codes::BAD_EXPRESSION, "the name of a stream")
+                    .map(|(name, _)| make(name.to_owned()))
+            }),
+            Make::Connector(make) => in_parentheses(tokens, |tokens| {
+                tokens
+                    .word(codes::BAD_EXPRESSION, "the name of a connector")
                     .map(|(name, _)| make(name.to_owned()))
             }),
             Make::Fault(make) => in_parentheses(tokens, |tokens| {

@@ -5,6 +5,7 @@
 
 mod altered;
 mod change;
+mod connector;
 mod content;
 mod fault;
 mod librdkafka;
@@ -30,6 +31,8 @@ use super::seeds::SeedSet;
 pub use altered::{Alteration, Altered, Leeway};
 pub(crate) use altered::{UNCHANGEABLE, restarted_with};
 pub use change::Change;
+pub use connector::ConnectorPlan;
+pub(crate) use connector::{database_host, worker_host};
 pub use content::TOMBSTONE_HEADER;
 pub(in crate::scenario) use content::mean_value_bytes;
 pub(crate) use content::{HEADER_HEAD_BYTES, VALUE_MAGIC, id_in_value, text_of_value};
@@ -116,7 +119,7 @@ pub struct Plan {
     pub run: RunSettings,
     /// The cluster.
     pub cluster: ClusterPlan,
-    /// The topics, by name in the order of the file. The internal topics of streams follow.
+    /// The topics, by name in the order of the file. The internal topics of streams follow, then those of connectors.
     pub topics: Vec<TopicPlan>,
     /// The producers, in the order of the file.
     pub producers: Vec<ProducerPlan>,
@@ -124,6 +127,8 @@ pub struct Plan {
     pub consumers: Vec<ConsumerPlan>,
     /// The stream processing applications, in the order of the file.
     pub streams: Vec<StreamPlan>,
+    /// The connectors with their databases, in the order of the file.
+    pub connectors: Vec<ConnectorPlan>,
     /// The faults, in the order of the file.
     pub faults: Vec<FaultPlan>,
     /// Indexes into [`Scenario::expectations`] of those that apply to this variant.

@@ -67,6 +67,7 @@ impl Plan {
         let producers: usize = self.producers.iter().map(|table| table.count as usize).sum();
         let consumers: usize = self.consumers.iter().map(|table| table.hosts().len()).sum();
         let instances: usize = self.streams.iter().map(|table| table.hosts().len()).sum();
+        let instances = instances + self.connectors.iter().map(|table| table.hosts().len()).sum::<usize>();
         let fits =
             nodes.len() + producers + consumers + instances <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
         if fits { Network::Turmoil } else { Network::Direct }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::id::NodeId;
 
-use super::{ClusterPlan, Mode, Plan};
+use super::{ClusterPlan, ConnectorPlan, Mode, Plan};
 use crate::scenario::distribution::Distribution;
 
 /// The racks of a cluster. Each list is dealt out in turn, and begins again when it is used up.
@@ -62,6 +62,8 @@ impl Plan {
         let producers = self.producers.iter().map(|table| (&table.name, table.hosts()));
         let tables = producers.chain(self.consumers.iter().map(|table| (&table.name, table.hosts())));
         let tables = tables.chain(self.streams.iter().map(|table| (&table.name, table.hosts())));
+        let captures: Vec<String> = self.connectors.iter().flat_map(ConnectorPlan::hosts).collect();
+        let tables = tables.chain(captures.iter().map(|host| (host, vec![host.clone()])));
         let hosts = tables.flat_map(|(table, hosts)| {
             hosts.into_iter().enumerate().map(move |(number, host)| (table, number, host))
         });

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use tribunal_engine::config::GroupProtocol;
 
-use super::{Action, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
+use super::{Action, ConnectorPlan, ConsumerPlan, Plan, ProducerPlan, StreamPlan};
 
+/// With longer intervals between offset flushes, a run is undecided unless `settle` is stated.
+const CONNECTOR_WAIT_MAX: Duration = Duration::from_secs(1800);
 /// Steps one after the other, each a round trip: elections, metadata, connections, fetches until all is level, a probe.
 const ROUND_TRIPS: u32 = 50;
 /// Time for work and disks.
@@ -31,6 +33,7 @@ impl Plan {
     pub fn recovery_time(&self) -> Duration {
         let broker = &self.cluster.config;
         let requests = self.writers().map(|writer| writer.config.request_timeout);
+        let requests = requests.chain(self.connectors.iter().map(|table| table.producer.request_timeout));
         let groups = self.consumers.iter().map(|table| self.rejoin_time(table));
         let groups = groups.chain(self.streams.iter().map(|stream| self.takeover_time(stream)));
         let quorum = broker.quorum.fetch_timeout + broker.quorum.election_timeout;
@@ -140,13 +143,21 @@ impl Plan {
     pub fn settle_max(&self) -> Duration {
         match self.run.settle_stated {
             true => self.run.settle,
-            false => self.run.settle.max(self.bearable(
-                self.recovery_time()
-                    + self.time_for_buffers()
-                    + self.time_for_new_partitions()
-                    + self.time_for_streams(),
-            )),
+            false => self.run.settle.max(
+                self.bearable(
+                    self.recovery_time()
+                        + self.time_for_buffers()
+                        + self.time_for_new_partitions()
+                        + self.time_for_streams(),
+                ) + self.time_for_connectors(),
+            ),
         }
+    }
+
+    /// A connector may need that time once to capture the last change, and once more to confirm it.
+    fn time_for_connectors(&self) -> Duration {
+        let longest = self.connectors.iter().map(ConnectorPlan::time_to_confirm).max().unwrap_or_default();
+        longest.min(CONNECTOR_WAIT_MAX) * 2
     }
 
     /// Each stream may read the results of the one before.

@@ -134,7 +134,11 @@ impl StreamPlan {
 impl Plan {
     /// The topics whose records come from producers and groups, and are known one by one.
     pub fn topics_of_load(&self) -> impl Iterator<Item = &TopicPlan> {
-        self.topics.iter().filter(|topic| !self.streams.iter().any(|stream| stream.owns(&topic.name)))
+        let is_owned = |topic: &TopicName| {
+            self.streams.iter().any(|stream| stream.owns(topic))
+                || self.connectors.iter().any(|connector| connector.writes(topic))
+        };
+        self.topics.iter().filter(move |topic| !is_owned(&topic.name))
     }
 
     /// The application of a table.

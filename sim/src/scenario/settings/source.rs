@@ -32,15 +32,19 @@ pub(super) struct Layer {
 /// Finds the settings that a text has for a table.
 type Reader<'a> = &'a dyn Fn(Source<'_>) -> Reading;
 
-/// The three sources of a stream, each with its key. Names are as Kafka Streams has them.
-pub(super) fn of_stream(sink: &mut Sink<'_>, section: &Section<'_>) -> [(&'static str, Layer); 3] {
+/// The three sources of a stream or a connector, each with its key. Names are as they are written.
+pub(super) fn as_written(
+    sink: &mut Sink<'_>,
+    section: &Section<'_>,
+    reader: Reader<'_>,
+) -> [(&'static str, Layer); 3] {
     let table = section.table(sink, "config").and_then(|entry| entry.node.table());
     let entries = table.iter().flat_map(|table| &table.entries);
     let settings =
         entries.map(|entry| Written { entry: entry.clone(), name: None, default_of: None }).collect();
     [
-        ("properties-file", of_file(sink, section, &tribunal_settings::read_streams)),
-        ("properties", of_text(sink, section, &tribunal_settings::read_streams)),
+        ("properties-file", of_file(sink, section, reader)),
+        ("properties", of_text(sink, section, reader)),
         ("config", Layer { settings, ..Layer::default() }),
     ]
 }

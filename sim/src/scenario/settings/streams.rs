@@ -44,22 +44,23 @@ struct Sorted {
 impl GivenToStream {
     pub(crate) fn read(sink: &mut Sink<'_>, section: &Section<'_>, is_own_program: bool) -> GivenToStream {
         let mut own = Vec::new();
-        let layers = source::of_stream(sink, section).map(|(from, layer)| {
-            let mut sorted = Sorted::default();
-            for written in layer.settings {
-                let name = written.entry.key.as_str();
-                if SIMULATED.iter().any(|(known, _)| *known == name)
-                    || is_own_program && OF_TOPOLOGIES.contains(&name)
-                {
-                    own.push(written.entry);
-                } else {
-                    sorted.add(sink, written);
+        let layers =
+            source::as_written(sink, section, &tribunal_settings::read_streams).map(|(from, layer)| {
+                let mut sorted = Sorted::default();
+                for written in layer.settings {
+                    let name = written.entry.key.as_str();
+                    if SIMULATED.iter().any(|(known, _)| *known == name)
+                        || is_own_program && OF_TOPOLOGIES.contains(&name)
+                    {
+                        own.push(written.entry);
+                    } else {
+                        sorted.add(sink, written);
+                    }
                 }
-            }
-            sorted.left_out.tell(sink);
-            sorted.clients.sort_by_key(|(rank, ..)| *rank);
-            (from, sorted.clients)
-        });
+                sorted.left_out.tell(sink);
+                sorted.clients.sort_by_key(|(rank, ..)| *rank);
+                (from, sorted.clients)
+            });
         let [consumer, producer, topic] = [Scope::Consumer, Scope::Producer, Scope::Topic].map(|scope| {
             let layers = layers.each_ref().map(|(from, all)| {
                 let settings =

@@ -150,6 +150,7 @@ fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Opt
         Target::AllBrokers => cluster.map(|cluster| cluster.brokers.into()),
         Target::AllControllers => cluster.map(|cluster| cluster.controllers.into()),
         Target::Producer(name) => Some(load.producers.iter().find(|table| table.name == *name)?.count),
+        Target::Worker(_) | Target::Database(_) => Some(1),
         Target::Stream(name) => Some(load.streams.iter().find(|table| table.name == *name)?.instances),
         Target::Consumer(name) => {
             Some(load.consumers.iter().find(|table| table.name == *name)?.group.as_ref()?.members)

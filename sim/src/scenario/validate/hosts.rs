@@ -18,7 +18,9 @@ pub(super) fn check(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load) {
     let consumers =
         load.consumers.iter().map(|consumer| ("consumer", consumer.name.as_str(), consumer.hosts()));
     let streams = load.streams.iter().map(|stream| ("stream", stream.name.as_str(), stream.hosts()));
-    for (kind, name, hosts) in producers.chain(consumers).chain(streams) {
+    let connectors =
+        load.connectors.iter().map(|connector| ("connector", connector.name.as_str(), connector.hosts()));
+    for (kind, name, hosts) in producers.chain(consumers).chain(streams).chain(connectors) {
         let clash = hosts.iter().find_map(|host| {
             let owner = taken.get(host).cloned();
             let owner = owner.or_else(|| is_node(host).then(|| "the cluster".to_owned()));

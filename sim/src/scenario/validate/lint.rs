@@ -15,8 +15,11 @@ use super::super::plan::{Owner, Plan, Stops, TopicPlan};
 use super::Marks;
 
 pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
-    let is_idle =
-        |plan: &Plan| plan.producers.is_empty() && plan.streams.iter().all(|stream| stream.input.is_empty());
+    let is_idle = |plan: &Plan| {
+        plan.producers.is_empty()
+            && plan.connectors.is_empty()
+            && plan.streams.iter().all(|stream| stream.input.is_empty())
+    };
     if !variants.is_empty() && variants.iter().all(|(plan, _)| is_idle(plan)) {
         let problem = TextProblem::new(codes::NO_LOAD, 0..0, "the scenario has no producer")
             .label("nothing is written");
@@ -277,6 +280,7 @@ fn unused(sink: &mut Sink<'_>, variants: &[(Plan, Marks)], topic: &TopicPlan, ma
         plan.writers().any(|writer| *writer.topic == topic.name)
             || plan.consumers.iter().any(|consumer| consumer.topics.contains(&topic.name))
             || plan.streams.iter().any(|stream| stream.topics().any(|own| *own == topic.name))
+            || plan.connectors.iter().any(|connector| connector.writes(&topic.name))
     });
     if let (false, Some(span)) = (used, marks.get(&format!("topic.{name}"))) {
         let message = format!("nothing writes to or reads from `{name}`");

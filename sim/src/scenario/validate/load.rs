@@ -1,4 +1,4 @@
-//! `[producer.X]`, `[consumer.X]` and `[stream.X]`, over the topics.
+//! `[producer.X]`, `[consumer.X]`, `[stream.X]` and `[connector.X]`, over the topics.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use super::super::codes;
 use super::super::diagnostic::{Sink, TextProblem, suggest};
 use super::super::limits::{CLIENTS_MAX, VALUE_SIZE_MAX};
 use super::super::plan::{
-    ClusterPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes,
+    ClusterPlan, ConnectorPlan, ConsumerPlan, ProducerPlan, Setting, StreamPlan, TopicPlan, mean_value_bytes,
 };
 use super::super::read::Section;
 use super::super::schema;
 use super::super::settings::Given;
 use super::super::tree::{Entry, Node, Table, shorten};
 use super::super::units::{self, SizeRange};
-use super::{Marks, check_name, content, group, keys, rate, stream, topic, transaction};
+use super::{Marks, check_name, connector, content, database, group, keys, rate, stream, topic, transaction};
 
 /// Size of a record's value if the scenario says nothing.
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
@@ -30,6 +30,9 @@ pub(super) struct Load {
     pub(super) consumers: Vec<ConsumerPlan>,
     pub(super) streams: Vec<StreamPlan>,
     pub(super) stream_names: Vec<String>,
+    pub(super) connectors: Vec<ConnectorPlan>,
+    pub(super) connector_names: Vec<String>,
+    pub(super) database_names: Vec<String>,
     pub(super) topic_names: Vec<String>,
     pub(super) producer_names: Vec<String>,
     pub(super) consumer_names: Vec<String>,
@@ -49,7 +52,7 @@ pub(super) fn load(
     load.topic_names = names(&topics);
     load.producer_names = names(&producers);
     load.consumer_names = names(&consumers);
-    if top.entry("topic").is_none() {
+    if ["topic", "database", "connector"].iter().all(|key| top.entry(key).is_none()) {
         let head = super::super::diagnostic::Span::default();
         let problem =
             TextProblem::new(codes::MISSING, 0..0, "the scenario has no topic").label("`topic` is missing");
@@ -93,7 +96,48 @@ pub(super) fn load(
     }
     load.topic_names.extend(internal.iter().map(|topic| topic.name.to_string()));
     load.topics.extend(internal);
+    connectors(sink, top, cluster.as_ref(), &mut load, marks, settings);
     load
+}
+
+/// Adds the connectors, their databases, and the topics that their workers create.
+fn connectors(
+    sink: &mut Sink<'_>,
+    top: &Section<'_>,
+    cluster: Option<&ClusterPlan>,
+    load: &mut Load,
+    marks: &mut Marks,
+    settings: &mut Vec<Setting>,
+) {
+    let mut databases = Vec::new();
+    for entry in top.objects(sink, "database") {
+        check_name(sink, entry, "a database");
+        marks.insert(format!("database.{}", entry.key), entry.key_span);
+        load.database_names.push(entry.key.clone());
+        databases.push((
+            entry.key.clone(),
+            with_section("database", entry, |section| database::workload(sink, section)).flatten(),
+        ));
+    }
+    for entry in top.objects(sink, "connector") {
+        check_name(sink, entry, "a connector");
+        marks.insert(format!("connector.{}", entry.key), entry.key_span);
+        load.connector_names.push(entry.key.clone());
+        let plan = with_section("connector", entry, |section| {
+            connector::connector(
+                sink,
+                section,
+                &entry.key,
+                (cluster, &databases, &load.topic_names),
+                settings,
+            )
+        });
+        if let Some((plan, topics)) = plan.flatten() {
+            load.connectors.push(plan);
+            load.topic_names.extend(topics.iter().map(|topic| topic.name.to_string()));
+            load.topics.extend(topics);
+        }
+    }
 }
 
 fn with_section<T>(kind: &str, entry: &Entry, read: impl FnOnce(&Section<'_>) -> T) -> Option<T> {

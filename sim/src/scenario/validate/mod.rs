@@ -7,7 +7,9 @@ pub(super) mod action;
 mod after;
 pub(super) mod alter;
 mod cluster;
+mod connector;
 mod content;
+mod database;
 pub(super) mod disk;
 mod fault;
 mod group;
@@ -150,9 +152,19 @@ fn plan(
     hosts::check(sink, &top, &load);
     group::one_table_each(sink, &top, &load.consumers);
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
-    let read =
-        load.topics.len() + load.producers.len() + load.consumers.len() + load.streams.len() + faults.len();
-    let named = [&load.topic_names, &load.producer_names, &load.consumer_names, &load.stream_names];
+    let read = load.topics.len()
+        + load.producers.len()
+        + load.consumers.len()
+        + load.streams.len()
+        + load.connectors.len()
+        + faults.len();
+    let named = [
+        &load.topic_names,
+        &load.producer_names,
+        &load.consumer_names,
+        &load.stream_names,
+        &load.connector_names,
+    ];
     let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
     if sink.has_errors() && read < named.map(Vec::len).iter().sum::<usize>() + fault_tables {
         return None;
@@ -174,6 +186,7 @@ fn plan(
         producers: load.producers,
         consumers: load.consumers,
         streams: load.streams,
+        connectors: load.connectors,
         faults,
         expectations: Vec::new(),
         protocol: protocol.1,
@@ -184,6 +197,7 @@ fn plan(
     plan.leeway = plan.leeway_for_faults();
     transaction::protocol(sink, &top, &mut plan, &marks);
     stream_topics::check(sink, &plan, &marks);
+    connector::check(sink, &plan, &marks);
     Some((plan, marks))
 }
 

@@ -146,6 +146,21 @@ pub(super) fn of_clients(sink: &mut Sink<'_>, top: &Section<'_>, load: &Load, cl
             all.clients.insert(name.clone(), racks);
         }
     }
+    // A database and its connector may have the same name, so these are known by their hosts.
+    let hosts = load.connectors.iter().flat_map(|one| {
+        [("connector", &one.name, one.worker_host()), ("database", &one.database, one.database_host())]
+    });
+    for (kind, name, host) in hosts {
+        let Some(rack) =
+            top.node(kind).and_then(|tables| tables.table()?.get(name)?.node.table()?.get("rack"))
+        else {
+            continue;
+        };
+        let racks = named(sink, &rack.node, &format!("{kind}.{name}.rack"), &known);
+        if let Some(all) = cluster.racks.as_mut().filter(|_| !racks.is_empty()) {
+            all.clients.insert(host, racks);
+        }
+    }
 }
 
 /// One of the known racks, or a list of them.

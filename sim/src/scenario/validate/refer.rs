@@ -29,6 +29,8 @@ pub(in crate::scenario) struct Names<'p> {
     producers: Vec<&'p str>,
     consumers: Vec<&'p str>,
     streams: Vec<&'p str>,
+    connectors: Vec<&'p str>,
+    databases: Vec<&'p str>,
     /// Of the consumers, those without a group; one that could not be read may have one.
     alone: Vec<&'p str>,
 }
@@ -51,6 +53,8 @@ impl<'p> Names<'p> {
             producers: texts(&load.producer_names),
             consumers: texts(&load.consumer_names),
             streams: texts(&load.stream_names),
+            connectors: texts(&load.connector_names),
+            databases: texts(&load.database_names),
             alone: without_group(&load.consumers),
         }
     }
@@ -69,6 +73,8 @@ impl<'p> Names<'p> {
             producers: plan.producers.iter().map(|producer| producer.name.as_str()).collect(),
             consumers: plan.consumers.iter().map(|consumer| consumer.name.as_str()).collect(),
             streams: plan.streams.iter().map(|stream| stream.name.as_str()).collect(),
+            connectors: plan.connectors.iter().map(|connector| connector.name.as_str()).collect(),
+            databases: plan.connectors.iter().map(|connector| connector.database.as_str()).collect(),
             alone: without_group(&plan.consumers),
         }
     }
@@ -100,6 +106,8 @@ impl<'p> Names<'p> {
             Target::Producer(name) => self.check_name(sink, node, "producer", name, &self.producers),
             Target::Consumer(name) => self.check_name(sink, node, "consumer", name, &self.consumers),
             Target::Stream(name) => self.check_name(sink, node, "stream", name, &self.streams),
+            Target::Worker(name) => self.check_name(sink, node, "connector", name, &self.connectors),
+            Target::Database(name) => self.check_name(sink, node, "database", name, &self.databases),
             Target::OneController(number) => self.check_controller(sink, node, *number),
             Target::Rack(name) => self.cluster.is_none_or(|cluster| {
                 self.check_name(
@@ -317,6 +325,9 @@ impl<'p> Names<'p> {
         }
         if let Some(group) = quantity.group() {
             self.check_group(sink, node, group);
+        }
+        if let Some(connector) = quantity.connector() {
+            self.check_name(sink, node, "connector", connector, &self.connectors);
         }
         if let Some(stream) = quantity.stream() {
             self.check_name(sink, node, "stream", stream, &self.streams);

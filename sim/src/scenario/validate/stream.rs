@@ -252,7 +252,7 @@ fn topics(
     internal.into_iter().map(|topic| internal_topic(topic, cluster)).collect()
 }
 
-fn internal_topic(
+pub(super) fn internal_topic(
     topic: tribunal_engine::client::NewTopic,
     cluster: &ClusterPlan,
 ) -> Result<TopicPlan, (String, String)> {

@@ -3,6 +3,7 @@
 mod anywhere;
 mod cli;
 mod command;
+mod connect;
 mod examples;
 mod explanations;
 mod headlines;

@@ -2,6 +2,7 @@
 //! after the faults, and read everything at the end.
 
 mod alter;
+mod connectors;
 mod final_read;
 mod probe;
 mod streams;
@@ -16,6 +17,7 @@ use tribunal_engine::message::{
 };
 
 pub use alter::{add_partitions, alter_config};
+pub use connectors::read_connector;
 pub use final_read::{committed_offsets, read_committed, read_everything};
 pub(super) use probe::PROBES;
 pub use probe::probe;

@@ -1,0 +1,16 @@
+//! The settings of a worker and its connectors, under Kafka's names. A setting is supported, or refused by name.
+
+mod connector;
+mod files;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod unsupported;
+mod worker;
+
+pub use connector::{ConnectorConfig, ErrorHandling, SinkConfig, SourceConfig};
+pub use files::{Providers, parse};
+pub use settings::Settings;
+pub use unsupported::is_of_distributed_worker;
+pub(crate) use worker::is_class;
+pub use worker::{OffsetStorage, WorkerConfig};

@@ -1,0 +1,118 @@
+//! Settings as users write them.
+
+use super::{OffsetStorage, Providers, SinkConfig, parse};
+use crate::capture::CaptureConfig;
+use crate::{Converter, Error, PostgresConfig, Settings, WorkerConfig};
+
+/// Kafka's connect-standalone.properties, without its comments.
+const STANDALONE: &str = "bootstrap.servers=localhost:9092
+key.converter=org.apache.kafka.connect.json.JsonConverter
+value.converter=org.apache.kafka.connect.json.JsonConverter
+key.converter.schemas.enable=true
+value.converter.schemas.enable=false
+offset.storage.file.filename=/tmp/connect.offsets
+offset.flush.interval.ms=10000
+plugin.path=libs/connect-file-4.1.0.jar
+";
+
+fn settings(text: &str) -> Settings {
+    parse(text.as_bytes()).unwrap().into_iter().collect()
+}
+
+fn worker(more: &str) -> Result<WorkerConfig, Error> {
+    WorkerConfig::new(settings(&format!("{STANDALONE}{more}")))
+}
+
+#[test]
+fn the_worker_of_kafkas_quickstart_is_read_with_kafkas_defaults() {
+    let config = worker("producer.linger.ms=50").unwrap();
+    assert_eq!(
+        (config.key_converter, config.value_converter),
+        (Converter::Json { schemas: true }, Converter::Json { schemas: false })
+    );
+    assert_eq!(
+        (config.offsets, config.flush_interval.as_secs()),
+        (OffsetStorage::File("/tmp/connect.offsets".to_owned()), 10)
+    );
+    assert_eq!([&config.producer["enable.idempotence"], &config.producer["linger.ms"]], ["false", "50"]);
+}
+
+#[test]
+fn every_setting_that_is_not_supported_is_refused_by_name_and_no_password_is_shown() {
+    let more = "group.id=a\nlisteners=http://:8083\noffset.flush.intervall.ms=1\noffset.flush.timeout.ms=soon\nproducer.acks=2\n\
+        producer.ssl.key.password=hunter2\nkey.converter=io.confluent.connect.avro.AvroConverter\nexactly.once.source.support=enabled";
+    let Err(Error::Config(problems)) = worker(more) else { panic!("accepted") };
+    let names = more.lines().map(|line| line.split('=').next().unwrap());
+    assert_eq!(problems.len(), names.clone().count(), "{problems:#?}");
+    for name in names {
+        assert!(
+            problems.iter().any(|problem| problem.starts_with(&format!("`{name}"))),
+            "{name}: {problems:#?}"
+        );
+    }
+    let all = problems.join("\n");
+    assert!(all.contains("did you mean `offset.flush.interval.ms`") && !all.contains("hunter2"), "{all}");
+}
+
+#[test]
+fn a_sink_cannot_commit_early_or_read_its_own_dead_letters() {
+    let mut given = settings(
+        "name=a\ntopics=in\nerrors.deadletterqueue.topic.name=in\nconsumer.override.enable.auto.commit=true",
+    );
+    assert_eq!(SinkConfig::new(&worker("").unwrap(), &mut given).consumer["group.id"], "connect-a");
+    let said = given.finish().unwrap_err().to_string();
+    assert!(said.contains("must be false") && said.contains("must not be one of `topics`"), "{said}");
+}
+
+#[test]
+fn debeziums_json_is_read_and_what_is_missing_or_unsupported_is_named() {
+    let mut given = settings(
+        r#"{"config": {"database.hostname": "db", "database.port": 5433, "database.password": "hunter2", "database.sslmode": "require",
+            "topic.prefix": "shop", "table.include.list": "public.(", "heartbeat.action.query": "x", "slot.name": "A", "tombstones.on.delete": false}}"#,
+    );
+    assert!(!CaptureConfig::new(&mut given).tombstones);
+    PostgresConfig::new(&mut given);
+    let Err(Error::Config(problems)) = given.finish() else { panic!("accepted") };
+    let named: Vec<&str> =
+        problems.iter().map(|problem| problem[1..].split(['`', '=']).next().unwrap()).collect();
+    assert_eq!(
+        named,
+        [
+            "slot.name",
+            "database.sslmode",
+            "database.user",
+            "database.dbname",
+            "table.include.list",
+            "heartbeat.action.query"
+        ]
+    );
+}
+
+#[test]
+fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
+    for (text, expected) in [
+        (r#"{"config": {"database.password": "hunter2" "a": 1}}"#, "line 1 column"),
+        (r#"{"name": "a", "config": {"name": "b"}}"#, "`name` is given twice"),
+        (r#"{"config": {"database.password": ["hunter2"]}}"#, "must be a string"),
+        ("a=1\ndatabase.password=hunter2\\uZZ", "line 2"),
+    ] {
+        let said = parse(text.as_bytes()).unwrap_err().to_string();
+        assert!(said.contains(expected) && !said.contains("hunter2"), "{said}");
+    }
+}
+
+#[test]
+fn variables_come_from_the_providers_that_are_configured() {
+    let providers = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+    let resolve = |text: &str| {
+        Providers::of(&parse(providers.as_bytes()).unwrap()).resolve(parse(text.as_bytes()).unwrap())
+    };
+    assert_eq!(
+        resolve("a=${env:CARGO_PKG_NAME}, ${vault:x:y}").unwrap().take("a").unwrap(),
+        "tribunal-connect, ${vault:x:y}"
+    );
+    assert_eq!(
+        resolve("a=${env:NOT_SET_HERE}").err().unwrap().to_string(),
+        "`a`: the environment has no variable NOT_SET_HERE"
+    );
+}

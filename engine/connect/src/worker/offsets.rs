@@ -1,0 +1,191 @@
+//! Stores the positions of sources, in a file or in a compacted topic.
+//!
+//! The topic has Kafka's format: the key is `["CONNECTOR",PARTITION]` and the value is the position, both in JSON. The file has one
+//! line `[["CONNECTOR",PARTITION],POSITION]` for each, and is replaced as a whole.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use tokio::sync::Semaphore;
+use tribunal_engine::client::{NewTopic, Outcome, Producer, ProducerRecord};
+use tribunal_engine::config::Properties;
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::storage::{Disk as _, DiskFile};
+use tribunal_engine::time::Duration;
+
+use super::Shared;
+use crate::config::OffsetStorage;
+use crate::{Error, Positions, SourcePartition, Value};
+
+const FILE_BYTES_MAX: u64 = 64 << 20;
+/// How a file of Java's serialization begins.
+const JAVA: &[u8] = &[0xac, 0xed];
+const POLL: Duration = Duration::from_millis(100);
+
+enum Place<P: Platform> {
+    /// With the permit to write it.
+    File(DiskFile<P::Disk>, String, Semaphore),
+    Topic(Producer<P>, TopicName),
+}
+
+pub(super) struct OffsetStore<P: Platform> {
+    place: OnceCell<Place<P>>,
+    connectors: RefCell<BTreeMap<String, Positions>>,
+}
+
+impl<P: Platform> Default for OffsetStore<P> {
+    fn default() -> OffsetStore<P> {
+        OffsetStore { place: OnceCell::new(), connectors: RefCell::default() }
+    }
+}
+
+fn key(connector: &str, partition: &SourcePartition) -> String {
+    format!("[{},{}]", Value::from(connector).to_json(), partition.as_json())
+}
+
+impl<P: Platform> OffsetStore<P> {
+    /// Waits for the cluster, and reads what is stored.
+    pub(super) async fn open(&self, shared: &Shared<P>) -> Result<(), Error> {
+        shared.ask(async || shared.admin.describe_cluster().await).await;
+        let place = match &shared.config.offsets {
+            OffsetStorage::File(path) => {
+                let file = shared.kafka.platform().disk().file(path);
+                self.read_file(&file).await.map_err(|problem| {
+                    Error::Fatal(format!("cannot use offset.storage.file.filename={path}: {problem}"))
+                })?;
+                Place::File(file, path.clone(), Semaphore::new(1))
+            }
+            OffsetStorage::Topic(topic) => {
+                self.read_topic(shared, topic).await?;
+                // Whatever the connectors' producers risk, positions stay in order.
+                let settings = Properties::from([("linger.ms".to_owned(), "0".to_owned())]);
+                Place::Topic(shared.producer("connect-offsets", &settings)?, TopicName::new(&topic.name))
+            }
+        };
+        self.place.get_or_init(|| place);
+        Ok(())
+    }
+
+    /// Notes one entry; a null position deletes it. Returns `None` if the key is not one of a source offset.
+    fn note(&self, key: &Value, position: &Value) -> Option<()> {
+        let Value::Array(key) = key else { return None };
+        let [Value::String(connector), partition] = &key[..] else { return None };
+        let mut connectors = self.connectors.borrow_mut();
+        let (positions, partition) =
+            (connectors.entry(connector.clone()).or_default(), SourcePartition::new(partition));
+        match position {
+            Value::Null => positions.remove(&partition),
+            _ => positions.insert(partition, position.clone()),
+        };
+        Some(())
+    }
+
+    async fn read_file(&self, file: &DiskFile<P::Disk>) -> Result<(), String> {
+        if file.length().await.map_err(|error| error.to_string())? > FILE_BYTES_MAX {
+            return Err("it is larger than 64 MiB".to_owned());
+        }
+        let content = file.read().await.map_err(|error| error.to_string())?;
+        if content.starts_with(JAVA) {
+            return Err("it was written by Apache Kafka, in Java's format. Name another file".to_owned());
+        }
+        for (index, line) in
+            content.split(|byte| *byte == b'\n').enumerate().filter(|(_, line)| !line.is_empty())
+        {
+            let entry = serde_json::from_slice::<(Value, Value)>(line).ok();
+            entry.and_then(|(key, position)| self.note(&key, &position)).ok_or_else(|| {
+                format!(
+                    "line {} is not an offset. Restore the file, or name another one to start over",
+                    index + 1
+                )
+            })?;
+        }
+        // A file that cannot be written should not be found out after a minute of work.
+        file.replace(content).await.map_err(|error| format!("it cannot be written: {error}"))
+    }
+
+    async fn read_topic(&self, shared: &Shared<P>, topic: &NewTopic) -> Result<(), Error> {
+        let count = shared.ensure_topic(topic, true).await?;
+        let partition =
+            |index| TopicPartition { topic: TopicName::new(&topic.name), partition: PartitionIndex(index) };
+        let partitions: Vec<TopicPartition> = (0..).take(count).map(partition).collect();
+        let settings = [("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")];
+        let consumer = shared
+            .consumer("connect-offsets", &settings.map(|(name, value)| (name.into(), value.into())).into())?;
+        let ends = shared.ask(async || {
+            let ends = consumer.end_offsets(partitions.clone()).await.into_iter();
+            let ends = ends.map(|(partition, end)| Ok((partition, end.into_result()?)));
+            ends.collect::<Result<Vec<_>, _>>().map_or_else(Outcome::Failed, Outcome::Ok)
+        });
+        let ends = ends.await;
+        consumer.assign(partitions);
+        while ends.iter().any(|(partition, end)| {
+            end.0 > 0 && consumer.position(partition).is_none_or(|at| at.offset < *end)
+        }) {
+            for record in consumer.poll(POLL).await {
+                let Ok(key) = serde_json::from_slice(record.key.as_deref().unwrap_or_default()) else {
+                    continue;
+                };
+                let position = serde_json::from_slice(record.value.as_deref().unwrap_or(b"null")).map_err(|_| {
+                    Error::Fatal(format!(
+                        "the record at offset {} of {} is not a source offset; name another offset.storage.topic",
+                        record.offset, record.partition
+                    ))
+                })?;
+                self.note(&key, &position);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn positions(&self, connector: &str) -> Positions {
+        self.connectors.borrow().get(connector).cloned().unwrap_or_default()
+    }
+
+    /// Stores positions durably, or says why that is not known to have worked.
+    pub(super) async fn store(
+        &self,
+        shared: &Shared<P>,
+        connector: &str,
+        positions: &Positions,
+    ) -> Result<(), String> {
+        match self.place.get().expect("tasks start after the store is opened") {
+            Place::File(file, path, permit) => {
+                let _writing = permit.acquire().await;
+                self.connectors
+                    .borrow_mut()
+                    .entry(connector.to_owned())
+                    .or_default()
+                    .extend(positions.clone());
+                file.replace(self.lines()).await.map_err(|error| format!("cannot write {path}: {error}"))
+            }
+            Place::Topic(producer, topic) => {
+                let sent = positions.iter().map(|(partition, position)| {
+                    producer.send(
+                        ProducerRecord::new(topic.clone(), position.to_json()).key(key(connector, partition)),
+                    )
+                });
+                let outcomes = shared.clock().timeout(shared.config.flush_timeout, join_all(sent)).await;
+                let outcomes = outcomes.map_err(|_| {
+                    format!("{topic} has not acknowledged them within offset.flush.timeout.ms")
+                })?;
+                outcomes
+                    .iter()
+                    .find_map(Outcome::error)
+                    .map_or(Ok(()), |error| Err(format!("cannot write to {topic}: {error}")))
+            }
+        }
+    }
+
+    fn lines(&self) -> String {
+        let connectors = self.connectors.borrow();
+        let entries =
+            connectors.iter().flat_map(|(name, positions)| positions.iter().map(move |entry| (name, entry)));
+        entries
+            .map(|(name, (partition, position))| {
+                format!("[{},{}]\n", key(name, partition), position.to_json())
+            })
+            .collect()
+    }
+}

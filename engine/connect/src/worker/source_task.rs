@@ -1,0 +1,251 @@
+//! Runs a source: polls it, sends its records, and stores the positions of what Kafka has acknowledged.
+
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::rc::Rc;
+
+use futures_util::future::{Either, LocalBoxFuture, select};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
+use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
+use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
+use tribunal_engine::id::TopicName;
+use tribunal_engine::time::{Duration, Instant};
+
+use super::Shared;
+use super::acknowledged::{Acknowledged, Ticket};
+use crate::config::SourceConfig;
+use crate::{Error, Source, SourceEvent, SourceRecord};
+
+/// The source is not polled while so many bytes wait for Kafka.
+const IN_FLIGHT_BYTES_MAX: usize = 8 << 20;
+/// What a record in flight takes besides its key and value.
+const RECORD_OVERHEAD: usize = 512;
+const POLL: Duration = Duration::from_secs(1);
+/// After so long without an acknowledgment, the log says that the connector waits.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+struct Sent {
+    ticket: Ticket,
+    topic: TopicName,
+    bytes: usize,
+    outcome: Outcome<()>,
+}
+
+/// The records that are on their way to Kafka.
+struct Writer<P: Platform> {
+    shared: Rc<Shared<P>>,
+    config: SourceConfig,
+    producer: Producer<P>,
+    topics: BTreeSet<TopicName>,
+    in_flight: FuturesUnordered<LocalBoxFuture<'static, Sent>>,
+    in_flight_bytes: usize,
+    waiting_since: Instant,
+    acknowledged: Acknowledged,
+    /// Records since the last commit.
+    skipped: u64,
+}
+
+pub(super) async fn run<P: Platform>(
+    shared: Rc<Shared<P>>,
+    config: SourceConfig,
+    mut source: impl Source,
+) -> Result<(), Error> {
+    let name = config.connector.name.clone();
+    let stored = shared.offsets.positions(&name);
+    let Some(started) =
+        shared.unless_stopped(shared.retry(&name, async || source.start(&stored).await)).await
+    else {
+        return Ok(());
+    };
+    started?;
+    tracing::info!("connector {name} has started");
+    let mut writer = Writer {
+        producer: shared.producer(&format!("connector-producer-{name}-0"), &config.connector.producer)?,
+        shared: Rc::clone(&shared),
+        config,
+        topics: BTreeSet::new(),
+        in_flight: FuturesUnordered::new(),
+        in_flight_bytes: 0,
+        waiting_since: shared.now(),
+        acknowledged: Acknowledged::default(),
+        skipped: 0,
+    };
+    let ended = loop {
+        let next_commit = shared.now().after(shared.config.flush_interval);
+        // A commit is never interrupted.
+        match shared.unless_stopped(writer.copy(&mut source, next_commit)).await {
+            Some(Ok(true)) => writer
+                .commit(&mut source)
+                .await
+                .unwrap_or_else(|error| tracing::warn!("connector {name}: {error}")),
+            Some(Ok(false)) | None => break Ok(()),
+            Some(Err(error)) => break Err(error),
+        }
+    };
+    // Also after a failure, what was acknowledged before it need not be written again.
+    let drained =
+        shared.clock().timeout(shared.config.flush_timeout, writer.drain()).await.unwrap_or_else(|_| {
+            tracing::warn!(
+                "connector {name}: {} records were not acknowledged; they are sent again after a restart",
+                writer.in_flight.len()
+            );
+            Ok(())
+        });
+    let committed = writer.commit(&mut source).await;
+    _ = shared.clock().timeout(shared.config.shutdown_timeout, source.stop()).await;
+    ended.and(drained).and(committed)
+}
+
+impl<P: Platform> Writer<P> {
+    /// Copies records until the deadline. Returns whether the source may have more.
+    async fn copy(&mut self, source: &mut impl Source, deadline: Instant) -> Result<bool, Error> {
+        let shared = Rc::clone(&self.shared);
+        while shared.now() < deadline {
+            let limit = deadline.since(shared.now()).min(POLL);
+            if self.in_flight_bytes >= IN_FLIGHT_BYTES_MAX {
+                if let Ok(Some(sent)) = shared.clock().timeout(limit, self.in_flight.next()).await {
+                    self.hear(sent)?;
+                }
+                source.keep_alive().await;
+            } else {
+                match self.meanwhile(source.poll(limit)).await? {
+                    Ok(Some(events)) => self.send_all(events).await?,
+                    Ok(None) => return self.drain().await.map(|()| false),
+                    Err(Error::Retriable(problem)) => {
+                        shared.back_off(&self.config.connector.name, &problem).await
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+            if !self.in_flight.is_empty() && shared.now().since(self.waiting_since) > PATIENCE {
+                self.waiting_since = shared.now();
+                tracing::warn!(
+                    "connector {}: {} records are waiting for Kafka",
+                    self.config.connector.name,
+                    self.in_flight.len()
+                );
+            }
+            shared.kafka.platform().spawner().take_turns().await;
+        }
+        Ok(true)
+    }
+
+    /// Hears acknowledgments until `work` ends.
+    async fn meanwhile<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Error> {
+        let mut work = pin!(work);
+        loop {
+            match select(self.in_flight.next(), work.as_mut()).await {
+                Either::Left((Some(sent), _)) => self.hear(sent)?,
+                Either::Left((None, _)) => return Ok(work.await),
+                Either::Right((result, _)) => return Ok(result),
+            }
+        }
+    }
+
+    async fn drain(&mut self) -> Result<(), Error> {
+        self.producer.flush().now_or_never();
+        while let Some(sent) = self.in_flight.next().await {
+            self.hear(sent)?;
+        }
+        Ok(())
+    }
+
+    async fn send_all(&mut self, events: Vec<SourceEvent>) -> Result<(), Error> {
+        for event in events {
+            let ticket = self.acknowledged.submit(event.partition, event.records.len(), event.position);
+            for record in event.records {
+                if !self.topics.contains(&record.topic) {
+                    let topic = NewTopic { name: record.topic.to_string(), ..self.config.new_topic.clone() };
+                    let shared = Rc::clone(&self.shared);
+                    self.meanwhile(shared.ensure_topic(&topic, shared.config.creates_topics)).await??;
+                    self.topics.insert(record.topic.clone());
+                }
+                self.send(record, ticket.clone())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, record: SourceRecord, ticket: Ticket) -> Result<(), Error> {
+        let SourceRecord { topic, partition, key, value, timestamp, headers, on_acknowledged } = record;
+        let connector = &self.config.connector;
+        let (key, value) =
+            match (connector.key_converter.write(&key), connector.value_converter.write(&value)) {
+                (Ok(key), Ok(value)) => (key, value),
+                (Err(problem), _) => {
+                    return self.skip(&ticket, &format!("cannot convert a key for {topic}: {problem}"));
+                }
+                (_, Err(problem)) => {
+                    return self.skip(&ticket, &format!("cannot convert a value for {topic}: {problem}"));
+                }
+            };
+        let bytes = RECORD_OVERHEAD + key.iter().chain(&value).map(|bytes| bytes.len()).sum::<usize>();
+        let record = ProducerRecord { topic: topic.clone(), partition, key, value, timestamp };
+        let mut sending = Box::pin(self.producer.send_with_headers(record, headers).map(move |outcome| {
+            let outcome = outcome.map(|written| on_acknowledged.into_iter().for_each(|call| call(&written)));
+            Sent { ticket, topic, bytes, outcome }
+        }));
+        if self.in_flight.is_empty() {
+            self.waiting_since = self.shared.now();
+        }
+        self.in_flight_bytes += bytes;
+        // If the producer refuses it at once, no later record overtakes it.
+        match sending.as_mut().now_or_never() {
+            Some(sent) => return self.hear(sent),
+            None => self.in_flight.push(sending),
+        }
+        Ok(())
+    }
+
+    fn hear(&mut self, Sent { ticket, topic, bytes, outcome }: Sent) -> Result<(), Error> {
+        self.in_flight_bytes -= bytes;
+        self.waiting_since = self.shared.now();
+        match outcome {
+            Outcome::Ok(()) => self.acknowledged.acknowledge(&ticket),
+            Outcome::Failed(error @ ClientError::RecordTooLarge { .. }) => {
+                self.skip(
+                    &ticket,
+                    &format!("cannot write to {topic}: {error}. Increase producer.override.max.request.size"),
+                )?;
+            }
+            Outcome::Failed(error) => self.skip(&ticket, &format!("cannot write to {topic}: {error}"))?,
+            Outcome::Unknown(error) => {
+                return Err(Error::Fatal(format!(
+                    "cannot write to {topic}: {error}. Restart the worker to send the record again"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// A record that is skipped counts as acknowledged, or no later position would ever be stored (KAFKA-14079).
+    fn skip(&mut self, ticket: &Ticket, problem: &str) -> Result<(), Error> {
+        let connector = &self.config.connector;
+        if !connector.errors.tolerates {
+            return Err(Error::Fatal(format!("{problem}. To skip such records, set errors.tolerance=all")));
+        }
+        if connector.errors.logs {
+            tracing::error!("connector {}: {problem}", connector.name);
+        }
+        self.skipped += 1;
+        self.acknowledged.acknowledge(ticket);
+        Ok(())
+    }
+
+    async fn commit(&mut self, source: &mut impl Source) -> Result<(), Error> {
+        let (name, positions) = (&self.config.connector.name, &mut self.acknowledged.unstored);
+        if self.skipped > 0 {
+            tracing::warn!(
+                "connector {name} has skipped {} records (errors.tolerance=all)",
+                std::mem::take(&mut self.skipped)
+            );
+        }
+        if !positions.is_empty() {
+            let stored = self.shared.offsets.store(&self.shared, name, positions).await;
+            stored.map_err(|problem| Error::Retriable(format!("its offsets are not stored: {problem}")))?;
+            source.stored(&std::mem::take(positions)).await;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,104 @@
+//! What allows that the topics of a connector differ from its tables.
+
+use tribunal_capture_model::{Cause, Kind};
+use tribunal_engine::message::Acks;
+
+use super::Deviation;
+use crate::checker::rule::{Reach, Subject};
+use crate::checker::{Allowance, Case, Excuse, FinishedRun, Violation, no_duplicates};
+use crate::ledger::{Harm, Scope};
+use crate::scenario::Plan;
+use crate::scenario::plan::ConnectorPlan;
+
+const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
+
+pub(super) fn of(run: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+    let Case::Capture(deviation) = &violation.case else { return None };
+    let connector = run.plan.connector(&deviation.connector)?;
+    let subject = Subject::new(Reach::Clients, run.end).read_by(&connector.name).read_at_the_end();
+    let subject = match (&violation.partition, violation.offset, deviation.kind) {
+        (Some(partition), Some(offset), Kind::Missing | Kind::Stale) => {
+            subject.at(partition, offset..=offset)
+        }
+        _ => subject,
+    };
+    run.judge(&subject, || asked_for(run, connector, deviation, violation))
+}
+
+fn flush_interval(connector: &ConnectorPlan) -> String {
+    format!("offset.flush.interval.ms={}", connector.worker.flush_interval.as_millis())
+}
+
+/// The setting of the worker or of the connector that promises less.
+fn asked_for(
+    run: &FinishedRun<'_>,
+    connector: &ConnectorPlan,
+    deviation: &Deviation,
+    violation: &Violation,
+) -> Option<Excuse> {
+    let of_cause = deviation.cause.and_then(|cause| match cause {
+        Cause::Replay => Some(Excuse::new(
+            flush_interval(connector),
+            "A source connector writes at least once: after a failure, it reads the changes since its last stored position again.",
+        )),
+        Cause::Retry => (!connector.producer.enable_idempotence).then(no_duplicates::without_idempotence),
+        Cause::LateRequest => Some(Excuse::new(
+            AT_LEAST_ONCE,
+            "Nothing fences the producer of a worker that has died, so its last request can arrive after those of its successor.",
+        )),
+    });
+    let lacks_records = matches!(deviation.kind, Kind::Missing | Kind::Stale);
+    of_cause
+        .or_else(|| left_out(connector).filter(|_| lacks_records))
+        .or_else(|| unacknowledged(run, connector, violation))
+}
+
+/// The connector does not write every change.
+fn left_out(connector: &ConnectorPlan) -> Option<Excuse> {
+    if ["c", "u", "d"].iter().any(|operation| connector.capture.skips(operation)) {
+        let setting = format!("skipped.operations={}", connector.capture.skipped.join(","));
+        return Some(Excuse::new(setting, "The connector writes no records for these operations."));
+    }
+    let why = "The worker skips a record that its producer cannot write.";
+    connector.source.connector.errors.tolerates.then(|| Excuse::new("errors.tolerance=all", why))
+}
+
+/// Records that its producer did not wait for may be gone, and a replay that lacks some jumps ahead.
+fn unacknowledged(run: &FinishedRun<'_>, connector: &ConnectorPlan, violation: &Violation) -> Option<Excuse> {
+    let is_its =
+        |scope: &Scope| matches!(scope, Scope::Log(log) if Some(log) == violation.partition.as_ref());
+    let was_dropped =
+        || run.ledger.entries().any(|entry| matches!(entry.harm, Harm::Dropped(_)) && is_its(&entry.scope));
+    match connector.producer.acks {
+        Acks::All => None,
+        Acks::None => Some(Excuse::new("acks=0", "The worker stores a position without knowing whether its records were written.")),
+        _ => was_dropped()
+            .then(|| Excuse::new("acks=1", "The worker stores a position before its records are replicated, so a new leader can lack them.")),
+    }
+}
+
+/// The setting because of which differences of a kind are to be expected.
+pub(super) fn unpromised(plan: &Plan, connector: &ConnectorPlan, kind: Kind) -> Option<String> {
+    let producer = &connector.producer;
+    let reorders = (!producer.enable_idempotence && producer.max_in_flight_requests_per_connection > 1)
+        .then(|| no_duplicates::without_idempotence().setting);
+    let topics = || plan.topics.iter().filter(|topic| connector.topics.contains(&topic.name));
+    let risks = [
+        (producer.acks != Acks::All, format!("acks={}", producer.acks)),
+        (topics().any(|topic| topic.replication == 1), "replication.factor=1".to_owned()),
+        (topics().any(|topic| topic.config.min_insync_replicas == 1), "min.insync.replicas=1".to_owned()),
+        (
+            topics().any(|topic| topic.config.unclean_leader_election_enable),
+            "unclean.leader.election.enable=true".to_owned(),
+        ),
+    ];
+    let loses = left_out(connector)
+        .map(|excuse| excuse.setting)
+        .or(risks.into_iter().find(|(is_there, _)| *is_there).map(|(_, setting)| setting));
+    match kind {
+        Kind::Repeated => Some(flush_interval(connector)),
+        Kind::Reordered => reorders,
+        Kind::Missing => loses,
+        Kind::Stale => loses.or(reorders),
+    }
+}

@@ -1,0 +1,129 @@
+//! A database and the worker that captures it. Each is a process on a host of its own; a worker that fails is started again.
+
+use std::cell::Cell;
+use std::pin::Pin;
+use std::rc::Rc;
+
+use tribunal_capture_model::{Client, Observed, serve};
+use tribunal_connect::capture::{Capture, CaptureConfig};
+use tribunal_connect::{Settings, Worker};
+use tribunal_engine::client::Kafka;
+use tribunal_engine::driver::{Clock as _, Platform as _};
+use tribunal_engine::rng::Rng;
+use tribunal_engine::time::Instant;
+use tribunal_engine::variant::ProtocolVariant;
+
+use super::transactions::RESTART;
+use super::{Load, Members};
+use crate::run::cluster::{Cluster, Host, World as _};
+use crate::runtime::SimPlatform;
+use crate::scenario::Plan;
+use crate::scenario::plan::ConnectorPlan;
+
+/// Starts both. Transactions begin until `stop_at`.
+pub(super) fn start(
+    load: &Load,
+    cluster: &mut Cluster,
+    plan: &Plan,
+    connector: &ConnectorPlan,
+    stop_at: Instant,
+) {
+    let handle = load.handle.clone();
+    let shared = tribunal_capture_model::Shared::new(&connector.workload, move || handle.now());
+    load.counts.connectors.borrow_mut().insert(connector.name.clone(), shared.clone());
+    let (own, journal) = (connector.clone(), shared.clone());
+    run(cluster, &connector.database_host(), async move |platform, rng| {
+        serve(platform, &own.database_host(), &own.workload, &journal, rng, stop_at).await;
+    });
+    let process = Process {
+        connector: connector.clone(),
+        variant: plan.protocol,
+        members: cluster.members().clone(),
+        shared,
+    };
+    let (bootstrap, host) = (cluster.bootstrap(), connector.worker_host());
+    run(cluster, &connector.worker_host(), async move |platform, rng| {
+        process.supervise(&Kafka::on(platform, bootstrap.clone(), rng).client_id(&host)).await;
+    });
+}
+
+/// Runs a process whenever its host starts, each time with random numbers of its own.
+fn run(cluster: &mut Cluster, host: &str, process: impl AsyncFn(SimPlatform, Rng) + 'static) {
+    let (rng, boots, process) =
+        (cluster.rng().fork(&format!("connector/{host}")), Cell::new(0_u64), Rc::new(process));
+    let start = move |platform: SimPlatform| -> Pin<Box<dyn Future<Output = ()>>> {
+        boots.set(boots.get() + 1);
+        let (process, rng) = (Rc::clone(&process), rng.fork(&format!("boot/{}", boots.get())));
+        Box::pin(async move { process(platform, rng).await })
+    };
+    cluster.run_client(host, Rc::new(start));
+}
+
+struct Process {
+    connector: ConnectorPlan,
+    variant: ProtocolVariant,
+    members: Members,
+    shared: tribunal_capture_model::Shared,
+}
+
+impl Process {
+    async fn supervise(&self, kafka: &Kafka<SimPlatform>) {
+        let host = self.connector.worker_host();
+        while !self.members.must_leave(&host) {
+            if let Err(failed) = self.worker(kafka).run_until(self.members.leave_asked(&host)).await {
+                self.shared.fail(failed.error.to_string());
+                kafka.platform().clock().sleep(RESTART).await;
+            }
+        }
+    }
+
+    fn worker(&self, kafka: &Kafka<SimPlatform>) -> Worker<SimPlatform> {
+        let (connector, platform) = (&self.connector, kafka.platform());
+        let mut settings: Settings = connector.given.clone().into_iter().collect();
+        let database = Client::new(
+            platform.clone(),
+            &connector.database,
+            &connector.database_host(),
+            &connector.workload,
+        );
+        let capture = Capture::new(platform.clock().clone(), database, CaptureConfig::new(&mut settings))
+            .with_variant(self.variant);
+        let mut worker = Worker::new(kafka, connector.worker.clone());
+        let source = Observed::new(capture, connector.topics.clone(), self.shared.clone());
+        worker.add_source(source, settings).expect("the scenario's validation has read the same settings");
+        worker
+    }
+}
+
+fn runs(cluster: &Cluster, connector: &ConnectorPlan) -> bool {
+    connector.hosts().into_iter().all(|host| cluster.is_running(&Host::Client(host)))
+}
+
+impl Load {
+    /// Whether the slot of a database is not at the end of its log, although the database and its worker run.
+    pub(in crate::run) fn awaits_connectors(&self, cluster: &Cluster, plan: &Plan) -> bool {
+        let journals = self.counts.connectors.borrow();
+        let is_busy = |connector: &ConnectorPlan| {
+            journals.get(&connector.name).is_some_and(|shared| !shared.journal().is_at_rest())
+        };
+        plan.connectors.iter().any(|connector| is_busy(connector) && runs(cluster, connector))
+    }
+
+    /// Notes how long each connector has had to confirm its slot, since the faults ended and it captured the last change.
+    pub(in crate::run) fn note_connectors(&self, cluster: &Cluster, plan: &Plan, healed: Instant) {
+        for connector in &plan.connectors {
+            let journals = self.counts.connectors.borrow();
+            let Some(journal) = journals.get(&connector.name).map(tribunal_capture_model::Shared::journal)
+            else {
+                continue;
+            };
+            let progress = journal.progress();
+            let since = journal
+                .last_active
+                .filter(|_| progress.captured == progress.committed && runs(cluster, connector));
+            let mut history = self.history.borrow_mut();
+            history.connectors.entry(connector.name.clone()).or_default().idle_for =
+                since.map(|since| cluster.now().since(since.max(healed)));
+        }
+    }
+}
