@@ -178,6 +178,17 @@ part_streams() {
     engine/streams/tests/kills.sh target/release/examples 120 --kafka
 }
 
+part_connect() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        quietly engine/connect/tests/run.sh "$tribunal" 2
+        return
+    fi
+    quietly "$tribunal" run sim/tests/connect/crashes.toml --no-advice --out target/ci/connect
+    engine/connect/tests/run.sh "$tribunal" 10
+    engine/connect/tests/run.sh "$tribunal" 10 --kafka
+}
+
 part_timed-clients() {
     build "$1"
     engine/tests/clients/run.sh "$tribunal" timed
@@ -197,6 +208,7 @@ part_browser() {
         in_browser leader-crash
         in_browser exactly-once --seeds 1..2 --no-advice
         in_browser rebalance-storm --seeds 1..2 --no-advice
+        in_browser offset-flush --seeds 1..2
     fi
 }
 

@@ -95,7 +95,7 @@ fn decode_bytes(schema: &Value, value: &mut Value) -> Result<(), String> {
             *value = Value::Bytes(bytes.into());
         }
         (Value::Array(items), Some(schema)) => {
-            items.iter_mut().try_for_each(|item| decode_bytes(schema, item))?
+            items.iter_mut().try_for_each(|item| decode_bytes(schema, item))?;
         }
         (Value::Struct(fields), Some(Value::Array(schemas))) => {
             for (name, field) in fields {

@@ -145,7 +145,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                 @if artifact.variants.iter().any(|variant| variant.unlimited_throughput().is_some()) {
                     p.muted { (UNLIMITED_LATENCY) }
                 }
-                (table(&artifact.variants))
+                @if artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
                 (programs(&artifact.variants, "Streams", STREAMS, &Variant::stream_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Connectors", CONNECTORS, &Variant::connector_rows(&artifact.variants)))
             }

@@ -41,8 +41,10 @@ pub enum Cause {
     Replay,
     /// The producer wrote one record twice, or out of order.
     Retry,
-    /// A request of an earlier worker process arrived after those of its successor.
+    /// A record or a position of an earlier worker process arrived after its successor had begun.
     LateRequest,
+    /// The producer gave up on a record, and wrote later ones.
+    GivenUp,
 }
 
 /// One difference.
@@ -80,8 +82,9 @@ struct History<'a> {
     changes: Vec<(Lsn, bool)>,
     /// Its records in the topic, with their numbers.
     records: Vec<(Place, usize, &'a Sent)>,
-    /// Where each of its records was acknowledged.
-    acknowledged: Vec<(Content, &'a Place)>,
+    /// All its records that were given to the worker, with their numbers.
+    sent: Vec<(usize, &'a Sent)>,
+    is_trimmed: bool,
 }
 
 /// `has_snapshot` says whether the topics should have the rows that never changed. `is_trimmed` says whether retention or compaction
@@ -109,8 +112,8 @@ pub fn compare(
             keys.entry(sent.key).or_default().records.push(((partition.clone(), *offset), *number, sent));
         }
     }
-    for (sent, place) in journal.sent.iter().filter_map(|sent| Some((sent, sent.acknowledged_at.as_ref()?))) {
-        keys.entry(sent.key).or_default().acknowledged.push((sent.content, place));
+    for (number, sent) in journal.sent.iter().enumerate() {
+        keys.entry(sent.key).or_default().sent.push((number, sent));
     }
     log.rows.keys().filter(|_| has_snapshot).for_each(|key| _ = keys.entry(*key).or_default());
     let has_caught_up = log.open.is_empty() && read.stored.is_some_and(|stored| log.after(stored).is_empty());
@@ -119,14 +122,15 @@ pub fn compare(
         has_caught_up,
         ..Comparison::default()
     };
-    for ((table, id), history) in &keys {
+    for ((table, id), history) in &mut keys {
+        history.is_trimmed = is_trimmed;
         let mut add = |kind, cause, place: Option<&Place>, text: String| {
             let text = format!("row {id} of {}: {text}", workload.tables[*table].0);
             found.differences.push(Difference { kind, cause, place: place.cloned(), text });
         };
-        history.check_changes(is_trimmed, &mut add);
+        history.check_changes(journal, &mut add);
         if has_caught_up {
-            history.check_last(log.rows.get(&(*table, *id)).copied(), &mut add);
+            history.check_last(journal, log.rows.get(&(*table, *id)).copied(), &mut add);
             found.keys += 1;
         }
         let reads: BTreeSet<usize> = history
@@ -141,12 +145,62 @@ pub fn compare(
 }
 
 impl History<'_> {
-    /// Why its records are not in the order in which they were sent, if they are not.
-    fn disorder(&self) -> Option<Cause> {
-        let causes = self.records.windows(2).filter(|pair| pair[1].1 <= pair[0].1);
-        causes
-            .map(|pair| if pair[0].2.start == pair[1].2.start { Cause::Retry } else { Cause::LateRequest })
-            .next_back()
+    /// Why its records are not in the order of its changes, if the journal shows it.
+    fn disorder(&self, journal: &Journal) -> Option<Cause> {
+        let pairs =
+            self.records.windows(2).filter(|pair| pair[1].1 <= pair[0].1).map(|pair| (pair[0].2, pair[1].2));
+        // Compaction removes the record that came first, but its acknowledgment tells where it was.
+        let compacted =
+            self.records.iter().filter(|_| self.is_trimmed).filter_map(|(place, number, late)| {
+                let came_first = |sent: &Sent| sent.acknowledged_at.as_ref().is_some_and(|at| at < place);
+                self.sent
+                    .iter()
+                    .find(|(later, sent)| later > number && came_first(sent))
+                    .map(|(_, early)| (*early, *late))
+            });
+        match compacted.chain(pairs).next_back() {
+            Some((early, late)) if early.start == late.start => Some(Cause::Retry),
+            Some(_) => Some(Cause::LateRequest),
+            None => self.was_replay_cut_short(journal).then_some(Cause::LateRequest),
+        }
+    }
+
+    /// Whether the worker that sent a record had sent a change before it, and that was never acknowledged.
+    fn was_given_up(&self, lsn: Lsn, before: usize, journal: &Journal) -> bool {
+        self.sent.iter().any(|(number, sent)| {
+            matches!(sent.content, Content::Change(own, _) if own == lsn)
+                && *number < before
+                && sent.start == journal.sent[before].start
+                && sent.acknowledged_at.is_none()
+        })
+    }
+
+    /// Where the last record with such a content was acknowledged.
+    fn acknowledged(&self, is_meant: impl Fn(Content) -> bool) -> Option<&Place> {
+        self.sent
+            .iter()
+            .rev()
+            .filter(|(_, sent)| is_meant(sent.content))
+            .find_map(|(_, sent)| sent.acknowledged_at.as_ref())
+    }
+
+    /// Whether a worker wrote an old change again, and its successor skipped the next one: it found a position that an even earlier
+    /// worker had stored, but that had arrived too late for the one in between.
+    fn was_replay_cut_short(&self, journal: &Journal) -> bool {
+        let changes = || {
+            self.records.iter().filter_map(|(.., sent)| {
+                if let Content::Change(lsn, _) = sent.content { Some((lsn, sent.start)) } else { None }
+            })
+        };
+        changes().any(|(lsn, start)| {
+            let Some((next, _)) = self.changes.get(self.ordinal(lsn)) else { return false };
+            let wrote_next = || changes().filter(|(own, _)| own == next).map(|(_, start)| start);
+            journal
+                .unheard
+                .iter()
+                .any(|(later, position)| *later > start && journal.log.ends.get(next) <= Some(position))
+                && wrote_next().max().is_some_and(|last| last < start)
+        })
     }
 
     /// Counted from 1.
@@ -156,7 +210,7 @@ impl History<'_> {
 
     fn check_changes(
         &self,
-        is_trimmed: bool,
+        journal: &Journal,
         add: &mut impl FnMut(Kind, Option<Cause>, Option<&Place>, String),
     ) {
         // A row is locked while it is changed, so the positions of its changes ascend.
@@ -168,12 +222,10 @@ impl History<'_> {
         };
         let present: BTreeSet<Lsn> = changes().map(|(lsn, ..)| lsn).collect();
         for (lsn, _) in
-            self.changes.iter().filter(|(lsn, is_due)| *is_due && !is_trimmed && !present.contains(lsn))
+            self.changes.iter().filter(|(lsn, is_due)| *is_due && !self.is_trimmed && !present.contains(lsn))
         {
-            let acknowledged = self
-                .acknowledged
-                .iter()
-                .rfind(|(content, _)| matches!(content, Content::Change(own, _) if own == lsn));
+            let acknowledged =
+                self.acknowledged(|content| matches!(content, Content::Change(own, _) if own == *lsn));
             let fate = if acknowledged.is_some() {
                 "was acknowledged, but is not in the topic"
             } else {
@@ -184,11 +236,11 @@ impl History<'_> {
                 self.ordinal(*lsn),
                 self.changes.len()
             );
-            add(Kind::Missing, None, acknowledged.map(|(_, place)| *place), text);
+            add(Kind::Missing, None, acknowledged, text);
         }
         let (mut seen, mut numbers) = (BTreeSet::new(), BTreeSet::new());
         // A replay may begin again at any earlier change, but must not leave one out.
-        let mut previous = if is_trimmed { Lsn::MAX } else { 0 };
+        let mut previous = if self.is_trimmed { Lsn::MAX } else { 0 };
         for (lsn, place, number, was_stored) in changes() {
             if let Some(skipped) = present.range(previous.min(lsn)..lsn).find(|skipped| **skipped != previous)
             {
@@ -197,7 +249,8 @@ impl History<'_> {
                     self.ordinal(lsn),
                     self.ordinal(*skipped)
                 );
-                add(Kind::Reordered, self.disorder(), Some(place), text);
+                let given_up = || self.was_given_up(*skipped, number, journal).then_some(Cause::GivenUp);
+                add(Kind::Reordered, self.disorder(journal).or_else(given_up), Some(place), text);
             }
             let is_same_record = !numbers.insert(number);
             if !seen.insert(lsn) {
@@ -217,6 +270,7 @@ impl History<'_> {
 
     fn check_last(
         &self,
+        journal: &Journal,
         row: Option<Lsn>,
         add: &mut impl FnMut(Kind, Option<Cause>, Option<&Place>, String),
     ) {
@@ -232,13 +286,9 @@ impl History<'_> {
                 Some(0) => "it unchanged".to_owned(),
                 Some(ordinal) => format!("it as of change {ordinal}"),
             };
-            let acknowledged = self
-                .acknowledged
-                .iter()
-                .rfind(|(content, _)| version(*content) == row)
-                .map(|(_, place)| *place);
+            let acknowledged = self.acknowledged(|content| version(content) == row);
             let text = format!("the table has {}, but the topic has {}", state(row), state(in_topic));
-            add(Kind::Stale, self.disorder(), acknowledged.or(last.map(|(place, ..)| place)), text);
+            add(Kind::Stale, self.disorder(journal), acknowledged.or(last.map(|(place, ..)| place)), text);
         }
     }
 }

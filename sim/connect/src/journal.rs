@@ -71,6 +71,8 @@ pub struct Journal {
     pub(crate) starts: u32,
     /// The highest position that was stored.
     pub(crate) stored: Option<Lsn>,
+    /// The starts that found a position of which no worker had heard that it was stored.
+    pub(crate) unheard: Vec<(u32, Lsn)>,
     /// When the connector last started, or had a record acknowledged.
     pub last_active: Option<Instant>,
     /// Why the connector last stopped, unless it has stored a position since.

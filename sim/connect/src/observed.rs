@@ -72,11 +72,13 @@ impl<S> Observed<S> {
 
 impl<S: Source> Source for Observed<S> {
     async fn start(&mut self, stored: &Positions) -> Result<(), Error> {
-        // The last worker may have died before it heard that they were stored.
-        self.note_stored(stored);
         self.shared.note(|journal| {
-            (journal.starts, journal.last_active) = (journal.starts + 1, Some(self.shared.now()))
+            (journal.starts, journal.last_active) = (journal.starts + 1, Some(self.shared.now()));
+            let unheard =
+                stored.values().find_map(lsn_of).filter(|position| Some(*position) > journal.stored);
+            journal.unheard.extend(unheard.map(|position| (journal.starts, position)));
         });
+        self.note_stored(stored);
         self.source.start(stored).await
     }
 

@@ -30,7 +30,7 @@ fn compared(sent: &[(usize, u32)], topic: &[usize], stored: usize, is_trimmed: b
         key: (0, 1),
         content: Content::Change(log.committed[change - 1].changes[0].lsn, true),
         start: *start,
-        was_stored: *start > 2,
+        was_stored: *start == 3,
         acknowledged_at: None,
     });
     let logs = BTreeMap::from([(
@@ -38,7 +38,15 @@ fn compared(sent: &[(usize, u32)], topic: &[usize], stored: usize, is_trimmed: b
         (0..).map(Offset).zip(topic.iter().copied()).collect(),
     )]);
     let read = FinalRead { stored: Some(log.committed[stored - 1].end), logs };
-    compare(&workload, &Journal { sent: sent.collect(), log, ..Journal::default() }, &read, true, is_trimmed)
+    // Start 5 finds the position after the second change.
+    let unheard = vec![(5, log.committed[1].end)];
+    compare(
+        &workload,
+        &Journal { sent: sent.collect(), unheard, log, ..Journal::default() },
+        &read,
+        true,
+        is_trimmed,
+    )
 }
 
 fn found(sent: &[(usize, u32)], topic: &[usize]) -> Vec<(Kind, Option<Cause>)> {
@@ -58,6 +66,12 @@ fn each_difference_has_its_kind_and_its_cause() {
     assert_eq!(found(ONCE, &[0, 2, 1]), [(Reordered, Some(Retry)), (Stale, Some(Retry))]);
     assert_eq!(found(RESTARTED, &[0, 1, 2, 3]), [(Repeated, Some(Replay))]);
     assert_eq!(found(RESTARTED, &[0, 2, 3, 1]), [(Repeated, Some(Replay)), (Stale, Some(LateRequest))]);
+    assert_eq!(
+        found(&[(1, 1), (2, 1), (1, 2), (2, 2), (3, 2)], &[1, 2, 3, 4])[0],
+        (Reordered, Some(GivenUp))
+    );
+    let skipped = found(&[(1, 1), (2, 1), (1, 4), (3, 5)], &[0, 1, 2, 3]);
+    assert_eq!(skipped, [(Repeated, Some(Replay)), (Reordered, Some(LateRequest))]);
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod unsupported;
 pub mod yaml;
 
 pub use detect::{decode, ignored_by_java};
+pub use form::connect;
 pub use form::librdkafka;
 pub use form::prefixed::translate;
 pub use form::streams;
@@ -69,19 +70,7 @@ pub fn read_connect(source: Source<'_>) -> Reading {
     reader.program = Some("Kafka Connect");
     reader.expected = Some("pass the worker's properties, such as connect-standalone.properties".to_owned());
     if matches!(Form::of(source.file, source.text.trim_start_matches(BYTE_ORDER_MARK)), Form::Properties) {
-        let entries = form::properties::entries(&mut reader, source.text, 1);
-        let prefixes = [
-            "offset.",
-            "key.converter",
-            "value.converter",
-            "producer.",
-            "connector.",
-            "snapshot.",
-            "errors.",
-        ];
-        reader.is_understood |=
-            entries.iter().any(|entry| prefixes.iter().any(|prefix| entry.name.starts_with(prefix)));
-        reader.reading.entries = entries;
+        connect::read(&mut reader, source.text);
     }
     reader.finish()
 }

@@ -25,7 +25,7 @@ use super::diagnostic::{Sink, Span, TextProblem, nearest};
 use super::plan::{Origin, Setting};
 use super::read::Section;
 use super::tree::{Entry, Kind, Node, Table, shorten};
-pub(crate) use connector::{GivenToConnector, OF_CONNECTOR, OF_WORKER};
+pub(crate) use connector::GivenToConnector;
 use source::Layer;
 pub(crate) use source::Written;
 pub(crate) use streams::GivenToStream;

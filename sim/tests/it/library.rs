@@ -120,6 +120,50 @@ fn each_bug_of_streams_is_caught_and_the_same_seed_is_clean_without_it() {
 }
 
 #[test]
+fn each_bug_of_capture_is_caught_and_the_same_seed_is_clean_without_it() {
+    for bug in ["confirm-before-acknowledged", "resume-by-largest-lsn", "skip-between-snapshot-and-stream"] {
+        breaks(Guarantee::EveryChangeArrives, &format!("museum/{bug}.toml"), bug);
+    }
+}
+
+#[test]
+fn capture_keeps_its_guarantees_under_crashes_and_a_killed_worker_repeats_what_it_had_not_stored() {
+    use Guarantee::{ChangesInOrder, EveryChangeArrives, NoChangeTwice, SlotMovesOn, TopicEqualsTable};
+    for (file, label) in [("crashes", "offsets=file"), ("crashes", "offsets=topic"), ("killed-source", "")] {
+        let plan = variant(&format!("../sim/tests/connect/{file}.toml"), label);
+        let outcome = run(&plan, 1, RunOptions::default());
+        for guarantee in [TopicEqualsTable, EveryChangeArrives, ChangesInOrder, SlotMovesOn] {
+            assert_eq!(verdict(&plan, &outcome, guarantee), Verdict::Held, "{file} {label}: {guarantee}");
+        }
+        let twice = verdict(&plan, &outcome, NoChangeTwice);
+        assert!(
+            matches!(&twice, Verdict::Allowed { setting, .. } if setting.starts_with("offset.flush.interval.ms=")),
+            "{twice:?}"
+        );
+        let duplicates = outcome.finding(NoChangeTwice).expect("judged").violated();
+        assert!(file == "crashes" || (390..=410).contains(&duplicates), "{duplicates}");
+    }
+}
+
+#[test]
+fn a_slot_that_is_never_confirmed_is_broken_once_the_worker_has_had_its_time() {
+    let plan = variant("../sim/tests/connect/killed-source.toml", "");
+    // The worker of this run never flushes, but it is judged by the settings of the file.
+    let mut faulty = plan.clone();
+    faulty.connectors[0].worker.flush_interval = Duration::from_secs(86_400);
+    let found = |outcome: &RunOutcome| {
+        tribunal_sim::checker::of(Guarantee::SlotMovesOn).finish(&outcome.finished(&plan))
+    };
+    faulty.run.settle_stated = true;
+    faulty.run.settle = Duration::from_secs(400);
+    let long = run(&faulty, 1, RunOptions::default());
+    assert!(found(&long).violations[0].text.contains("still holds"));
+    faulty.run.settle = Duration::from_secs(30);
+    let short = run(&faulty, 1, RunOptions::default());
+    assert!(found(&short).violations.is_empty() && found(&short).undecided.is_some());
+}
+
+#[test]
 fn topologies_keep_their_processing_guarantee_under_crashes_and_rebalances() {
     for name in ["windowed-count", "table-join", "stream-join"] {
         let verdicts = |label: &str| {

@@ -32,7 +32,7 @@ pub(super) async fn log_in<P: Platform>(
                 return Err(Error::Fatal(format!("{name} asks for a password; set database.password")));
             }
             (Message::AuthenticationCleartextPassword, None) => {
-                connection.send(|buffer| password_message(password, buffer)).await?
+                connection.send(|buffer| password_message(password, buffer)).await?;
             }
             (Message::AuthenticationMd5Password(body), None) => {
                 let hash = md5_hash(config.user.as_bytes(), password, body.salt());

@@ -152,7 +152,7 @@ mod tests {
         #[test]
         fn other_text_is_refused_without_a_panic(text in r#"(\\x|P|\{)?([0-9]{1,20}|[-:. ,{}"éTYMDHS]| BC){0,12}"#) {
             _ = (hex(&text), days(&text), time_micros(&text), zoned(&text), interval_micros(&text), decimal(&text, Some(2)));
-            prop_assert!(array(&text, &|text| Some(text.into())).is_none() || text.contains('}'));
+            prop_assert!(array(&text, &|text| Some(text.into())).is_none() || text.contains('}'), "{}", text);
         }
     }
 }

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tribunal_engine::client::{NewTopic, Outcome, Producer, ProducerRecord};
-use tribunal_engine::config::Properties;
+use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
 use tribunal_engine::storage::{Disk as _, DiskFile};
@@ -22,6 +21,10 @@ use crate::{Error, Positions, SourcePartition, Value};
 const FILE_BYTES_MAX: u64 = 64 << 20;
 /// How a file of Java's serialization begins.
 const JAVA: &[u8] = &[0xac, 0xed];
+/// Whatever the connectors' producers risk, positions are replicated and stay in order.
+const PRODUCER: [(&str, &str); 2] = [("linger.ms", "0"), ("max.in.flight.requests.per.connection", "1")];
+/// The key of a tombstone that a worker writes before it reads. No connector has an empty name.
+const BARRIER: &str = r#"["",{}]"#;
 const POLL: Duration = Duration::from_millis(100);
 
 enum Place<P: Platform> {
@@ -41,6 +44,10 @@ impl<P: Platform> Default for OffsetStore<P> {
     }
 }
 
+fn all<T>(results: impl Iterator<Item = Result<T, ClientError>>) -> Outcome<Vec<T>> {
+    results.collect::<Result<_, _>>().map_or_else(Outcome::Failed, Outcome::Ok)
+}
+
 fn key(connector: &str, partition: &SourcePartition) -> String {
     format!("[{},{}]", Value::from(connector).to_json(), partition.as_json())
 }
@@ -58,10 +65,10 @@ impl<P: Platform> OffsetStore<P> {
                 Place::File(file, path.clone(), Semaphore::new(1))
             }
             OffsetStorage::Topic(topic) => {
-                self.read_topic(shared, topic).await?;
-                // Whatever the connectors' producers risk, positions stay in order.
-                let settings = Properties::from([("linger.ms".to_owned(), "0".to_owned())]);
-                Place::Topic(shared.producer("connect-offsets", &settings)?, TopicName::new(&topic.name))
+                let settings = PRODUCER.map(|(name, value)| (name.to_owned(), value.to_owned()));
+                let producer = shared.producer("connect-offsets", &settings.into())?;
+                self.read_topic(shared, topic, &producer).await?;
+                Place::Topic(producer, TopicName::new(&topic.name))
             }
         };
         self.place.get_or_init(|| place);
@@ -105,18 +112,39 @@ impl<P: Platform> OffsetStore<P> {
         file.replace(content).await.map_err(|error| format!("it cannot be written: {error}"))
     }
 
-    async fn read_topic(&self, shared: &Shared<P>, topic: &NewTopic) -> Result<(), Error> {
+    async fn read_topic(
+        &self,
+        shared: &Shared<P>,
+        topic: &NewTopic,
+        producer: &Producer<P>,
+    ) -> Result<(), Error> {
         let count = shared.ensure_topic(topic, true).await?;
         let partition =
             |index| TopicPartition { topic: TopicName::new(&topic.name), partition: PartitionIndex(index) };
         let partitions: Vec<TopicPartition> = (0..).take(count).map(partition).collect();
+        // The last position of a killed worker may still wait for replicas. If only a later start saw it, that one would skip
+        // part of what this one writes again, and leave old values last in the topic.
+        let barrier = |to: &TopicPartition| {
+            let (topic, partition) = (to.topic.clone(), Some(to.partition));
+            producer.send(ProducerRecord {
+                topic,
+                partition,
+                key: Some(BARRIER.into()),
+                value: None,
+                timestamp: None,
+            })
+        };
+        shared
+            .ask(async || {
+                all(join_all(partitions.iter().map(barrier)).await.into_iter().map(Outcome::into_result))
+            })
+            .await;
         let settings = [("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")];
         let consumer = shared
             .consumer("connect-offsets", &settings.map(|(name, value)| (name.into(), value.into())).into())?;
         let ends = shared.ask(async || {
             let ends = consumer.end_offsets(partitions.clone()).await.into_iter();
-            let ends = ends.map(|(partition, end)| Ok((partition, end.into_result()?)));
-            ends.collect::<Result<Vec<_>, _>>().map_or_else(Outcome::Failed, Outcome::Ok)
+            all(ends.map(|(partition, end)| Ok((partition, end.into_result()?))))
         });
         let ends = ends.await;
         consumer.assign(partitions);

@@ -36,7 +36,8 @@ struct Task<P: Platform, S> {
 }
 
 /// The task while the consumer polls, so that callbacks can take it.
-struct Listener<P: Platform, S>(Rc<Cell<Option<Box<Task<P, S>>>>>);
+struct Listener<P: Platform, S>(Rc<Lent<P, S>>);
+type Lent<P, S> = Cell<Option<Box<Task<P, S>>>>;
 
 impl<P: Platform, S: Sink + 'static> Listener<P, S> {
     fn give_up(&self, commit_with: Option<Consumer<P>>, partitions: Vec<TopicPartition>) -> Callback {
@@ -165,7 +166,7 @@ impl<P: Platform, S: Sink> Task<P, S> {
                 return Err(Error::Fatal(format!("cannot join its consumer group: {error}")));
             }
             ConsumerEvent::FetchFailed { partition, error } => {
-                tracing::warn!("connector {name}: cannot read {partition}: {error}")
+                tracing::warn!("connector {name}: cannot read {partition}: {error}");
             }
             _ => {}
         }

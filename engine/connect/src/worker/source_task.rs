@@ -113,7 +113,7 @@ impl<P: Platform> Writer<P> {
                     Ok(Some(events)) => self.send_all(events).await?,
                     Ok(None) => return self.drain().await.map(|()| false),
                     Err(Error::Retriable(problem)) => {
-                        shared.back_off(&self.config.connector.name, &problem).await
+                        shared.back_off(&self.config.connector.name, &problem).await;
                     }
                     Err(error) => return Err(error),
                 }

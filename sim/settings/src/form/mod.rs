@@ -2,6 +2,7 @@
 
 mod application;
 mod compose;
+pub mod connect;
 pub(crate) mod describe;
 pub(crate) mod environment;
 mod helm;
@@ -42,5 +43,5 @@ pub(crate) fn read_application(reader: &mut Reader<'_>, documents: &[Node]) {
 pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     let lists =
         [application::KEYS, compose::KEYS, helm::KEYS, librdkafka::KEYS, smallrye::KEYS, strimzi::KEYS];
-    lists.into_iter().flatten().copied().chain(spring::keys()).chain(streams::keys())
+    lists.into_iter().flatten().copied().chain(spring::keys()).chain(streams::keys()).chain(connect::keys())
 }

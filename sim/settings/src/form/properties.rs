@@ -23,7 +23,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, text: &str) {
 }
 
 /// The settings of a text that starts at line `first` of its file.
-pub(crate) fn entries(reader: &mut Reader<'_>, text: &str, first: usize) -> Vec<Entry> {
+pub(super) fn entries(reader: &mut Reader<'_>, text: &str, first: usize) -> Vec<Entry> {
     let rest = text.trim_start_matches(BYTE_ORDER_MARK);
     let mut entries = Vec::new();
     for line in lines(rest) {

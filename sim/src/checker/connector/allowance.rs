@@ -42,15 +42,28 @@ fn asked_for(
             "A source connector writes at least once: after a failure, it reads the changes since its last stored position again.",
         )),
         Cause::Retry => (!connector.producer.enable_idempotence).then(no_duplicates::without_idempotence),
+        Cause::GivenUp => gives_up(connector).map(|setting| {
+            Excuse::new(setting, "The producer gives up on a record and writes later ones. The record follows them after the worker's restart.")
+        }),
         Cause::LateRequest => Some(Excuse::new(
             AT_LEAST_ONCE,
-            "Nothing fences the producer of a worker that has died, so its last request can arrive after those of its successor.",
+            "Nothing fences the producer of a worker that has died, so its last requests can arrive after its successor has begun. More than one request in flight makes that more likely.",
         )),
     });
     let lacks_records = matches!(deviation.kind, Kind::Missing | Kind::Stale);
     of_cause
         .or_else(|| left_out(connector).filter(|_| lacks_records))
         .or_else(|| unacknowledged(run, connector, violation))
+}
+
+/// The setting with which its producer does not retry without limit, as Kafka Connect's does.
+fn gives_up(connector: &ConnectorPlan) -> Option<String> {
+    let given = &connector.source.connector.producer;
+    ["delivery.timeout.ms", "retries", "max.block.ms"].into_iter().find_map(|name| {
+        let limit =
+            given.get(name)?.parse::<u64>().ok().filter(|limit| *limit < i32::MAX.unsigned_abs().into())?;
+        Some(format!("{name}={limit}"))
+    })
 }
 
 /// The connector does not write every change.
@@ -80,8 +93,9 @@ fn unacknowledged(run: &FinishedRun<'_>, connector: &ConnectorPlan, violation: &
 /// The setting because of which differences of a kind are to be expected.
 pub(super) fn unpromised(plan: &Plan, connector: &ConnectorPlan, kind: Kind) -> Option<String> {
     let producer = &connector.producer;
-    let reorders = (!producer.enable_idempotence && producer.max_in_flight_requests_per_connection > 1)
-        .then(|| no_duplicates::without_idempotence().setting);
+    let in_flight = producer.max_in_flight_requests_per_connection;
+    // Even with idempotence: the requests that wait behind the first are processed after the worker has died.
+    let reorders = (in_flight > 1).then(|| format!("max.in.flight.requests.per.connection={in_flight}"));
     let topics = || plan.topics.iter().filter(|topic| connector.topics.contains(&topic.name));
     let risks = [
         (producer.acks != Acks::All, format!("acks={}", producer.acks)),
@@ -97,7 +111,7 @@ pub(super) fn unpromised(plan: &Plan, connector: &ConnectorPlan, kind: Kind) -> 
         .or(risks.into_iter().find(|(is_there, _)| *is_there).map(|(_, setting)| setting));
     match kind {
         Kind::Repeated => Some(flush_interval(connector)),
-        Kind::Reordered => reorders,
+        Kind::Reordered => reorders.or_else(|| gives_up(connector)),
         Kind::Missing => loses,
         Kind::Stale => loses.or(reorders),
     }

@@ -4,6 +4,7 @@ use tribunal_connect::PostgresConfig;
 use tribunal_connect::config::is_of_distributed_worker;
 use tribunal_engine::config::Scope;
 use tribunal_engine::config::nearest::is_slip;
+use tribunal_settings::connect::{OF_CONNECTOR, OF_WORKER};
 
 use super::source::{self, Layer, Written};
 use super::{Given, LeftOut};
@@ -11,31 +12,6 @@ use crate::scenario::codes;
 use crate::scenario::diagnostic::{Sink, TextProblem, nearest};
 use crate::scenario::read::Section;
 use crate::scenario::tree::{Entry, shorten};
-
-/// The settings of the worker that are simulated, with their defaults.
-pub(crate) const OF_WORKER: [(&str, &str); 7] = [
-    ("offset.flush.interval.ms", "60000"),
-    ("offset.flush.timeout.ms", "5000"),
-    ("offset.storage.topic", ""),
-    ("offset.storage.partitions", "25"),
-    ("offset.storage.replication.factor", "3"),
-    ("key.converter.schemas.enable", "true"),
-    ("value.converter.schemas.enable", "true"),
-];
-
-/// Those of the connector.
-pub(crate) const OF_CONNECTOR: [(&str, &str); 10] = [
-    ("topic.prefix", ""),
-    ("snapshot.mode", "initial"),
-    ("tombstones.on.delete", "true"),
-    ("skipped.operations", "t"),
-    ("status.update.interval.ms", "10000"),
-    ("retriable.restart.connector.wait.ms", "10000"),
-    ("errors.max.retries", "-1"),
-    ("errors.tolerance", "none"),
-    ("topic.creation.default.partitions", "-1"),
-    ("topic.creation.default.replication.factor", "-1"),
-];
 
 /// Prefixes of settings that are known, and decide nothing in a simulation.
 const WITHOUT_EFFECT: &[&str] = &[

@@ -7,12 +7,13 @@ use tribunal_connect::{Converter, Error, Settings, WorkerConfig};
 use tribunal_engine::client::NewTopic;
 use tribunal_engine::config::{ProducerConfig, Properties, Scope};
 use tribunal_engine::id::TopicName;
+use tribunal_settings::connect::{OF_CONNECTOR, OF_WORKER};
 
 use super::super::diagnostic::{Sink, Span, TextProblem, suggest};
 use super::super::limits::PARTITIONS_MAX;
 use super::super::plan::{Action, ClusterPlan, ConnectorPlan, Origin, Plan, Setting, TopicPlan};
 use super::super::read::Section;
-use super::super::settings::{GivenToConnector, OF_CONNECTOR, OF_WORKER, origin};
+use super::super::settings::{GivenToConnector, origin};
 use super::super::tree::shorten;
 use super::super::{codes, schema};
 use super::Marks;

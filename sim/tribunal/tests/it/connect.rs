@@ -28,7 +28,7 @@ fn with_cluster(work: impl AsyncFnOnce(&Kafka<RealPlatform>)) {
         Served::start(&["--port", "0", "--brokers", "1", "--config", "group.initial.rebalance.delay.ms=0"]);
     let kafka = Kafka::connect(&served.bootstrap[0].to_string()).expect("an address");
     block_on(async {
-        kafka.platform().clock().timeout(Duration::from_secs(120), work(&kafka)).await.expect("in time")
+        kafka.platform().clock().timeout(Duration::from_secs(120), work(&kafka)).await.expect("in time");
     });
 }
 

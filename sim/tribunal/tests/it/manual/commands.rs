@@ -95,6 +95,7 @@ tested! {
     ci: "docs/ci.md",
     coming_from_a_queue: "docs/coming-from-a-queue.md",
     concepts: "docs/concepts.md",
+    connector_scenarios: "docs/connector-scenarios.md",
     exactly_once: "docs/exactly-once.md",
     faults: "docs/faults.md",
     lessons: "docs/lessons.md",
