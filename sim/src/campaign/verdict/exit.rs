@@ -77,9 +77,11 @@ impl Exit {
 #[must_use]
 pub fn exit(scenario: &Scenario, campaign: &Campaign, expectations: &[Expectation]) -> Exit {
     let status = |wanted| expectations.iter().any(|expectation| expectation.status == wanted);
+    let has_connectors = scenario.variants.iter().any(|plan| !plan.connectors.is_empty());
     let has_captured = |summary: &RunSummary| {
         summary
             .judged(Guarantee::EveryChangeArrives)
+            .filter(|_| has_connectors)
             .is_some_and(|judged| judged.checked > 0 || matches!(judged.verdict, Verdict::Undecided { .. }))
     };
     let tested = campaign.variants.iter().flat_map(|variant| variant.summaries()).any(|summary| {

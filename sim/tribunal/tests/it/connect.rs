@@ -15,7 +15,7 @@ use tribunal_engine::driver::real::RealPlatform;
 use tribunal_engine::driver::{Clock as _, Platform as _};
 
 use super::serve::Served;
-use crate::command::{folder, refused};
+use crate::command::{folder, refused, tribunal};
 
 type Log<T> = Rc<RefCell<Vec<T>>>;
 
@@ -188,7 +188,9 @@ fn the_command_names_every_problem_with_its_file_before_it_connects() {
         "jdbc.json",
         r#"{"name": "b", "config": {"connector.class": "JdbcSink", "connection.password": "hunter2"}}"#,
     );
-    let said = refused(&folder, "connect worker source source jdbc.json missing");
+    let output = tribunal(&folder, "connect worker source source jdbc.json missing");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert_eq!((output.status.code(), said.lines().count()), (Some(2), 3), "{said}");
     for expected in
         ["source: `name=a`: another connector", "jdbc.json: `connector.class=JdbcSink`", "missing: "]
     {

@@ -45,7 +45,7 @@ fn the_settings_of_a_streams_application_run_a_stream_and_are_refused_for_a_cons
 #[test]
 fn the_settings_of_a_connect_worker_run_a_connector() {
     let folder = with_files("worker");
-    let read = ["offset.flush.interval.ms=10000 worker.properties:5", "Topic equals table ✔ held"];
+    let read = ["offset.flush.interval.ms=10000 worker.properties:5", "The topic equals the table ✔ held"];
     trial(&folder, "--worker worker.properties", &read);
 }
 
