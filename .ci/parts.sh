@@ -189,6 +189,17 @@ part_connect() {
     engine/connect/tests/run.sh "$tribunal" 10 --kafka
 }
 
+part_mirror() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        quietly engine/mirror/tests/run.sh "$tribunal"
+        return
+    fi
+    quietly "$tribunal" run sim/tests/mirror/disasters.toml --no-advice --out target/ci/mirror
+    engine/mirror/tests/run.sh "$tribunal"
+    engine/mirror/tests/run.sh "$tribunal" --kafka
+}
+
 part_timed-clients() {
     build "$1"
     engine/tests/clients/run.sh "$tribunal" timed
@@ -209,6 +220,7 @@ part_browser() {
         in_browser exactly-once --seeds 1..2 --no-advice
         in_browser rebalance-storm --seeds 1..2 --no-advice
         in_browser offset-flush --seeds 1..2
+        in_browser site-lost --seeds 1..2 --no-advice
     fi
 }
 

@@ -45,6 +45,25 @@ pub enum StreamsBug {
     StateNotWiped,
 }
 
+/// What a mirror does wrong.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum MirrorBug {
+    /// Nothing.
+    #[default]
+    None,
+    /// It translates an offset by its distance from the last sync, as if the target had every offset of the source (KAFKA-12468).
+    TranslateByDifference,
+    /// After a restart it does not read its earlier checkpoints (KAFKA-15905).
+    RestartForgetsTranslation,
+    /// It writes an offset sync only every `offset.lag.max` records, so the end of a slow topic has none (KAFKA-15906).
+    SyncOnlyEveryHundred,
+    /// It copies records without their headers.
+    HeadersDropped,
+    /// If the source has deleted its position, it goes on at the start of the log without a word.
+    ResetToEarliest,
+}
+
 /// What a connector that captures a database does wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -332,6 +351,8 @@ pub struct ProtocolVariant {
     pub streams: StreamsBug,
     /// The bug of connectors that capture a database.
     pub capture: CaptureBug,
+    /// The bug of mirrors.
+    pub mirror: MirrorBug,
 }
 
 impl ProtocolVariant {
@@ -377,6 +398,7 @@ impl ProtocolVariant {
         offsets_settled: Guard::On,
         streams: StreamsBug::None,
         capture: CaptureBug::None,
+        mirror: MirrorBug::None,
     };
 
     /// What `tribunal serve` runs: Kafka's protocol, with elections that a lost disk does not win, leaders that start at
@@ -657,6 +679,31 @@ impl ProtocolVariant {
             "skip-between-snapshot-and-stream",
             ProtocolVariant { capture: CaptureBug::SkipBetweenSnapshotAndStream, ..Self::SAFE },
             "a connector misses the changes that are committed while it takes its snapshot (DBZ-2288)",
+        ),
+        (
+            "translate-by-difference",
+            ProtocolVariant { mirror: MirrorBug::TranslateByDifference, ..Self::SAFE },
+            "a mirror translates a group's offset past records that the group has not processed (KAFKA-12468)",
+        ),
+        (
+            "restart-forgets-translation",
+            ProtocolVariant { mirror: MirrorBug::RestartForgetsTranslation, ..Self::SAFE },
+            "after a restart, a mirror writes a checkpoint that is older than its last one (KAFKA-15905)",
+        ),
+        (
+            "sync-only-every-hundred",
+            ProtocolVariant { mirror: MirrorBug::SyncOnlyEveryHundred, ..Self::SAFE },
+            "a mirror never translates the last offsets of a slow topic, so a group repeats them after a failover (KAFKA-15906)",
+        ),
+        (
+            "headers-dropped",
+            ProtocolVariant { mirror: MirrorBug::HeadersDropped, ..Self::SAFE },
+            "a mirror copies records without their headers",
+        ),
+        (
+            "reset-to-earliest",
+            ProtocolVariant { mirror: MirrorBug::ResetToEarliest, ..Self::SAFE },
+            "a mirror silently leaves out the records that the source deleted before it read them",
         ),
     ];
 

@@ -47,10 +47,14 @@ impl FaultGrid {
     pub const LEGEND: &str =
         "Records lost in all runs (▲), and the longest time unavailable for writes (△ from 1 s).";
 
-    /// [`FaultGrid::LEGEND`], or what takes its place in a run with connectors alone.
+    /// [`FaultGrid::LEGEND`], or what takes its place in a run with connectors.
     #[must_use]
     pub fn legend(artifact: &RunArtifact) -> &'static str {
         match artifact.variants.iter().any(Variant::has_producers) {
+            true if artifact.variants.iter().any(|variant| !variant.figures.connectors.is_empty()) => {
+                "Records of producers lost in all runs (▲), and the longest time unavailable for writes (△ from 1 s). The changes of \
+                 connectors are counted apart, over all faults."
+            }
             true => FaultGrid::LEGEND,
             false => "Changes that were lost (▲) or written again, in all runs.",
         }
@@ -160,8 +164,13 @@ fn harm(variant: &Variant, lost: u64, outage: u64) -> FaultCell {
 
 fn consumers(variant: &Variant) -> FaultCell {
     let groups = &variant.figures.groups;
-    let repeated = format::total(groups.iter().filter_map(|group| group.repeated));
-    let skipped = format::total(groups.iter().filter_map(|group| group.skipped));
+    let moved = || variant.figures.sites.failovers.iter().filter(|one| one.is_real);
+    let repeated = format::total(
+        groups.iter().filter_map(|group| group.repeated).chain(moved().map(|one| one.repeated.total)),
+    );
+    let skipped = format::total(
+        groups.iter().filter_map(|group| group.skipped).chain(moved().map(|one| one.skipped.total)),
+    );
     let first = match skipped {
         _ if groups.is_empty() => "no group".to_owned(),
         0 => format!("{} reprocessed", format::count(repeated)),

@@ -73,12 +73,31 @@ pub fn headline(artifact: &RunArtifact) -> Headline {
             Some(Comparison::Tie(_)) | None => {}
         }
     }
+    let lead = with_sites(artifact, lead, &mut also);
     let (expected, as_expected) = expected(artifact);
     let Lead { outcome, word, sentence, cause } = lead;
     let mut said = Vec::new();
     let [sentence, cause, also, expected] =
         [sentence, cause, also.join(" "), expected].map(|text| without_repeats(&text, &mut said));
     Headline { outcome, glyph: outcome.glyph(), word, sentence, cause, also, expected, as_expected }
+}
+
+/// The loss of a site leads, unless something is graver or variants are compared.
+fn with_sites(artifact: &RunArtifact, lead: Lead, also: &mut Vec<String>) -> Lead {
+    let Some((loss, rest)) = crate::sites::sentences(artifact) else { return lead };
+    match loss.clone().filter(|_| ["ALLOWED", "HELD"].contains(&lead.word)) {
+        None => {
+            also.splice(..0, loss.into_iter().chain(Some(rest).filter(|rest| !rest.is_empty())));
+            lead
+        }
+        Some(sentence) => {
+            let is_told = |(_, verdict): (_, &GuaranteeVerdict)| crate::sites::explains(verdict);
+            if lead.word == "ALLOWED" && !leading_verdict(artifact, Outcome::Allowed).is_some_and(is_told) {
+                also.splice(..0, [lead.sentence.clone(), lead.cause.clone()]);
+            }
+            Lead { sentence, cause: rest, ..lead }
+        }
+    }
 }
 
 /// What the lead leaves out: other violations, failed sends, and consumers in trouble.

@@ -22,6 +22,7 @@ mod load_test;
 mod page;
 mod readers;
 mod sends;
+mod sites;
 mod streams;
 mod throughput;
 mod variant;

@@ -158,9 +158,11 @@ pub(crate) fn outcome(seed: u64) -> RunOutcome {
     RunOutcome {
         seed,
         ledger: crate::ledger::Ledger::default(),
+        sites: Vec::new(),
         history: History {
             streams: BTreeMap::new(),
             connectors: BTreeMap::new(),
+            across: Default::default(),
             producers: vec![producer],
             sends: vec![sends],
             readers: vec![reader],

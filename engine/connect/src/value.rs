@@ -58,6 +58,12 @@ impl Value {
         if let Value::String(text) = self { Some(text) } else { None }
     }
 
+    /// The value of a JSON text.
+    #[must_use]
+    pub fn from_json(json: &[u8]) -> Option<Value> {
+        serde_json::from_slice(json).ok()
+    }
+
     /// As JSON, with bytes in Base64.
     #[must_use]
     pub fn to_json(&self) -> String {

@@ -1,9 +1,10 @@
-//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes` and `questions` all
+//! An admin client: create topics, describe topics and the cluster, list offsets; in `changes`, `groups` and `questions` all
 //! the rest.
 //!
 //! Each call is tried for a minute (`default.api.timeout.ms`) with a metadata refresh between two attempts.
 
 mod changes;
+mod groups;
 mod questions;
 #[cfg(test)]
 mod tests;

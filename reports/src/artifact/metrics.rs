@@ -12,6 +12,9 @@ pub struct Metrics {
     /// How far each connector had come.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub connectors: Vec<super::CaptureTrack>,
+    /// What would have been lost with each site.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sites: Vec<super::ExposureTrack>,
 }
 
 /// One metric of one source.

@@ -16,6 +16,7 @@ mod load;
 mod loss;
 mod metrics;
 mod playback;
+mod sites;
 mod stored;
 mod stream;
 mod variant;
@@ -33,6 +34,7 @@ pub use load::{Backlog, LimitReached, Throughput};
 pub use loss::{ChainStep, GridCell, GridMoment, GridRow, LossChain, Losses, OffsetGrid, StepKind};
 pub use metrics::{MetricSeries, Metrics};
 pub use playback::{MemberAtStep, Playback, PlaybackStep, RecordAtStep, ReplicaAtStep};
+pub use sites::{ExposurePoint, ExposureTrack, Failover, MirrorFigures, SiteFigures, SiteLoss, Tally};
 pub use stream::StreamFigures;
 pub use variant::{
     AxisValue, Costs, CrossRackBytes, Curve, CurvePoint, FaultOutage, Figures, Latency, LongestOutage,

@@ -67,6 +67,9 @@ pub struct Figures {
     /// The connectors, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub connectors: BTreeMap<String, super::ConnectorFigures>,
+    /// What is between sites.
+    #[serde(default, skip_serializing_if = "super::SiteFigures::is_empty")]
+    pub sites: super::SiteFigures,
     /// The longest outage of each fault that fired and affected something, in the order of the scenario; empty in older files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outage_by_fault: Vec<FaultOutage>,
@@ -187,6 +190,8 @@ pub struct Spreads {
     pub result_delay_ns: Spread,
     /// The changes that connectors wrote again. It has no seeds without connectors.
     pub duplicate_changes: Spread,
+    /// The records that groups repeat in another site. It has no seeds without a failover or the loss of a site.
+    pub repeated_elsewhere: Spread,
 }
 
 /// How far seeds lie apart. With no seeds all values are zero and mean nothing.

@@ -5,6 +5,7 @@
 
 mod bars;
 mod capture;
+mod counts;
 mod grid;
 mod heat;
 mod ladder;
@@ -24,6 +25,7 @@ mod time_scale;
 
 pub(crate) use bars::latency_bars;
 pub(crate) use capture::{CAPTURE_LINES, capture};
+pub(crate) use counts::counts;
 pub(crate) use grid::offset_grid;
 pub(crate) use heat::heat_map;
 pub(crate) use ladder::{RUNGS_MAX, ladder};

@@ -9,7 +9,7 @@ use crate::backlog::{gets_through, heaped_up, left_of};
 use crate::sends::{FAILED_MIN, because, failed_of, main_refusal};
 use crate::variant::{ATOMIC, FIRST_QUESTION, SKIPPED, by_retention, end_to_end, outage, was_down};
 use crate::violations::title;
-use crate::{connectors, format, readers, streams};
+use crate::{connectors, format, readers, sites, streams};
 
 /// One thing that variants are compared on.
 #[derive(Clone, Copy)]
@@ -41,6 +41,8 @@ const SKIPPED_ALONE: &str = "no-skipped-records";
 /// The guarantees about records, the most important first: what is said if one held, and if it did not.
 const OF_RECORDS: &[(&str, &str, &str)] = &[
     (FIRST_QUESTION, "lost nothing", "lost records"),
+    ("failover-skips-nothing", "skipped nothing in a failover", "skipped records in a failover"),
+    ("mirror-is-complete", "mirrored every record", "did not mirror every record"),
     ("every-change-arrives", "captured every change", "missed changes"),
     ("topic-equals-table", "had topics equal to their tables", "had topics that differ from their tables"),
     (EXACTLY_ONCE, "processed each record exactly once", "did not process each record exactly once"),
@@ -200,6 +202,18 @@ static DUPLICATE_CHANGES: Measure = Measure {
     problem_from: None,
 };
 
+static REPEATED_ELSEWHERE: Measure = Measure {
+    priority: Priority::Availability,
+    margin: HALF,
+    total: sites::repeated,
+    spread: |costs| costs.spreads.repeated_elsewhere,
+    says: |_, records| {
+        format!("left {} to repeat after an average failover", format::plural(records, "record"))
+    },
+    print: |records| format::plural(records, "record"),
+    problem_from: None,
+};
+
 static WRITE_OUTAGE: Measure = Measure {
     priority: Priority::Availability,
     margin: OF_WAITS,
@@ -319,7 +333,7 @@ static CROSS_RACK: Measure = Measure {
     problem_from: None,
 };
 
-static MEASURES: [&Measure; 18] = [
+static MEASURES: [&Measure; 19] = [
     &FAILED_SENDS,
     &FAILED_TRANSACTIONS,
     &PRODUCER_BACKLOG,
@@ -332,6 +346,7 @@ static MEASURES: [&Measure; 18] = [
     &CONSUMER_WAIT,
     &REPROCESSED,
     &DUPLICATE_CHANGES,
+    &REPEATED_ELSEWHERE,
     &RESULT_DELAY,
     &PRODUCE_P50,
     &PRODUCE_P99,

@@ -20,6 +20,7 @@ mod overview;
 mod parts;
 mod player;
 mod settings_read;
+mod sites;
 mod source;
 mod story;
 mod timeline;

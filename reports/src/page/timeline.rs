@@ -38,6 +38,7 @@ pub(super) fn body(index: usize, exhibit: &Exhibit, with_metrics: bool) -> Marku
             aria-label=(format!("Panels over virtual time, seed {}", exhibit.seed)) {
             p.readout aria-live="off" {}
             (faults(run, exhibit))
+            (super::sites::panels(run, exhibit))
             (super::connectors::panels(run, exhibit))
             @if brokers_change(exhibit) { (brokers(run, exhibit)) }
             (partitions(run, exhibit))

@@ -148,6 +148,7 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
                 @if artifact.variants.iter().any(Variant::has_producers) { (table(&artifact.variants)) }
                 (programs(&artifact.variants, "Streams", STREAMS, &Variant::stream_rows(&artifact.variants)))
                 (programs(&artifact.variants, "Connectors", CONNECTORS, &Variant::connector_rows(&artifact.variants)))
+                (programs(&artifact.variants, "Sites", SITES, &Variant::site_rows(&artifact.variants)))
             }
         }
     }
@@ -155,9 +156,10 @@ pub(super) fn section(artifact: &RunArtifact) -> Markup {
 
 const STREAMS: &str =
     "The delay of a result is the time from its timestamp until a read_committed consumer received it.";
+const SITES: &str = "Times are those of the worst run. A mirror's latency is from the acknowledgment at the source until the copy can be read.";
 const CONNECTORS: &str = "Changes are counted over all seeds. An unstored change is in Kafka, but would be written again after a restart.";
 
-/// The figures of stream processing applications or of connectors, a row for each variant.
+/// The figures of stream processing applications, of connectors or of sites, a row for each variant.
 fn programs(variants: &[Variant], title: &str, note: &str, rows: &[(String, Vec<String>)]) -> Markup {
     let table = |figures: &[(String, Vec<String>)]| {
         let body = html! {

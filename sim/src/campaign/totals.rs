@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_reports::artifact::ConnectorFigures;
+use tribunal_reports::artifact::{ConnectorFigures, SiteFigures};
 use tribunal_reports::heaped_up;
 
 use super::RunSummary;
@@ -96,6 +96,7 @@ pub(crate) struct RunFigures {
     pub(crate) late_millionths: u64,
     pub(crate) result_delay_ns: u64,
     pub(crate) duplicate_changes: u64,
+    pub(crate) repeated_elsewhere: u64,
 }
 
 impl RunFigures {
@@ -134,6 +135,7 @@ impl RunFigures {
                 .unwrap_or(0),
             cross_rack_bytes: measured.between_racks.map_or(0, |traffic| traffic.total()),
             duplicate_changes: measured.connectors.values().map(|one| one.duplicates).sum(),
+            repeated_elsewhere: measured.across.figures.failovers.iter().map(|one| one.repeated.total).sum(),
             late_millionths: measured
                 .streams
                 .values()
@@ -205,6 +207,12 @@ pub struct Totals {
     /// The connectors, by the name of their table.
     #[serde(default)]
     pub connectors: BTreeMap<String, ConnectorFigures>,
+    /// What is between sites.
+    #[serde(default)]
+    pub sites: SiteFigures,
+    /// The latency of each mirror.
+    #[serde(default)]
+    pub replication: BTreeMap<String, Latencies>,
     /// What writes cost in each seed.
     #[serde(default)]
     pub costs: SeedCosts,
@@ -283,6 +291,8 @@ impl Totals {
             groups: measured.groups,
             streams: measured.streams,
             connectors: measured.connectors,
+            sites: measured.across.figures,
+            replication: measured.across.latency,
             // The phase lasts longer if its end waits for a process that is stopping.
             load: measured.load.length().min(plan.run.duration),
             simulated_ns: summary.simulated_ns,
@@ -291,15 +301,11 @@ impl Totals {
 
     /// Adds the figures of other runs.
     pub(super) fn add(&mut self, other: &Totals) {
-        let counts = &other.counts;
-        self.counts.sent += counts.sent;
-        self.counts.acked += counts.acked;
-        self.counts.failed += counts.failed;
-        self.counts.unknown += counts.unknown;
-        self.counts.consumed += counts.consumed;
-        self.counts.requests += counts.requests;
-        self.counts.late += counts.late;
-        self.counts.afterwards += counts.afterwards;
+        self.counts.add(&other.counts);
+        self.sites.add(&other.sites);
+        for (mirror, latencies) in &other.replication {
+            self.replication.entry(mirror.clone()).or_default().add(latencies);
+        }
         for (producer, throughput) in &other.throughput {
             self.throughput.entry(producer.clone()).or_default().add(throughput);
         }

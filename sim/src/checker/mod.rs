@@ -27,6 +27,7 @@ pub mod group;
 pub mod high_watermark_never_back;
 mod known;
 pub mod metadata_quorum_safe;
+pub mod mirror;
 pub mod no_acked_record_lost;
 pub mod no_duplicates;
 pub mod no_skipped_records;
@@ -104,6 +105,8 @@ pub enum Case {
     Capture(connector::Deviation),
     /// The slot of this connector has not reached the end of its log.
     Slot(String),
+    /// It is about two sites, and this allows it.
+    AcrossSites(Option<Excuse>),
 }
 
 /// What a checker found in one run.
@@ -249,6 +252,11 @@ pub fn of(guarantee: Guarantee) -> Box<dyn Checker> {
         Guarantee::ChangesInOrder => Box::new(connector::Captured(guarantee, Differs::Reordered)),
         Guarantee::NoChangeTwice => Box::new(connector::Captured(guarantee, Differs::Repeated)),
         Guarantee::SlotMovesOn => Box::new(connector::slot_moves_on::SlotMovesOn),
+        Guarantee::MirrorIsComplete
+        | Guarantee::MirrorKeepsOrder
+        | Guarantee::MirrorCopiesAllOfIt
+        | Guarantee::FailoverSkipsNothing
+        | Guarantee::TranslationNeverBack => Box::new(mirror::AcrossSites(guarantee)),
         Guarantee::SingleLeaderPerEpoch => Box::new(single_leader_per_epoch::SingleLeaderPerEpoch::default()),
         Guarantee::MetadataQuorumSafe => Box::new(metadata_quorum_safe::MetadataQuorumSafe::default()),
         Guarantee::ReplicasIdenticalBelowHighWatermark => {

@@ -184,6 +184,7 @@ impl Sample {
     /// The run as the runner would hand it over, with what every checker that needs no events finds.
     pub(crate) fn outcome(&self) -> RunOutcome {
         RunOutcome {
+            sites: Vec::new(),
             seed: 1,
             history: self.history.clone(),
             view: self.view.clone(),

@@ -84,7 +84,13 @@ fn draw(text: &mut String, scenario: &Scenario, style: Style) -> std::fmt::Resul
     if !plan.label.is_empty() {
         writeln!(text, "             shown below: the variant {}", plan.label)?;
     }
-    draw_cluster(text, plan)?;
+    for site in plan.each_site() {
+        if !plan.sites.names.is_empty() {
+            writeln!(text, "site         {}", site.sites.name())?;
+        }
+        draw_cluster(text, site)?;
+    }
+    draw_between_sites(text, plan)?;
     draw_faults(text, plan)?;
     // The copies of a topic stand in its line.
     let is_news =
@@ -118,6 +124,25 @@ fn line_of(scenario: &Scenario, line: usize) -> String {
         ("", line) => format!("line {line}"),
         (file, line) => format!("{file} line {line}"),
     }
+}
+
+fn draw_between_sites(text: &mut String, plan: &Plan) -> std::fmt::Result {
+    let names = &plan.sites.names;
+    for wan in &plan.sites.wans {
+        let (one, other, bandwidth) =
+            (&names[wan.between.0], &names[wan.between.1], tribunal_reports::format::bytes(wan.bandwidth));
+        writeln!(text, "wan          {one} and {other}: {} one way, {bandwidth}/s", wan.latency)?;
+    }
+    for mirror in plan.sites.mirrors.iter().filter(|mirror| mirror.flow.is_enabled) {
+        let topics: Vec<&str> = mirror.topics.iter().map(TopicName::as_str).collect();
+        let topics = if topics.is_empty() { "no topic".to_owned() } else { topics.join(", ") };
+        writeln!(
+            text,
+            "mirror       {}: {}, runs in {}, copies {topics}",
+            mirror.name, mirror.flow, names[mirror.site]
+        )?;
+    }
+    Ok(())
 }
 
 fn draw_cluster(text: &mut String, plan: &Plan) -> std::fmt::Result {

@@ -71,12 +71,12 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     })
 }
 
-fn read(path: &Path) -> Result<Properties, Error> {
+pub(super) fn read(path: &Path) -> Result<Properties, Error> {
     parse(&FileLimit::SETTINGS.read(path).map_err(|error| Error::Config(vec![error.to_string()]))?)
 }
 
 /// One line for each problem, with its file.
-fn located(path: &Path, error: &Error) -> Vec<String> {
+pub(super) fn located(path: &Path, error: &Error) -> Vec<String> {
     let printable = |line: &str| line.replace(char::is_control, "?");
     error.to_string().lines().map(|line| format!("{}: {}", path.display(), printable(line))).collect()
 }
@@ -101,7 +101,6 @@ fn worker(arguments: &Arguments) -> Result<Worker<RealPlatform>, Vec<String>> {
     if problems.is_empty() { Ok(worker) } else { Err(problems) }
 }
 
-/// Clients on a disk that logs its errors.
 fn kafka(config: &WorkerConfig) -> Result<Kafka<RealPlatform>, String> {
     let bootstrap: Result<Vec<Endpoint>, _> =
         config.bootstrap_servers.split(',').map(|address| address.trim().parse()).collect();
@@ -115,7 +114,12 @@ fn kafka(config: &WorkerConfig) -> Result<Kafka<RealPlatform>, String> {
             ));
         }
     }
+    Ok(clients_of(bootstrap).client_id("connect"))
+}
+
+/// Clients on a disk that logs its errors.
+pub(super) fn clients_of(bootstrap: Vec<Endpoint>) -> Kafka<RealPlatform> {
     let disk = FileDisk::new(Path::new("."), |trouble| tracing::error!("{trouble}"));
     let platform = RealPlatform::new(TcpNetwork::default(), disk, LocalSpawner::default());
-    Ok(Kafka::on(platform, bootstrap, Rng::from_seed(seed())).client_id("connect"))
+    Kafka::on(platform, bootstrap, Rng::from_seed(seed()))
 }

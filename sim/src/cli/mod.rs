@@ -20,6 +20,8 @@ mod junit;
 pub mod limits;
 mod list;
 mod merge;
+mod mirror;
+mod mirror_status;
 mod new;
 mod outcome;
 mod placement;
@@ -116,6 +118,8 @@ enum Command {
     Serve(serve::Arguments),
     /// Run a standalone Kafka Connect worker: files, and the changes of a PostgreSQL database
     Connect(connect::Arguments),
+    /// Mirror topics and group offsets between Kafka clusters, as MirrorMaker 2 does
+    Mirror(mirror::Arguments),
     /// List scenarios: lessons and known bugs
     List(list::Arguments),
     /// Print the JSON schema of scenario files, for editors
@@ -190,6 +194,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Doctor(arguments) => doctor::execute(&arguments, streams),
         Command::Serve(arguments) => serve::execute(&arguments, streams),
         Command::Connect(arguments) => connect::execute(&arguments, streams),
+        Command::Mirror(arguments) => mirror::execute(&arguments, streams),
         Command::List(arguments) => list::execute(&arguments, streams),
         Command::Schema => schema(streams),
         Command::Explain(arguments) => explain::execute(&arguments, streams),

@@ -382,6 +382,7 @@ fn rows(artifact: &RunArtifact, notes: &[String]) -> Vec<Row> {
     for (name, cells) in Variant::stream_rows(&artifact.variants)
         .into_iter()
         .chain(Variant::connector_rows(&artifact.variants))
+        .chain(Variant::site_rows(&artifact.variants))
         .chain(between_racks)
     {
         let place =

@@ -5,6 +5,7 @@ pub mod chain;
 pub mod exhibit;
 pub mod measure;
 pub mod promise;
+mod sites;
 mod stored;
 pub mod summary;
 

@@ -13,13 +13,13 @@ use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
 use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
-use crate::judge::stored;
+use crate::judge::{sites, stored};
 use crate::run::RunOutcome;
 use crate::scenario::expr::{Expr, Facts, Value};
 use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// Examples kept of one guarantee in one run.
-const EXAMPLES_MAX: usize = 3;
+pub(super) const EXAMPLES_MAX: usize = 3;
 
 /// How much a run deserves to be shown; the first is shown first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -210,6 +210,8 @@ pub fn summarise(
     judgements: &[Judgement<'_>],
 ) -> RunSummary {
     let judged: Vec<Judged> = judgements.iter().map(|judgement| judged(plan, run, judgement)).collect();
+    let judged =
+        if plan.sites.names.is_empty() { judged } else { sites::joined(plan, run, measured, judged) };
     let facts = RunFacts { run, measured };
     let answers = plan
         .expectations
@@ -247,7 +249,7 @@ pub fn summarise(
 }
 
 /// The first violations are those that decide: a broken promise before what a setting allows.
-fn judged(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>) -> Judged {
+pub(super) fn judged(plan: &Plan, run: &RunOutcome, judgement: &Judgement<'_>) -> Judged {
     let finding = judgement.finding;
     let broken = judgement.verdict == Verdict::Broken;
     let all = finding.violations.iter().zip(&judgement.excuses);
@@ -280,7 +282,7 @@ fn answer(plan: &Plan, facts: RunFacts<'_>, expectation: usize, condition: &Expr
     ClaimAnswer { expectation, holds, values: values.collect(), doubt, cause }
 }
 
-fn rank(judged: &[Judged]) -> Rank {
+pub(super) fn rank(judged: &[Judged]) -> Rank {
     let one = |judged: &Judged| match judged.verdict {
         Verdict::Broken => Rank::Broken,
         Verdict::Allowed { .. } => Rank::Allowed,
@@ -297,7 +299,12 @@ fn faults(run: &RunOutcome, measured: &Measured) -> Vec<FaultFired> {
             fault: fault.name.clone(),
             fired: fault.began.is_some(),
             struck: fault.struck,
-            rto: recovery(fault).and_then(FaultRecovery::rto),
+            rto: measured
+                .across
+                .rto
+                .get(&fault.name)
+                .copied()
+                .or_else(|| recovery(fault).and_then(FaultRecovery::rto)),
         })
         .collect()
 }
@@ -306,7 +313,9 @@ fn seen(run: &RunOutcome) -> BTreeMap<Seen, u64> {
     let mut counts: BTreeMap<Seen, u64> = Seen::NAMED.iter().map(|(seen, _)| (*seen, 0)).collect();
     let mut count = |seen: Seen, times: u64| *counts.entry(seen).or_default() += times;
     let load = run.began(Phase::Load).unwrap_or(Instant::START);
-    for happening in run.view.happenings.iter().filter(|happening| happening.at >= load) {
+    for happening in
+        run.each_site().flat_map(|site| &site.view.happenings).filter(|happening| happening.at >= load)
+    {
         match &happening.what {
             What::Event(Event::LeaderElected { leader: Some(_), reason, .. }) => {
                 if *reason != ElectionReason::Created {

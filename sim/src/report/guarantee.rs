@@ -2,12 +2,16 @@
 
 use tribunal_reports::artifact::Guarantee as Worded;
 
-use crate::scenario::{Guarantee, Scenario};
+use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// Every guarantee the scenario can be judged by, in the order of the report.
 pub(super) fn all(scenario: &Scenario) -> Vec<Worded> {
     let about = |guarantee: &Guarantee| {
-        scenario.variants.iter().any(|plan| Guarantee::of(plan).any(|one| one == *guarantee))
+        scenario
+            .variants
+            .iter()
+            .flat_map(Plan::each_site)
+            .any(|plan| Guarantee::of(plan).any(|one| one == *guarantee))
     };
     Guarantee::ALL.iter().copied().filter(about).map(worded).collect()
 }

@@ -50,6 +50,14 @@ fn same_but_for_faults(one: &Plan, other: &Plan) -> bool {
         && one.consumers == other.consumers
         && one.streams == other.streams
         && one.connectors == other.connectors
+        && one.sites.mirrors == other.sites.mirrors
+        && one.sites.others.len() == other.sites.others.len()
+        && one
+            .sites
+            .others
+            .iter()
+            .zip(&other.sites.others)
+            .all(|(one, other)| same_but_for_faults(one, other))
         && one.protocol == other.protocol
 }
 
@@ -95,6 +103,15 @@ fn changes_nothing_in(scenario: &Scenario, axis: &str, is_same: fn(&Plan, &Plan)
     alike.next() == Some(true) && alike.all(|is_same| is_same)
 }
 
+fn sites(totals: &Totals) -> tribunal_reports::artifact::SiteFigures {
+    let mut sites = totals.sites.clone();
+    sites
+        .mirrors
+        .iter_mut()
+        .for_each(|(name, mirror)| mirror.latency = totals.replication.get(name).map(percentiles));
+    sites
+}
+
 fn figures(totals: &Totals, faults: &[&str]) -> Figures {
     let load_ms = u64::try_from(totals.load.as_millis()).unwrap_or(u64::MAX);
     Figures {
@@ -130,6 +147,7 @@ fn figures(totals: &Totals, faults: &[&str]) -> Figures {
         groups: group_figures(&totals.groups),
         streams: totals.streams.iter().map(|(name, one)| (name.clone(), stream(one))).collect(),
         connectors: totals.connectors.clone(),
+        sites: sites(totals),
         acked_late: totals.counts.late,
         acked_per_second: (totals.counts.acked - totals.counts.late - totals.counts.afterwards)
             .saturating_mul(1_000)
@@ -206,6 +224,9 @@ fn spreads(result: &VariantResult, plan: &Plan) -> Spreads {
     }
     if plan.producers.iter().any(ProducerPlan::has_steps) && !result.totals.groups.is_empty() {
         spreads.catch_up_ns = of(|run| run.catch_up_ns);
+    }
+    if !result.totals.sites.failovers.is_empty() {
+        spreads.repeated_elsewhere = of(|run| run.repeated_elsewhere);
     }
     if !plan.connectors.is_empty() {
         spreads.duplicate_changes = of(|run| run.duplicate_changes);

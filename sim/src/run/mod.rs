@@ -11,6 +11,7 @@ mod convergence;
 pub mod fault;
 mod outcome;
 mod phases;
+mod sites;
 mod streams;
 pub mod workload;
 
@@ -56,13 +57,30 @@ fn go_on() {
 /// On a bug of ours: an invariant of a machine is broken.
 #[must_use]
 pub fn run(plan: &Plan, seed: u64, options: RunOptions) -> RunOutcome {
-    phases::Run::new(plan, seed, options, u64::MAX).play()
+    play(plan, seed, options, u64::MAX, None)
 }
 
 /// The same where the instances of a stream run a user's function.
 #[must_use]
 pub fn run_function(plan: &Plan, seed: u64, function: &workload::Function) -> RunOutcome {
-    phases::Run::new(plan, seed, RunOptions::default(), u64::MAX).with_function(function.clone()).play()
+    play(plan, seed, RunOptions::default(), u64::MAX, Some(function))
+}
+
+fn play(
+    plan: &Plan,
+    seed: u64,
+    options: RunOptions,
+    kept_log_bytes: u64,
+    function: Option<&workload::Function>,
+) -> RunOutcome {
+    match plan.sites.names.is_empty() {
+        true => function
+            .into_iter()
+            .cloned()
+            .fold(phases::Run::new(plan, seed, options, kept_log_bytes), phases::Run::with_function)
+            .play(),
+        false => sites::Sites::new(plan, seed, options, kept_log_bytes, function).play(),
+    }
 }
 
 /// So many bytes of logs that are the same on all their replicas are kept for the pictures of a report. Logs that differ are
@@ -73,10 +91,16 @@ const KEPT_LOG_BYTES: u64 = 64 << 20;
 /// empty in [`RunOutcome::replica_logs`], and others begin with the last batch that they have in common: the checker looks there only for differences,
 /// and the pictures take the names of records from what was read, too.
 pub(crate) fn run_for_campaign(plan: &Plan, seed: u64) -> RunOutcome {
-    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play()
+    play(plan, seed, RunOptions::default(), KEPT_LOG_BYTES, None)
 }
 
-/// The same run, while its nodes are scraped. That changes no event.
+/// The same run, while the nodes of its first site are scraped. That changes no event.
 pub(crate) fn run_scraped(plan: &Plan, seed: u64, scrapes: Scrapes) -> (RunOutcome, Scrapes) {
-    phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play_scraped(scrapes)
+    if plan.sites.names.is_empty() {
+        return phases::Run::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES).play_scraped(scrapes);
+    }
+    let sites = sites::Sites::new(plan, seed, RunOptions::default(), KEPT_LOG_BYTES, None);
+    let sampler = sites.cluster().sampler();
+    sampler.scrape_into(scrapes);
+    (sites.play(), sampler.scrapes())
 }

@@ -51,9 +51,16 @@ pub struct RunOutcome {
     pub between_racks: Option<RackTraffic>,
     /// Kafka's metrics over time.
     pub metrics: Samples,
+    /// With several sites, this is the run of the first, and these are the others.
+    pub sites: Vec<RunOutcome>,
 }
 
 impl RunOutcome {
+    /// The run of each site, by index; without sites, this one.
+    pub fn each_site(&self) -> impl Iterator<Item = &RunOutcome> {
+        std::iter::once(self).chain(&self.sites)
+    }
+
     /// When a phase began.
     #[must_use]
     pub fn began(&self, phase: Phase) -> Option<Instant> {

@@ -12,7 +12,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use super::convergence::Convergence;
 use super::{FaultRecord, RunOptions, RunOutcome, streams};
-use crate::checker::{self, FinishedRun, Known, Pending, Recovery};
+use crate::checker::{self, Checker, Pending, Recovery};
 use crate::evidence::traffic::RackTraffic;
 use crate::evidence::view::{ClusterView, GroupView, Phase, What};
 use crate::ledger::Evidence;
@@ -29,36 +29,52 @@ const FINAL_READ: Duration = Duration::from_secs(60);
 const STUCK: Duration = Duration::from_secs(40);
 
 pub(super) struct Run<'a> {
-    plan: &'a Plan,
-    seed: u64,
-    cluster: Cluster,
-    load: Load,
+    pub(super) site: Site<'a>,
+    pub(super) seed: u64,
+    pub(super) cluster: Cluster,
+    pub(super) kept_log_bytes: u64,
+}
+
+/// What a run has for each site besides its cluster.
+pub(super) struct Site<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) load: Load,
     phases: Vec<(Phase, Instant)>,
-    kept_log_bytes: u64,
     /// The plan with what faults have changed about it.
     altered: Option<Arc<Plan>>,
     between_racks: Option<RackTraffic>,
+}
+
+impl<'a> Site<'a> {
+    pub(super) fn new(plan: &'a Plan, cluster: &Cluster) -> Site<'a> {
+        let load = Load::new(cluster.handle()).sampled_by(cluster.sampler());
+        Site { plan, load, phases: Vec::new(), altered: None, between_racks: None }
+    }
+}
+
+/// A run that its checkers have not looked back on yet.
+pub(super) struct Ended(RunOutcome, Vec<Box<dyn Checker>>);
+
+impl Ended {
+    pub(super) fn check(self, plan: &Plan) -> RunOutcome {
+        let Ended(outcome, mut checkers) = self;
+        let finished = outcome.finished(plan);
+        let findings = checkers.iter_mut().map(|checker| checker.finish(&finished)).collect();
+        drop(finished);
+        RunOutcome { findings, ..outcome }
+    }
 }
 
 impl<'a> Run<'a> {
     pub(super) fn new(plan: &'a Plan, seed: u64, options: RunOptions, kept_log_bytes: u64) -> Run<'a> {
         let recorder = Rc::new(Recorder::new(ClusterView::of(plan), checker::all(plan)));
         let cluster = Cluster::new(plan, seed, &Load::hosts(plan), recorder, options.trace);
-        let load = Load::new(cluster.handle()).sampled_by(cluster.sampler());
-        Run {
-            plan,
-            seed,
-            cluster,
-            load,
-            phases: Vec::new(),
-            kept_log_bytes,
-            altered: None,
-            between_racks: None,
-        }
+        Run { site: Site::new(plan, &cluster), seed, cluster, kept_log_bytes }
     }
 
-    pub(super) fn with_function(self, function: workload::Function) -> Run<'a> {
-        Run { load: self.load.with_function(function), ..self }
+    pub(super) fn with_function(mut self, function: workload::Function) -> Run<'a> {
+        self.site.load = self.site.load.with_function(function);
+        self
     }
 
     pub(super) fn play_scraped(self, scrapes: Scrapes) -> (RunOutcome, Scrapes) {
@@ -73,38 +89,46 @@ impl<'a> Run<'a> {
         }
         let at_boot = self.cluster.traffic_between_racks();
         let schedule = self.work();
-        self.altered = self.cluster.altered_plan().map(Arc::new);
-        let altered = self.altered.clone();
-        let plan = altered.as_deref().unwrap_or(self.plan);
-        let faults = schedule.records();
+        self.enter(Phase::Settle);
+        let recovery = self.settle_and_read(&schedule, at_boot);
+        self.finish(schedule.records(), recovery, None)
+    }
+
+    /// Everything after the load.
+    pub(super) fn settle_and_read(&mut self, schedule: &Schedule, at_boot: Option<RackTraffic>) -> Recovery {
+        self.site.altered = self.cluster.altered_plan().map(Arc::new);
+        let altered = self.site.altered.clone();
+        let plan = altered.as_deref().unwrap_or(self.site.plan);
         let healed = self.cluster.now();
-        let recovery = self.settle(&schedule, plan);
+        let recovery = self.settle(schedule, plan);
         let is_quiet = streams::wait_for_functions(&mut self.cluster, plan);
         let traffic = self.cluster.traffic_between_racks().zip(at_boot);
-        self.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
-        self.load.note_connectors(&self.cluster, plan, healed);
+        self.site.between_racks = traffic.map(|(now, before)| now.with(before, u64::saturating_sub));
+        self.site.load.note_connectors(&self.cluster, plan, healed);
         self.enter(Phase::FinalRead);
         if matches!(recovery, Recovery::Pending(_)) {
             self.wait_for_leaders(healed);
         }
-        let reading = workload::read_everything(&self.load, &mut self.cluster, plan);
+        let reading = workload::read_everything(&self.site.load, &mut self.cluster, plan);
         self.wait_for(&reading, FINAL_READ);
-        let asking = workload::committed_offsets(&self.load, &mut self.cluster, plan);
+        let asking = workload::committed_offsets(&self.site.load, &mut self.cluster, plan);
         self.wait_for(&asking, FINAL_READ);
-        if self.plan.has_transactions() || self.plan.consumers.iter().any(|table| table.output.is_some()) {
+        if self.site.plan.has_transactions()
+            || self.site.plan.consumers.iter().any(|table| table.output.is_some())
+        {
             // Of a cluster that has not come back nobody demands that transactions end.
-            let within = self.plan.transactions_end_within();
+            let within = self.site.plan.transactions_end_within();
             let is_back = !matches!(recovery, Recovery::Pending(_));
-            let patience = if is_back { within } else { self.plan.bearable(within) } + FINAL_READ;
-            let reading = workload::read_committed(&self.load, &mut self.cluster, plan);
+            let patience = if is_back { within } else { self.site.plan.bearable(within) } + FINAL_READ;
+            let reading = workload::read_committed(&self.site.load, &mut self.cluster, plan);
             self.wait_for(&reading, patience);
         }
         self.read_streams(plan, is_quiet);
         for connector in &plan.connectors {
-            let reading = workload::read_connector(&self.load, &mut self.cluster, plan, connector);
+            let reading = workload::read_connector(&self.site.load, &mut self.cluster, plan, connector);
             self.wait_for(&reading, FINAL_READ);
         }
-        self.finish(faults, recovery, None)
+        recovery
     }
 
     /// Stops the instances of streams, so that offsets, results and state are of one moment, and reads them.
@@ -112,9 +136,9 @@ impl<'a> Run<'a> {
         if plan.streams.is_empty() {
             return;
         }
-        self.load.stop_streams(&self.cluster, plan, is_quiet);
+        self.site.load.stop_streams(&self.cluster, plan, is_quiet);
         let (load, patience) =
-            (self.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
+            (self.site.load.clone(), plan.bearable(plan.transactions_end_within()) + FINAL_READ);
         let deadline = self.cluster.now().after(patience);
         if self
             .cluster
@@ -130,13 +154,13 @@ impl<'a> Run<'a> {
     /// After a short time to settle, a leader may not have heard that it was deposed. Whoever read from it would miss records that
     /// are not lost.
     fn wait_for_leaders(&mut self, healed: Instant) {
-        let deadline = healed.after(self.plan.bearable(self.plan.recovery_time()));
+        let deadline = healed.after(self.site.plan.bearable(self.site.plan.recovery_time()));
         let mut convergence = Convergence::default();
         self.cluster.run_while(deadline, |cluster| convergence.is_disputed(&cluster.recorder().view()));
     }
 
     /// Until the task is done, or stuck after it has had so much time.
-    fn wait_for(&mut self, task: &Progress, time: Duration) {
+    pub(super) fn wait_for(&mut self, task: &Progress, time: Duration) {
         let mut deadline = self.cluster.now().after(time);
         while !self.cluster.run_while(deadline, |_| !task.is_done())
             && let Some(later) =
@@ -146,40 +170,40 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn enter(&mut self, phase: Phase) {
-        self.phases.push((phase, self.cluster.now()));
+    pub(super) fn enter(&mut self, phase: Phase) {
+        self.site.phases.push((phase, self.cluster.now()));
         self.cluster.note_fault(What::Phase(phase));
     }
 
     /// Processes start, topics are created, every partition gets its leader, followers follow and groups have their
     /// assignments: load begins on a cluster that is steady, so that no figure contains its start.
-    fn boot(&mut self) -> Result<(), String> {
+    pub(super) fn boot(&mut self) -> Result<(), String> {
         self.enter(Phase::Boot);
         self.cluster.start_all();
-        let patience = BOOT_MAX.max(self.plan.bearable(self.plan.recovery_time()));
+        let patience = BOOT_MAX.max(self.site.plan.bearable(self.site.plan.recovery_time()));
         let deadline = self.cluster.now().after(patience);
-        let brokers = usize::from(self.plan.cluster.brokers) - self.plan.late_brokers().len();
+        let brokers = usize::from(self.site.plan.cluster.brokers) - self.site.plan.late_brokers().len();
         if !self.cluster.run_while(deadline, |cluster| cluster.recorder().view().unfenced() < brokers) {
             return Err(format!("the brokers did not register within {} s", patience.as_secs()));
         }
-        let creation = workload::create_topics(&mut self.cluster, self.plan);
+        let creation = workload::create_topics(&mut self.cluster, self.site.plan);
         if !self
             .cluster
             .run_while(deadline, |cluster| !creation.is_done() || !cluster.recorder().view().all_led())
         {
             return Err(format!("the topics were not created within {} s", patience.as_secs()));
         }
-        let quotas = workload::set_quotas(&mut self.cluster, self.plan);
+        let quotas = workload::set_quotas(&mut self.cluster, self.site.plan);
         if !self.cluster.run_while(deadline, |_| !quotas.is_done()) {
             return Err(format!("the quotas were not set within {} s", patience.as_secs()));
         }
         // A follower that waits at its leader for records of other partitions asks for the new ones in its next fetch.
-        let broker = &self.plan.cluster.config;
-        let wait = self.plan.bearable(broker.replica_fetch_wait_max + broker.replica_fetch_backoff);
+        let broker = &self.site.plan.cluster.config;
+        let wait = self.site.plan.bearable(broker.replica_fetch_wait_max + broker.replica_fetch_backoff);
         let fetched = self.cluster.now().after(wait);
         self.cluster.run_while(fetched, |_| true);
-        self.load.start_consumers(&mut self.cluster, self.plan);
-        let (plan, deadline) = (self.plan, self.cluster.now().after(patience));
+        self.site.load.start_consumers(&mut self.cluster, self.site.plan);
+        let (plan, deadline) = (self.site.plan, self.cluster.now().after(patience));
         let mut convergence = Convergence::default();
         // A group that never gets its assignment is a finding, not a reason to end the run.
         self.cluster.run_while(deadline, |cluster| {
@@ -191,26 +215,28 @@ impl<'a> Run<'a> {
 
     /// Clients work and faults strike.
     fn work(&mut self) -> Schedule {
-        self.enter(Phase::Load);
-        let began = self.cluster.now();
-        let end = began.after(self.plan.run.duration);
-        self.load.start_producers(&mut self.cluster, self.plan, end);
-        let mut schedule = Schedule::new(self.plan, self.cluster.rng(), began);
-        self.cluster.recorder().watch(schedule.watches());
-        while self.cluster.now() < end {
-            schedule.look(&mut self.cluster, &self.load);
-            let next = schedule.next_look(self.cluster.now()).unwrap_or(end).min(end);
-            self.cluster.run_until(next);
-        }
+        let (plan, began) = (self.site.plan, self.cluster.now());
+        let load = self.start_load(began);
+        let mut schedule = Schedule::new(plan, self.cluster.rng(), began);
+        schedule.play(&mut self.cluster, &[load], began.after(plan.run.duration));
         schedule.end_all(&mut self.cluster);
         schedule
     }
 
+    pub(super) fn start_load(&mut self, began: Instant) -> Load {
+        self.enter(Phase::Load);
+        self.site.load.start_producers(
+            &mut self.cluster,
+            self.site.plan,
+            began.after(self.site.plan.run.duration),
+        );
+        self.site.load.clone()
+    }
+
     /// No fault, no load: the cluster must converge, serve a probe, and let nothing hang.
     fn settle(&mut self, schedule: &Schedule, plan: &Plan) -> Recovery {
-        self.enter(Phase::Settle);
         let healed = self.cluster.now();
-        let deadline = healed.after(self.plan.settle_max().max(plan.settle_max()));
+        let deadline = healed.after(self.site.plan.settle_max().max(plan.settle_max()));
         let unfinished = schedule.unfinished();
         if !unfinished.is_empty() {
             return Recovery::Pending(unfinished.into_iter().map(Pending::Operation).collect());
@@ -221,18 +247,18 @@ impl<'a> Run<'a> {
         if !converged {
             return Recovery::Pending(pending(&self.cluster));
         }
-        let probing = workload::probe(&self.load, &mut self.cluster, plan);
+        let probing = workload::probe(&self.site.load, &mut self.cluster, plan);
         if !self.cluster.run_while(deadline, |_| !probing.is_done()) {
             let mut reasons = pending(&self.cluster);
             reasons.push(Pending::Probe);
             return Recovery::Pending(reasons);
         }
-        let counts = self.load.clone();
+        let counts = self.site.load.clone();
         let drained =
             self.cluster.run_while(deadline, |cluster| counts.counts().pending() > 0 || is_pending(cluster));
         if !drained {
             let mut reasons = pending(&self.cluster);
-            let open = self.load.counts().pending();
+            let open = self.site.load.counts().pending();
             if reasons.is_empty() {
                 return Recovery::Unanswered(open);
             }
@@ -247,7 +273,7 @@ impl<'a> Run<'a> {
     /// Groups may work off what has heaped up. Whether they can is a matter of their work, not of recovery.
     /// So may clients that write one transaction after the other, and brokers that have requests with acks=0 in their sockets.
     fn work_off(&mut self, deadline: Instant, mut is_pending: impl FnMut(&Cluster) -> bool) {
-        let (load, plan) = (&self.load, self.plan);
+        let (load, plan) = (&self.site.load, self.site.plan);
         self.cluster.run_while(deadline, |_| load.counts().has_transactions_to_write());
         let mut outputs = plan.consumers.iter().filter_map(|table| table.output.as_ref());
         // Such a group commits before its last results are replicated.
@@ -280,18 +306,30 @@ impl<'a> Run<'a> {
         recovery: Recovery,
         abandoned: Option<String>,
     ) -> RunOutcome {
+        let ended = self.end(faults, recovery, abandoned);
+        // The checkers can use its memory.
+        drop(self.cluster);
+        ended.check(self.site.plan)
+    }
+
+    pub(super) fn end(
+        &mut self,
+        faults: Vec<FaultRecord>,
+        recovery: Recovery,
+        abandoned: Option<String>,
+    ) -> Ended {
         self.enter(Phase::Done);
         let replica_logs = self.replica_logs();
         let (trace_hash, event_count) = self.cluster.trace();
         let metrics = self.cluster.sampler().finish();
-        let (view, mut checkers) = self.cluster.recorder().finish();
+        let (view, checkers) = self.cluster.recorder().finish();
         debug_assert!(view.groups.values().all(|group| group.lag_now() == group.lag(&view.partitions)));
-        let mut history = self.load.finish();
+        let mut history = self.site.load.finish();
         let abandoned = abandoned.or_else(|| workload::fault_without_load(&history, &faults));
         let compacted = view.partitions.iter().filter(|(_, state)| state.is_compacted());
         history.compacted = compacted.map(|(partition, _)| partition.clone()).collect();
         let end = self.cluster.now();
-        let plan = self.altered.as_deref().unwrap_or(self.plan);
+        let plan = self.site.altered.as_deref().unwrap_or(self.site.plan);
         let evidence = Evidence { plan, history: &history, view: &view, faults: &faults, end };
         let ledger = self
             .cluster
@@ -299,37 +337,25 @@ impl<'a> Run<'a> {
             .take_listener()
             .map(|listener| listener.close(evidence))
             .unwrap_or_default();
-        // The checkers can use its memory.
-        drop(self.cluster);
-        let finished = FinishedRun {
-            plan,
-            history: &history,
-            view: &view,
-            ledger: &ledger,
-            faults: &faults,
-            replica_logs: &replica_logs,
-            recovery: &recovery,
-            end,
-            known: Known::default(),
-        };
-        let findings = checkers.iter_mut().map(|checker| checker.finish(&finished)).collect();
-        RunOutcome {
+        let outcome = RunOutcome {
             seed: self.seed,
             history,
             view,
             ledger,
-            findings,
+            findings: Vec::new(),
             recovery,
             faults,
-            phases: self.phases,
+            phases: std::mem::take(&mut self.site.phases),
             replica_logs,
             trace_hash,
             event_count,
             abandoned,
-            altered: self.altered,
-            between_racks: self.between_racks,
+            altered: self.site.altered.take(),
+            between_racks: self.site.between_racks,
             metrics,
-        }
+            sites: Vec::new(),
+        };
+        Ended(outcome, checkers)
     }
 
     fn replica_logs(&self) -> BTreeMap<(TopicPartition, NodeId), Bytes> {

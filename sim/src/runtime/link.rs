@@ -12,6 +12,7 @@ use tribunal_engine::time::Duration;
 
 use super::host::HostId;
 use super::latency::{Latency, nanos, transfer_nanos};
+use super::wan::Sites;
 
 /// Ethernet, IP and TCP headers that every message pays for, in bytes.
 const HEADER_BYTES: u64 = 66;
@@ -123,6 +124,7 @@ pub(super) struct Links {
     /// The zone of each host, if there are zones.
     zones: Vec<Option<usize>>,
     between_zones: Option<Latency>,
+    pub(super) sites: Sites,
     partitions: Vec<Fault<Direction>>,
     slowed: Vec<Fault<SlowLink>>,
     last_fault: u64,
@@ -136,6 +138,7 @@ impl Links {
             cards: Vec::new(),
             zones: Vec::new(),
             between_zones: None,
+            sites: Sites::default(),
             partitions: Vec::new(),
             slowed: Vec::new(),
             last_fault: 0,
@@ -175,6 +178,10 @@ impl Links {
         card.1 = card.1.max(now).saturating_add(transfer_nanos(bytes + HEADER_BYTES, card.0));
         let mut at = card.1;
         let (mut loss, mut travel) = (self.settings.loss, self.latency(from, to).draw(rng));
+        if !self.sites.is_empty() {
+            let (left, lost) = self.sites.pass(at, (from, to), bytes + HEADER_BYTES);
+            (at, loss) = (left, loss + lost);
+        }
         let link = link_of(&mut self.links, from, to);
         link.packets += 1;
         link.bytes += bytes;
@@ -213,6 +220,9 @@ impl Links {
     }
 
     fn latency(&mut self, from: HostId, to: HostId) -> Latency {
+        if !self.sites.is_empty() {
+            return self.sites.latency(from, to);
+        }
         let zone = |host: HostId| self.zones.get(host.index()).copied().flatten();
         let between = self.between_zones.filter(|_| zone(from).is_none() || zone(from) != zone(to));
         link_of(&mut self.links, from, to).latency.or(between).unwrap_or(self.settings.latency)

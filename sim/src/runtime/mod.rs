@@ -20,6 +20,7 @@
 //! | `window`     | socket buffers and acknowledgments of a flow                                |
 //! | `tcp`        | turmoil-net's sockets, which carry the bytes on the turmoil network         |
 //! | `link`       | latency, bandwidth, loss, partitions between two hosts                      |
+//! | `wan`        | sites, and the pipe that the connections between two of them share          |
 //! | `stream`     | sockets                                                                     |
 //! | `disk`       | page cache, durability, device time, power loss, faults of the disk         |
 //! | `trace`      | the hash over all events, and their lines                                   |
@@ -52,6 +53,7 @@ mod tcp;
 mod tests;
 mod timer;
 mod trace;
+mod wan;
 mod window;
 
 pub use clock::{ClockSettings, SimClock, WALL_START_MS};
@@ -67,4 +69,5 @@ pub use stream::{SimListener, SimStream};
 #[cfg(test)]
 pub(crate) use tcp::tap;
 pub use trace::{LineSink, TraceKind};
+pub use wan::Wan;
 pub use window::{HostBuffers, SocketBuffers};

@@ -54,13 +54,36 @@ pub struct Simulation {
     runtime: Rc<Runtime>,
     /// What hosts run after a boot.
     pub(super) programs: BTreeMap<HostId, Vec<Program>>,
+    /// Otherwise it is another driver's handle, whose end means nothing.
+    is_owner: bool,
 }
 
 impl Simulation {
     /// An empty simulation. Everything random in it comes from `seed`.
     #[must_use]
     pub fn new(seed: u64, settings: RuntimeSettings) -> Self {
-        Simulation { runtime: Rc::new(Runtime::new(seed, settings)), programs: BTreeMap::new() }
+        Simulation {
+            runtime: Rc::new(Runtime::new(seed, settings)),
+            programs: BTreeMap::new(),
+            is_owner: true,
+        }
+    }
+
+    /// The same simulation, for the driver of another site.
+    pub(crate) fn share(&self) -> Simulation {
+        Simulation { runtime: Rc::clone(&self.runtime), programs: BTreeMap::new(), is_owner: false }
+    }
+
+    /// Makes a site of the hosts that were added since the last one, with one latency within each zone and another for the rest.
+    pub(crate) fn add_site(&mut self, zones: &[Vec<HostId>], latencies: (Latency, Latency)) {
+        let count = self.runtime.hosts.borrow().len();
+        self.runtime.network.links.borrow_mut().sites.add(count, zones, latencies);
+    }
+
+    /// Gives each pair of sites its network.
+    pub(crate) fn connect_sites(&mut self, wans: Vec<((usize, usize), super::Wan)>) {
+        wans.into_iter()
+            .for_each(|(between, wan)| self.runtime.network.links.borrow_mut().sites.connect(between, wan));
     }
 
     /// Adds a machine whose process runs (boot 1). Others find it by `name`.
@@ -459,7 +482,9 @@ impl Simulation {
 
 impl Drop for Simulation {
     fn drop(&mut self) {
-        self.runtime.close();
+        if self.is_owner {
+            self.runtime.close();
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use super::diagnostic::Sink;
 use super::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use super::distribution::Distribution;
 use super::file_loss::{FileLoss, FileLossKind};
-use super::plan::{Alteration, Altered};
+use super::plan::{Alteration, Altered, Strike};
 use super::read::Section;
 use super::request_fault::{RequestFault, RequestFaultKind};
 use super::target::{Target, TargetExpr};
@@ -142,6 +142,18 @@ pub enum Action {
         /// So many times.
         factor: u32,
     },
+    /// The clients of the targets stop for good, and start in another site.
+    FailOver {
+        /// That site.
+        to: String,
+    },
+    /// A strike that does not act in the site of this plan.
+    Elsewhere {
+        /// The site in which it acts; `None` if it acts between sites.
+        site: Option<String>,
+        /// The strike as it was written.
+        strike: Box<Strike>,
+    },
 }
 
 /// Direction of a partition.
@@ -244,6 +256,7 @@ pub(in crate::scenario) const KEYS: &[(&str, &str, &str)] = &[
     ("topic", "string", "The topic whose requests are affected"),
     ("requests", "integer", "Number of requests after which the fault ends"),
     ("by", "string", "How much: the delay of a request, the jump of a clock, or its drift as a percentage"),
+    ("to", "string", "The site to which the clients fail over"),
 ];
 
 /// Every action that is built.
@@ -505,6 +518,16 @@ pub const TABLE: &[Row] = &[
         is: |action| matches!(action, Action::SlowCpu { .. }),
         read: validate::machine::slow_cpu,
     },
+    Row {
+        name: "fail-over",
+        meaning: "Producers and consumer groups stop for good, and start in the site `to`. A group reads the mirrored topics from its \
+                  synced offsets. A producer writes to a topic of the same name, which the group also reads.",
+        keys: &["target", "to"],
+        hardware: Hardware::Legal,
+        ends_by_itself: true,
+        is: |action| matches!(action, Action::FailOver { .. }),
+        read: validate::sites::fail_over::action,
+    },
 ];
 
 /// Every action that is built: its name in scenario files, and what happens.
@@ -522,6 +545,9 @@ const fn named() -> [(&'static str, &'static str); TABLE.len()] {
 
 impl Action {
     fn row(&self) -> &'static Row {
+        if let Action::Elsewhere { strike, .. } = self {
+            return strike.action.row();
+        }
         TABLE.iter().find(|row| (row.is)(self)).expect("every action has a row")
     }
 
@@ -584,6 +610,15 @@ impl Action {
                 format!("{name} ({}{by}) of {targets}", if *millis < 0 { "-" } else { "+" })
             }
             Action::ClockDrift { ppm } => format!("{name} ({:+}%) of {targets}", *ppm as f64 / 1e4),
+            Action::FailOver { to } => format!("{name} of {targets} to {to}"),
+            Action::Elsewhere { site, strike } => {
+                let site = site.as_ref().filter(|_| !matches!(strike.targets.0[..], [Target::Site(_)]));
+                format!(
+                    "{}{}",
+                    strike.action.told(&strike.targets),
+                    site.map(|site| format!(" in {site}")).unwrap_or_default()
+                )
+            }
             _ => format!("{name} of {targets}"),
         }
     }
@@ -601,7 +636,10 @@ impl Action {
             Action::AlterConfig(Alteration { of: Altered::Broker(id), .. }) => {
                 Some(format!("the settings of broker {id}"))
             }
-            _ => None,
+            _ => self.between_sites().map(|[one, other]| {
+                let other = if other.is_empty() { "the other sites".to_owned() } else { other.join(" or ") };
+                format!("the WAN between {} and {other}", one.join(" or "))
+            }),
         }
     }
 
@@ -611,6 +649,7 @@ impl Action {
             Action::Disk(_) => Some("disk operation"),
             Action::Requests(_) => Some("request"),
             Action::AlterConfig(_) => Some("setting"),
+            Action::Elsewhere { strike, .. } => strike.action.counts(),
             _ => None,
         }
     }

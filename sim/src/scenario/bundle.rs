@@ -22,7 +22,7 @@ const PATH_MAX: usize = 4_096;
 
 /// The tables whose objects may have a `properties-file`.
 const WITH_PROPERTIES: &[&str] =
-    &["cluster", "topic", "producer", "consumer", "stream", "connector", "matrix"];
+    &["cluster", "site", "topic", "producer", "consumer", "stream", "connector", "matrix"];
 
 /// Where a file stands in the text.
 #[derive(Clone, PartialEq, Eq, Debug)]

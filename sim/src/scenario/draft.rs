@@ -39,12 +39,28 @@ impl Draft {
         if draft.get(&["run", "network"]).is_some() || plan.run.network != plan.default_network() {
             draft.set(&["run", "network"], plan.run.network.name());
         }
-        draft.take_settings_from(plan);
+        if !plan.sites.names.is_empty() {
+            draft.move_broker_files_to_sites();
+        }
+        plan.each_site().for_each(|site| draft.take_settings_from(site));
         draft
     }
 
+    /// Each site has its own merged settings, so those of `[cluster]` that are in a file or a text go into every site.
+    fn move_broker_files_to_sites(&mut self) {
+        let Some(cluster) = self.table_mut(&["cluster"]) else { return };
+        if cluster.remove("properties-file").or(cluster.remove("properties")).is_some() {
+            let sites = self.table_mut(&["site"]).into_iter().flat_map(|sites| sites.iter_mut());
+            sites
+                .filter_map(|(_, site)| site.as_table_mut())
+                .for_each(|site| _ = site.insert("properties".to_owned(), "".into()));
+        }
+    }
+
     fn take_settings_from(&mut self, plan: &Plan) {
-        let mut given = vec![(vec!["cluster"], &plan.cluster.properties)];
+        let cluster =
+            if plan.sites.names.is_empty() { vec!["cluster"] } else { vec!["site", plan.sites.name()] };
+        let mut given = vec![(cluster, &plan.cluster.properties)];
         given.extend(plan.topics.iter().map(|it| (vec!["topic", it.name.as_str()], &it.properties)));
         given.extend(plan.producers.iter().map(|it| (vec!["producer", it.name.as_str()], &it.properties)));
         for table in &plan.consumers {
@@ -198,6 +214,7 @@ mod tests {
         plan.expectations.clear();
         plan.settings.clear();
         plan.faults.iter_mut().for_each(|fault| fault.line = 0);
+        plan.sites.others = plan.sites.others.iter().map(essence).collect();
         plan
     }
 

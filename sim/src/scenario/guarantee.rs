@@ -39,6 +39,10 @@ enum Needs {
     Stores,
     /// A connector.
     Connector,
+    /// A mirror.
+    Mirror,
+    /// A mirror, and a group that reads its topics.
+    MirroredGroup,
     /// Nothing, but in a scenario that has only connectors, their own guarantees take its place.
     Producers,
 }
@@ -314,6 +318,51 @@ guarantees! {
         jepsen: "",
         needs: Needs::Connector,
     }
+    /// A mirror misses no record.
+    MirrorIsComplete {
+        name: "mirror-is-complete",
+        title: "The mirror is complete",
+        definition: "Every record of a mirrored topic is in the same partition of the other site, once the mirror has caught up.",
+        how_checked: "After the faults, the run waits for the mirror, and reads both logs. Of a lost site, the records count that it had acknowledged.",
+        jepsen: "",
+        needs: Needs::Mirror,
+    }
+    /// A mirror keeps the order of a partition.
+    MirrorKeepsOrder {
+        name: "mirror-keeps-order",
+        title: "The mirror keeps the order",
+        definition: "The records of a mirrored partition are in the order of the source. A replay may begin again at an earlier record, but never jumps ahead.",
+        how_checked: "The first copy of each record must come after the first copies of all earlier ones.",
+        jepsen: "",
+        needs: Needs::Mirror,
+    }
+    /// A copy equals its original.
+    MirrorCopiesAllOfIt {
+        name: "mirror-copies-all-of-it",
+        title: "The mirror copies records whole",
+        definition: "A mirrored record has the key, value, headers, timestamp and partition of the original.",
+        how_checked: "Each record of the remote topic is compared with the one that the mirror read. Timestamps are not compared if the target's brokers set them.",
+        jepsen: "",
+        needs: Needs::Mirror,
+    }
+    /// A translated offset is never too high.
+    FailoverSkipsNothing {
+        name: "failover-skips-nothing",
+        title: "A failover skips nothing",
+        definition: "A group that continues in the other site receives every mirrored record that it had not committed.",
+        how_checked: "For every checkpoint, and for the offsets at which a group starts after a failover, each record after the group's offset must have a copy from there on.",
+        jepsen: "",
+        needs: Needs::MirroredGroup,
+    }
+    /// A translated offset only grows.
+    TranslationNeverBack {
+        name: "translation-never-back",
+        title: "Checkpoints never move back",
+        definition: "The checkpoint of a group in a partition never decreases, unless the group's own offset does.",
+        how_checked: "The topic of the checkpoints is read at the end of the run, and each is compared with the previous one.",
+        jepsen: "",
+        needs: Needs::MirroredGroup,
+    }
     /// At most one broker leads a partition in one leader epoch.
     SingleLeaderPerEpoch {
         name: "single-leader-per-epoch",
@@ -404,6 +453,12 @@ impl Guarantee {
         matches!(self.row().needs, Needs::Group | Needs::Output)
     }
 
+    /// Whether it compares two sites.
+    #[must_use]
+    pub fn is_across_sites(self) -> bool {
+        matches!(self.row().needs, Needs::Mirror | Needs::MirroredGroup)
+    }
+
     /// The guarantees that a plan can be judged by: those of consumer groups need one, and those of transactions such.
     pub fn of(plan: &Plan) -> impl Iterator<Item = Guarantee> + use<> {
         let of_streams = |guarantee: Guarantee| match guarantee.row().needs {
@@ -429,6 +484,14 @@ impl Guarantee {
             Needs::Stream | Needs::FinalResults | Needs::Stores => false,
             Needs::Producers => plan.connectors.is_empty() || !plan.producers.is_empty(),
             Needs::Connector => !plan.connectors.is_empty(),
+            // The first site's run has the findings of all mirrors.
+            Needs::Mirror => {
+                plan.sites.own == 0 && plan.sites.mirrors.iter().any(|mirror| mirror.flow.is_enabled)
+            }
+            Needs::MirroredGroup => {
+                plan.sites.own == 0
+                    && plan.sites.mirrors.iter().any(|mirror| plan.groups_of(mirror).next().is_some())
+            }
         }
     }
 
@@ -443,6 +506,8 @@ impl Guarantee {
                 "it is about producers; a connector has every-change-arrives, changes-in-order and no-change-twice"
             }
             Needs::Connector => "there is no [connector.NAME]",
+            Needs::Mirror => "there is no [mirror.NAME]",
+            Needs::MirroredGroup => "no consumer group reads a mirrored topic",
             Needs::FinalResults => "no stream has emit = \"closed\"",
             Needs::Stores => "no stream has an aggregate or a join",
             Needs::Transactions => "no producer uses transactions",

@@ -87,7 +87,7 @@ fn found<'b>(bundle: &'b Bundle, node: &Node, chain: &[&str], sink: &mut Sink<'_
 }
 
 /// Lays `over` on `under`: tables key by key, any other value in place of what was there.
-fn lay_over(under: &mut Table, over: Table) {
+pub(super) fn lay_over(under: &mut Table, over: Table) {
     for entry in over.entries {
         match (under.get_mut(&entry.key), entry.node.kind) {
             (Some(Entry { node: Node { kind: Kind::Table(under), .. }, .. }), Kind::Table(over)) => {

@@ -29,6 +29,14 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("top", "run", "object", "Duration and seeds"),
     ("top", "matrix", "object", "Values to compare, one variant per combination: acks = [\"1\", \"all\"]"),
     ("top", "cluster", "object", "Brokers, controllers, network and disks"),
+    (
+        "top",
+        "site",
+        "object",
+        "[site.NAME]: one of several clusters, with the keys in which it differs from [cluster]",
+    ),
+    ("top", "wan", "object", "The network between sites; [wan.A-B] for one pair"),
+    ("top", "mirror", "object", "[mirror.NAME]: MirrorMaker 2 from one site to another"),
     ("top", "topic", "object", "[topic.NAME]"),
     ("top", "producer", "object", "[producer.NAME]"),
     ("top", "consumer", "object", "[consumer.NAME]"),
@@ -183,6 +191,13 @@ const MEANINGS: &[(&str, &str, &str, &str)] = &[
     ("connector", "database", "string", "The [database.NAME] that it captures"),
     ("connector", "workers", "integer", "Number of workers; only 1 is supported"),
     ("connector", "rack", "array", "The rack of its worker"),
+    ("wan", "latency", "object", "Time of a message between two sites, one way"),
+    ("wan", "bandwidth", "string", "Bandwidth that all connections share, in each direction: \"100MB/s\""),
+    ("wan", "loss", "string", "Percentage of messages that are lost and retransmitted"),
+    ("mirror", "from", "string", "The site that it reads"),
+    ("mirror", "to", "string", "The site that it writes"),
+    ("mirror", "site", "string", "The site in which it runs; by default the one that it writes"),
+    ("any", "site", "string", "The site that it is in; by default the first"),
     ("fault", "at", "string", "Fires once, at this time: \"10s\" or a range"),
     ("fault", "when", "string", "Fires once, when this condition becomes true"),
     ("fault", "after", "string", "Fires after another fault: \"other + 2s\", \"other.end + 2s\""),
@@ -258,8 +273,15 @@ pub fn json_schema() -> Value {
     let mut top = table("top", schema::TOP);
     top["properties"]["expect"]["items"] = table("expect", schema::EXPECT);
     top["properties"]["expect"]["items"]["required"] = json!(["that"]);
+    let mut site = cluster.clone();
+    site["properties"].as_object_mut().map(|keys| keys.remove("protocol"));
+    let mut wan = table("wan", schema::WAN);
+    wan["additionalProperties"] = table("wan", schema::WAN);
     let tables = [
         ("run", table("run", schema::RUN)),
+        ("site", each(site)),
+        ("wan", wan),
+        ("mirror", each(table("mirror", schema::MIRROR))),
         ("cluster", cluster),
         ("topic", each(topic)),
         ("producer", each(producer)),
@@ -296,6 +318,7 @@ fn required_keys() -> Value {
             "stream": { "additionalProperties": { "required": ["from", "steps"] } },
             "database": { "additionalProperties": { "required": ["tables", "rate"] } },
             "connector": { "additionalProperties": { "required": ["class", "database"] } },
+            "mirror": { "additionalProperties": { "required": ["from", "to"] } },
             "consumer": { "additionalProperties": {
                 "required": ["topics"],
                 "properties": { "to": { "required": ["topic"] } },
@@ -449,6 +472,9 @@ mod tests {
             ("mix", schema::MIX),
             ("long", schema::LONG),
             ("connector", schema::CONNECTOR),
+            ("cluster", schema::SITE),
+            ("wan", schema::WAN),
+            ("mirror", schema::MIRROR),
             ("fault", schema::FAULT),
             ("fault", schema::STRIKE),
         ];

@@ -63,6 +63,8 @@ pub(super) const TRANSACTION_ROWS_MAX: u32 = 1_000;
 pub(super) const TIMES_MAX: i64 = 1_000_000;
 /// Largest weight of an entry of `pick`.
 pub(super) const WEIGHT_MAX: i64 = 1_000_000;
+/// Most sites.
+pub(super) const SITES_MAX: usize = 8;
 /// Most entries of `pick`.
 pub(super) const PICKS_MAX: usize = 100;
 /// Most bits that one corruption flips.
@@ -169,6 +171,7 @@ pub fn all() -> Vec<Limit> {
         Limit::new("Rows of a table at the start", &TABLE_ROWS_MAX, &["tables"], RANGE),
         Limit::new("Transactions of a database per second", &TRANSACTIONS_PER_SECOND_MAX, &["rate"], RANGE),
         Limit::new("Rows that a transaction of a database changes", &TRANSACTION_ROWS_MAX, &["rows"], RANGE),
+        Limit::new("Sites", &SITES_MAX, &[], &[codes::BAD_SITES]),
         Limit::new("Firings of a repeating fault", &TIMES_MAX, &["times"], RANGE),
         Limit::new("Actions that a fault picks from", &PICKS_MAX, &["pick"], RANGE),
         Limit::new("Weight of an action", &WEIGHT_MAX, &["weight"], RANGE),

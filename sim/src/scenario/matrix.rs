@@ -9,8 +9,19 @@ use super::read::Section;
 use super::tree::{Entry, Node, Table, shorten};
 
 /// The tables a variant can change.
-pub(crate) const CHANGEABLE: &[&str] =
-    &["cluster", "topic", "producer", "consumer", "stream", "database", "connector", "fault"];
+pub(crate) const CHANGEABLE: &[&str] = &[
+    "cluster",
+    "site",
+    "wan",
+    "mirror",
+    "topic",
+    "producer",
+    "consumer",
+    "stream",
+    "database",
+    "connector",
+    "fault",
+];
 const RESERVED: &[&str] = &["set", "skip", "only"];
 
 /// For each axis that is named, the indexes of the values that are accepted.

@@ -21,6 +21,9 @@ pub(crate) const TOP: &Keys = &Keys {
         "run",
         "matrix",
         "cluster",
+        "site",
+        "wan",
+        "mirror",
         "topic",
         "producer",
         "consumer",
@@ -51,10 +54,30 @@ pub(crate) const CLUSTER: &Keys = &Keys {
     ],
     later: &["network"],
 };
+/// The keys of `[cluster]`, but for the protocol, which all sites share.
+pub(crate) const SITE: &Keys = &Keys {
+    built: &[
+        "brokers",
+        "controllers",
+        "mode",
+        "profile",
+        "latency",
+        "racks",
+        "controller-racks",
+        "latency-between-racks",
+        "disk",
+        "properties-file",
+        "properties",
+        "config",
+    ],
+    later: &[],
+};
+pub(crate) const WAN: &Keys = &Keys { built: &["latency", "bandwidth", "loss"], later: &[] };
+pub(crate) const MIRROR: &Keys = &Keys { built: &["from", "to", "site", "config"], later: &[] };
 pub(crate) const DISK: &Keys =
     &Keys { built: &["fsync", "on-power-loss", "dirty-limit"], later: &["writeback"] };
 pub(crate) const TOPIC: &Keys = &Keys {
-    built: &["partitions", "replication", "replicas", "properties-file", "properties", "config"],
+    built: &["partitions", "replication", "replicas", "site", "properties-file", "properties", "config"],
     later: &[],
 };
 pub(crate) const PRODUCER: &Keys = &Keys {
@@ -71,6 +94,7 @@ pub(crate) const PRODUCER: &Keys = &Keys {
         "transaction",
         "quota",
         "rack",
+        "site",
         "properties-file",
         "properties",
         "config",
@@ -93,6 +117,7 @@ pub(crate) const CONSUMER: &Keys = &Keys {
         "to",
         "quota",
         "rack",
+        "site",
         "properties-file",
         "properties",
         "config",
@@ -105,7 +130,17 @@ pub(crate) const TO: &Keys =
 /// `time = { ... }` of a producer.
 pub(crate) const TIME: &Keys = &Keys { built: &["out-of-order", "by"], later: &[] };
 pub(crate) const STREAM: &Keys = &Keys {
-    built: &["from", "steps", "instances", "guarantee", "rack", "properties-file", "properties", "config"],
+    built: &[
+        "from",
+        "steps",
+        "instances",
+        "guarantee",
+        "rack",
+        "site",
+        "properties-file",
+        "properties",
+        "config",
+    ],
     later: &[],
 };
 /// The kinds of entries of `steps`. The first key of each names it.
@@ -119,13 +154,13 @@ pub(crate) const STREAM_STEPS: &[Keys] = &[
     Keys { built: &["to"], later: &[] },
 ];
 pub(crate) const DATABASE: &Keys =
-    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack"], later: &[] };
+    &Keys { built: &["tables", "rate", "rows", "mix", "rollback", "long", "rack", "site"], later: &[] };
 /// `mix = { ... }` of a database.
 pub(crate) const MIX: &Keys = &Keys { built: &["insert", "update", "delete", "key-change"], later: &[] };
 /// `long = { ... }` of a database.
 pub(crate) const LONG: &Keys = &Keys { built: &["share", "for"], later: &[] };
 pub(crate) const CONNECTOR: &Keys = &Keys {
-    built: &["class", "database", "workers", "rack", "properties-file", "properties", "config"],
+    built: &["class", "database", "workers", "rack", "site", "properties-file", "properties", "config"],
     later: &[],
 };
 /// Of the keys of a consumer, those that only a group has.
@@ -196,6 +231,7 @@ pub(crate) fn elsewhere(key: &str) -> Option<String> {
         ("in [stream.NAME]", STREAM),
         ("in [database.NAME]", DATABASE),
         ("in [connector.NAME]", CONNECTOR),
+        ("in [wan]", WAN),
         ("in `time = { ... }` of a producer", TIME),
         ("in a step of a producer's rate: rate = [{ from = \"0s\", rate = \"50/s\", ramp = \"30s\" }]", STEP),
     ];

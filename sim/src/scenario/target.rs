@@ -65,6 +65,10 @@ pub enum Target {
     Worker(String),
     /// The server of `[database.NAME]`.
     Database(String),
+    /// Every broker, controller, client and mirror of `[site.NAME]`. For faults of the network, its connection to other sites.
+    Site(String),
+    /// The process of `[mirror.NAME]`.
+    Mirror(String),
 }
 
 /// One or more targets. Empty for actions that name their targets otherwise (`partition`, `slow-link`, `stall-connections`).
@@ -96,6 +100,8 @@ const BUILT: &[&str] = &[
     "minority",
     "majority",
     "topic",
+    "site",
+    "mirror",
 ];
 const NOT_BUILT: &[&str] = &["one"];
 
@@ -118,6 +124,8 @@ impl fmt::Display for Target {
             Target::Stream(name) => write!(formatter, "stream {name}"),
             Target::Worker(name) => write!(formatter, "worker({name})"),
             Target::Database(name) => write!(formatter, "database {name}"),
+            Target::Site(name) => write!(formatter, "site {name}"),
+            Target::Mirror(name) => write!(formatter, "mirror {name}"),
             Target::Rest => formatter.write_str("rest"),
             Target::Link(a, b) => write!(formatter, "link({a}, {b})"),
             Target::Disk(host) => write!(formatter, "disk({host})"),
@@ -187,6 +195,7 @@ impl Target {
                 | Target::Stream(_)
                 | Target::Worker(_)
                 | Target::Database(_)
+                | Target::Mirror(_)
         )
     }
 
@@ -255,6 +264,10 @@ fn single(tokens: &mut Tokens<'_>) -> Result<Target, TextProblem> {
             _ => Ok(Target::Controller),
         },
         "rack" => tokens.word(code, "the name of a rack").map(|(name, _)| Target::Rack(name.to_owned())),
+        "site" => tokens.word(code, "the name of a site").map(|(name, _)| Target::Site(name.to_owned())),
+        "mirror" => {
+            tokens.word(code, "the name of a mirror").map(|(name, _)| Target::Mirror(name.to_owned()))
+        }
         "topic" => tokens.word(code, "the name of a topic").map(|(name, _)| Target::Topic(name.to_owned())),
         "minority" | "majority" => {
             let set =

@@ -9,6 +9,7 @@ mod headlines;
 mod librdkafka;
 mod markers;
 mod overload;
+mod sites;
 mod slow_copies;
 mod slow_groups;
 mod tombstones;

@@ -127,6 +127,21 @@ fn each_bug_of_capture_is_caught_and_the_same_seed_is_clean_without_it() {
 }
 
 #[test]
+fn each_bug_of_a_mirror_is_caught_and_the_same_seed_is_clean_without_it() {
+    for (bug, guarantee) in [
+        ("translate-by-difference", Guarantee::FailoverSkipsNothing),
+        ("restart-forgets-translation", Guarantee::TranslationNeverBack),
+        ("headers-dropped", Guarantee::MirrorCopiesAllOfIt),
+        ("reset-to-earliest", Guarantee::MirrorIsComplete),
+    ] {
+        let [safe, faulty] =
+            ["safe", bug].map(|name| variant(&format!("museum/{bug}.toml"), &format!("protocol={name}")));
+        assert_eq!(first_break(&faulty, 1, guarantee), Some(1), "{bug}");
+        assert_eq!(first_break(&safe, 1, guarantee), None, "{bug}");
+    }
+}
+
+#[test]
 fn capture_keeps_its_guarantees_under_crashes_and_a_killed_worker_repeats_what_it_had_not_stored() {
     use Guarantee::{ChangesInOrder, EveryChangeArrives, NoChangeTwice, SlotMovesOn, TopicEqualsTable};
     for (file, label) in [("crashes", "offsets=file"), ("crashes", "offsets=topic"), ("killed-source", "")] {

@@ -156,7 +156,8 @@ impl Events {
             Operation::Truncate if !skips("t") => vec![record("t", None, None)],
             Operation::Truncate => {
                 tracing::warn!(
-                    "a table was truncated, but its rows stay in {}, because skipped.operations has t",
+                    "a table was truncated, but its rows stay in {}, because TRUNCATE is skipped. To get an event for it, set \
+                     skipped.operations=none",
                     shape.topic
                 );
                 Vec::new()

@@ -131,7 +131,10 @@ impl<C: Clock, D: Database> Capture<C, D> {
         let status = self.database.status().await?;
         if let Some(position) = self.emitted {
             match self.gap(position, status) {
-                None => return self.stream_from(position).await.map(|()| Vec::new()),
+                None => {
+                    tracing::info!("resuming at the stored position, without a snapshot");
+                    return self.stream_from(position).await.map(|()| Vec::new());
+                }
                 Some(gap) if self.config.snapshot == SnapshotMode::WhenNeeded => {
                     tracing::warn!(
                         "{gap}. Taking a new snapshot; rows that were deleted meanwhile stay in their topics"
@@ -140,7 +143,7 @@ impl<C: Clock, D: Database> Capture<C, D> {
                 }
                 Some(gap) => {
                     return Err(Error::Fatal(format!(
-                        "{gap}. To go on with a new snapshot, set snapshot.mode=when_needed"
+                        "{gap}. To continue with a new snapshot, set snapshot.mode=when_needed"
                     )));
                 }
             }

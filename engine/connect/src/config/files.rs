@@ -63,7 +63,8 @@ enum Provider {
 pub struct Providers(BTreeMap<String, Provider>);
 
 impl Providers {
-    pub(super) fn new(settings: &mut Settings) -> Providers {
+    /// Takes `config.providers` and their own settings.
+    pub fn new(settings: &mut Settings) -> Providers {
         let mut providers = BTreeMap::new();
         for name in settings.list("config.providers", "") {
             let setting = format!("config.providers.{name}.class");

@@ -12,5 +12,4 @@ pub use connector::{ConnectorConfig, ErrorHandling, SinkConfig, SourceConfig};
 pub use files::{Providers, parse};
 pub use settings::Settings;
 pub use unsupported::is_of_distributed_worker;
-pub(crate) use worker::is_class;
-pub use worker::{OffsetStorage, WorkerConfig};
+pub use worker::{OffsetStorage, WorkerConfig, is_class};

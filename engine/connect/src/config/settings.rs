@@ -126,6 +126,11 @@ impl Settings {
         taken
     }
 
+    /// Takes all that are left.
+    pub fn take_rest(&mut self) -> Properties {
+        std::mem::take(&mut self.rest)
+    }
+
     /// Checks the name of a topic that a setting has given.
     pub fn topic(&mut self, name: &str, topic: &str) -> TopicName {
         if let Some(problem) = TopicName::check(topic).err().filter(|_| !topic.is_empty()) {

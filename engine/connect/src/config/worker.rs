@@ -121,7 +121,8 @@ fn offset_storage(settings: &mut Settings) -> OffsetStorage {
 }
 
 /// Whether a setting names this class, in full or by one of Kafka's aliases.
-pub(crate) fn is_class(given: &str, class: &str, suffix: &str) -> bool {
+#[must_use]
+pub fn is_class(given: &str, class: &str, suffix: &str) -> bool {
     let simple = class.rsplit('.').next().unwrap_or(class);
     [class, simple, simple.strip_suffix(suffix).unwrap_or(simple)].contains(&given)
 }

@@ -121,8 +121,7 @@ impl<P: Platform> Connection<P> {
             )),
             ("3D", _) => Error::Fatal(format!("{name}: {said}. Check database.dbname")),
             ("42", "501") => Error::Fatal(format!(
-                "{name}: {said}. The user needs REPLICATION, and SELECT on the captured tables. Unless it is a superuser, create \
-                 the publication yourself"
+                "{name}: {said}. The user needs REPLICATION, and SELECT on the captured tables"
             )),
             // Connections, conflicts, resources, shutdowns, and a slot that is in use.
             ("08" | "40" | "57", _) | ("53", "100" | "200" | "300") | ("55", "006" | "P03") => {

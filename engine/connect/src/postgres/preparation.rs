@@ -70,7 +70,13 @@ pub(super) async fn prepare<P: Platform>(
     }
     warn(config, &tables);
     if let Some(statement) = statement {
-        connection.query_patiently::<0>(&statement).await?;
+        connection.query_patiently::<0>(&statement).await.map_err(|error| match error {
+            Error::Fatal(problem) => Error::Fatal(format!(
+                "the publication {publication} is missing or has other tables, and the connector cannot run `{statement}`. Run that \
+                 as a superuser, or set publication.name. The cause: {problem}"
+            )),
+            other => other,
+        })?;
         tracing::info!("ran {statement}");
     }
     Ok(())
@@ -89,7 +95,8 @@ fn warn(config: &PostgresConfig, published: &[Relation]) {
         config.tables.included.iter().filter(|(_, regex)| !names().any(|name| regex.is_match(&name)))
     {
         tracing::warn!(
-            "`{pattern}` in table.include.list matches no table of the publication {}; entries have the form SCHEMA.TABLE",
+            "`{pattern}` in table.include.list matches no table of the publication {0}. Entries have the form SCHEMA.TABLE; to publish a \
+             table, run `ALTER PUBLICATION {0} ADD TABLE ...`",
             config.publication
         );
     }

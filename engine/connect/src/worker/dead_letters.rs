@@ -42,7 +42,7 @@ impl<P: Platform> DeadLetters<P> {
             let place = format!("the record at offset {} of {}", record.offset, record.partition);
             if !errors.tolerates {
                 return Err(Error::Fatal(format!(
-                    "{place} failed in {stage}: {reason}. To go on after such records, set errors.tolerance=all and \
+                    "{place} failed in {stage}: {reason}. To continue after such records, set errors.tolerance=all and \
                      errors.deadletterqueue.topic.name"
                 )));
             }

@@ -85,7 +85,7 @@ pub(super) async fn run<P: Platform>(
     consumer
         .subscribe(config.topics.clone(), Listener(Rc::clone(&slot)))
         .map_err(|error| Error::Fatal(error.to_string()))?;
-    tracing::info!("connector {name} has started");
+    tracing::info!("starting connector {name}");
     slot.set(Some(Box::new(Task {
         next_put: shared.now(),
         next_commit: shared.now().after(shared.config.flush_interval),

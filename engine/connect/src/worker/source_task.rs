@@ -59,7 +59,7 @@ pub(super) async fn run<P: Platform>(
         return Ok(());
     };
     started?;
-    tracing::info!("connector {name} has started");
+    tracing::info!("starting connector {name}");
     let mut writer = Writer {
         producer: shared.producer(&format!("connector-producer-{name}-0"), &config.connector.producer)?,
         shared: Rc::clone(&shared),

@@ -23,7 +23,7 @@ impl<P: Platform> Shared<P> {
                 Ok(_) => self.clock().sleep(PATIENCE).await,
                 Err(_) => limit = (limit * 2).min(12 * PATIENCE),
             }
-            tracing::warn!("Kafka does not answer at {}; trying again", self.config.bootstrap_servers);
+            tracing::warn!("Kafka does not respond at {}; trying again", self.config.bootstrap_servers);
         }
     }
 

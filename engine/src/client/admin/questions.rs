@@ -137,7 +137,11 @@ impl<P: Platform> Admin<P> {
     }
 
     /// Asks one broker, or any, until it answers.
-    async fn ask<R>(&self, broker: Option<NodeId>, request: impl Into<Request>) -> Result<R, ClientError>
+    pub(super) async fn ask<R>(
+        &self,
+        broker: Option<NodeId>,
+        request: impl Into<Request>,
+    ) -> Result<R, ClientError>
     where
         R: TryFrom<Response, Error = ApiKey>,
     {

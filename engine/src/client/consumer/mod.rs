@@ -172,9 +172,13 @@ impl<P: Platform> Consumer<P> {
 
     /// Reads `partition` from `offset` on. False if it is not assigned.
     pub fn seek(&self, partition: &TopicPartition, offset: Offset) -> bool {
-        let position = Position { offset, leader_epoch: LeaderEpoch::NONE };
+        self.seek_position(partition, Some(Position { offset, leader_epoch: LeaderEpoch::NONE }))
+    }
+
+    /// The same with the leader epoch of the record before, so that a truncation since then is noticed. `None` takes the position away.
+    pub fn seek_position(&self, partition: &TopicPartition, position: Option<Position>) -> bool {
         let now = self.shared.cluster.now();
-        let sought = self.shared.state.borrow_mut().assignment.seek(partition, Some(position), now);
+        let sought = self.shared.state.borrow_mut().assignment.seek(partition, position, now);
         self.shared.signal.raise();
         sought
     }

@@ -118,6 +118,7 @@ fn figures(shape: &Shape) -> Figures {
     let outside = percentiles(samples - SEEDS * 14_000, shape.p50_ns, 21 * shape.p50_ns);
     Figures {
         streams: Default::default(),
+        sites: Default::default(),
         connectors: Default::default(),
         cross_rack_bytes: None,
         acked: samples,

@@ -55,6 +55,7 @@ pub(crate) fn metrics() -> Metrics {
     let all = [("record-send-rate", ""), ("record-send-rate", "checkout")]
         .map(|(name, source)| series(name, source, &rate));
     Metrics {
+        sites: Vec::new(),
         connectors: Default::default(),
         interval_ns: 10 * S,
         series: all.into_iter().chain([series("offline-partitions", "", &[Some(0)])]).collect(),

@@ -60,6 +60,7 @@ impl Candidate {
             Change::Broker(name, _)
             | Change::Topic(name, _)
             | Change::Producer(name, _)
+            | Change::Connector(name, _)
             | Change::Consumer(name, _) => Some(*name),
             Change::Replication(_) => Some("replication.factor"),
             Change::ExactlyOnce => Some("processing.guarantee"),

@@ -87,7 +87,11 @@ pub(super) fn violated(case: &Case<'_>, guarantees: &[Guarantee]) -> bool {
 fn lost(case: &Case<'_>) -> bool {
     match case.summary.judged(Guarantee::NoAckedRecordLost).map(|judged| &judged.verdict) {
         Some(Verdict::Broken) => true,
-        Some(Verdict::Allowed { setting, .. }) => !tribunal_reports::are_of_retention(setting),
+        Some(Verdict::Allowed { setting, .. }) => {
+            // No setting keeps the last records of a site that is lost.
+            !tribunal_reports::are_of_retention(setting)
+                && !setting.contains(tribunal_reports::artifact::SiteLoss::ALLOWS)
+        }
         _ => false,
     }
 }
@@ -182,6 +186,23 @@ pub(super) const PROBLEMS: &[Problem] = &[
             THREE_REPLICAS_AND_TWO_IN_SYNC,
             THREE_REPLICAS,
             THREE_BROKERS,
+            ("flush.messages=1", &[Change::Topic("flush.messages", "1")]),
+        ],
+    },
+    Problem {
+        name: "lost changes",
+        about: &[Guarantee::EveryChangeArrives],
+        kind: Kind::Happens,
+        remedies: &[],
+        solved: "every change arrived",
+        costs_during_faults: false,
+        may_be_normal: false,
+        is_there: |case| violated(case, &[Guarantee::EveryChangeArrives]),
+        changes: &[
+            ("producer.acks=all", &[Change::Connector("acks", "all")]),
+            ("min.insync.replicas=2", &[Change::Topic("min.insync.replicas", "2")]),
+            THREE_REPLICAS_AND_TWO_IN_SYNC,
+            THREE_REPLICAS,
             ("flush.messages=1", &[Change::Topic("flush.messages", "1")]),
         ],
     },

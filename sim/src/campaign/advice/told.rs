@@ -222,6 +222,7 @@ impl Trial<'_> {
                 && variant.consumers == changed.consumers
                 && variant.streams == changed.streams
                 && variant.connectors == changed.connectors
+                && variant.sites.mirrors == changed.sites.mirrors
                 && variant.topics == changed.topics
                 && variant.cluster.config == changed.cluster.config
         })
@@ -270,6 +271,7 @@ fn is_default(change: &Change) -> bool {
         Change::Producer(name, value) => (Scope::Producer, name, value),
         Change::Consumer(name, value) => (Scope::Consumer, name, value),
         Change::Replication(_)
+        | Change::Connector(..)
         | Change::Brokers(_)
         | Change::ExactlyOnce
         | Change::Commit(_)

@@ -119,9 +119,10 @@ fn fewer_tables(case: &Case) -> Vec<Step<'_>> {
 /// Every key of the cluster, the topics, the clients and the faults, each before the keys in it.
 fn keys(draft: &Draft) -> Vec<Vec<&str>> {
     let named = |kind| draft.keys(&[kind]).into_iter().map(move |name| vec![kind, name]);
-    let tables = ["topic", "producer", "consumer", "stream", "database", "connector", "fault"]
-        .into_iter()
-        .flat_map(named);
+    let tables =
+        ["topic", "producer", "consumer", "stream", "database", "connector", "site", "mirror", "fault"]
+            .into_iter()
+            .flat_map(named);
     let mut keys = Vec::new();
     for table in std::iter::once(vec!["cluster"]).chain(tables) {
         below(draft, &table, &mut keys);

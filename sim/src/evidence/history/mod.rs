@@ -7,6 +7,7 @@
 mod connector;
 mod content;
 mod group;
+mod mirror;
 mod progress;
 mod stream;
 mod transaction;
@@ -28,6 +29,7 @@ use crate::scenario::plan::{Plan, RECORD_BYTES, Writer};
 
 pub use connector::ConnectorHistory;
 pub use group::{Commit, CommitOutcome, Delivery, MemberLife, Ownership, PositionReset};
+pub use mirror::{AcrossSites, MirrorHistory, Start};
 pub use progress::Progress;
 pub use stream::StreamHistory;
 pub use transaction::{CommittedRead, Transaction, TransactionEnd};
@@ -277,6 +279,8 @@ pub struct History {
     pub streams: BTreeMap<String, StreamHistory>,
     /// The connectors, by the name of their table.
     pub connectors: BTreeMap<String, ConnectorHistory>,
+    /// What other sites got of it.
+    pub across: AcrossSites,
 }
 
 impl History {

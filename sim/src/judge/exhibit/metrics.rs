@@ -24,6 +24,7 @@ pub(super) fn of(samples: &Samples, connectors: Vec<CaptureTrack>) -> Metrics {
         interval_ns: u64::try_from(samples.interval.as_nanos()).unwrap_or(u64::MAX),
         series,
         connectors,
+        sites: Vec::new(),
     }
 }
 

@@ -14,6 +14,7 @@ mod percentiles;
 mod playback;
 mod replay;
 mod result_story;
+mod sites;
 mod story;
 mod transaction_story;
 mod windows;
@@ -24,7 +25,7 @@ use tribunal_reports::artifact::{Exhibit, FaultBand, Outage, Phase as PhaseBand,
 use super::summary::{Rank, RunSummary};
 use crate::evidence::view::{Phase, What};
 use crate::judge::measure::{Measured, active};
-use crate::judge::promise::Judgement;
+use crate::judge::promise::{Judgement, judge_all};
 use crate::run::RunOutcome;
 use crate::scenario::plan::Action;
 use crate::scenario::{Plan, Scenario};
@@ -41,6 +42,25 @@ const WINDOWS: u64 = 200;
 /// What the page shows of a run.
 #[must_use]
 pub fn exhibit(
+    scenario: &Scenario,
+    plan: &Plan,
+    run: &RunOutcome,
+    measured: &Measured,
+    summary: &RunSummary,
+    judgements: &[Judgement<'_>],
+) -> Exhibit {
+    if plan.sites.names.is_empty() {
+        return of_site(scenario, plan, run, measured, summary, judgements);
+    }
+    let shown = super::sites::shown(plan, run, measured);
+    let (site, own) = plan.each_site().zip(run.each_site()).nth(shown).unwrap_or((plan, run));
+    let mut exhibit = of_site(scenario, site, own, &measured.sites[shown], summary, &judge_all(site, own));
+    exhibit.why = format!("{}; the brokers and clients are those of site {}", exhibit.why, site.sites.name());
+    exhibit.metrics.sites = sites::tracks(plan, run, exhibit.window_ns);
+    exhibit
+}
+
+fn of_site(
     scenario: &Scenario,
     plan: &Plan,
     run: &RunOutcome,

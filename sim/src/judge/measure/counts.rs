@@ -37,6 +37,19 @@ pub struct Counts {
     pub afterwards: u64,
 }
 
+impl Counts {
+    pub(crate) fn add(&mut self, other: &Counts) {
+        self.sent += other.sent;
+        self.acked += other.acked;
+        self.failed += other.failed;
+        self.unknown += other.unknown;
+        self.consumed += other.consumed;
+        self.requests += other.requests;
+        self.late += other.late;
+        self.afterwards += other.afterwards;
+    }
+}
+
 pub(super) fn measure(plan: &Plan, run: &RunOutcome, pauses: &Pauses, started: &Started) -> Counts {
     let linger = plan.writers().map(|writer| writer.config.linger).max().unwrap_or_default();
     let (start, load_end) = run.load();

@@ -74,7 +74,13 @@ struct Doubts<'a> {
 impl Doubts<'_> {
     /// The values that a term may have, and why it is in doubt, if it is.
     fn range(&self, term: &Term, window: Option<&Window>) -> (Option<RangeInclusive<Value>>, Option<String>) {
+        if matches!(term, Term::Quantity(Quantity::Rpo(_) | Quantity::RpoTime(_)))
+            && self.facts.measured.across.is_incomplete
+        {
+            return (None, Some("the topics of a mirror could not be read at the end".to_owned()));
+        }
         if let Term::Quantity(Quantity::Rto(fault)) = term
+            && !self.facts.measured.across.rto.contains_key(fault)
             && let Some((so_far, why)) = self.recovery_cut_short(fault)
         {
             return (Some(Value::Duration(so_far)..=WITHOUT_END), Some(why));
@@ -87,7 +93,14 @@ impl Doubts<'_> {
             return (Some(Value::Duration(backlog.catch_up)..=WITHOUT_END), Some(why));
         }
         let doubt = match term {
-            Term::Quantity(quantity) => self.doubt(quantity, window),
+            Term::Quantity(quantity) if self.facts.measured.sites.is_empty() => self.doubt(quantity, window),
+            Term::Quantity(Quantity::Rto(fault)) if self.facts.measured.across.rto.contains_key(fault) => {
+                None
+            }
+            Term::Quantity(quantity) => {
+                let mut sites = self.plan.each_site().zip(self.facts.each_site());
+                sites.find_map(|(plan, facts)| Doubts { plan, facts }.doubt(quantity, window))
+            }
             Term::Constant(_) => None,
         };
         // Another consumer may be slower for certain.

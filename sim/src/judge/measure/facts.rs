@@ -9,6 +9,7 @@ use tribunal_engine::time::Instant;
 use super::{GroupFigures, Latencies, Measured, Throughput};
 use crate::evidence::view::{GroupView, PartitionView, What};
 use crate::run::RunOutcome;
+use crate::scenario::Guarantee;
 use crate::scenario::expr::{Facts, MaxOf, Metric, Quantity, Value, Window};
 use crate::scenario::metric::KafkaMetric;
 
@@ -22,6 +23,45 @@ pub struct RunFacts<'a> {
 }
 
 impl RunFacts<'_> {
+    /// With sites, the facts of each one alone.
+    pub(super) fn each_site(&self) -> impl Iterator<Item = RunFacts<'_>> {
+        self.run.each_site().zip(&self.measured.sites).map(|(run, measured)| RunFacts { run, measured })
+    }
+
+    /// The value of a quantity that the joined figures do not have: it is that of the site that has its subject.
+    fn of_sites(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Value> {
+        let across = &self.measured.across;
+        let mut values = self.each_site().filter_map(|site| site.value(quantity, window));
+        let inner = if let Quantity::Max(MaxOf::Quantity(inner)) = quantity { inner } else { quantity };
+        match (quantity, inner, window) {
+            (_, Quantity::Violations(guarantee), _) => {
+                let with_sites = across.lost.iter().filter(|_| *guarantee == Guarantee::NoAckedRecordLost);
+                Value::sum(values.chain(with_sites.map(|(.., records)| Value::Count(*records))))
+            }
+            (_, Quantity::SnapshotsLoaded | Quantity::CrossRackBytes, _) => Value::sum(values),
+            (_, Quantity::Repeated(table), _) => {
+                let elsewhere =
+                    across.figures.failovers.iter().filter(|one| one.group == *table && one.is_real);
+                Value::sum(values.chain(elsewhere.map(|one| Value::Count(one.repeated.total))))
+            }
+            (Quantity::Max(_), Quantity::Unmirrored(topic), _) => {
+                Some(Value::Count(across.unmirrored.get(topic)?.1))
+            }
+            (.., Some(Window::Of(table))) if quantity.metric() == Some(Metric::Produce) => {
+                let own = self.each_site().filter(|site| site.measured.throughput.contains_key(table));
+                own.filter_map(|site| site.value(quantity, window))
+                    .reduce(|one, other| if other > one { other } else { one })
+            }
+            _ if quantity.partition().is_some()
+                || quantity.group().is_some()
+                || quantity.connector().is_some() =>
+            {
+                values.next()
+            }
+            _ => None,
+        }
+    }
+
     fn partition(&self, name: &TopicPartition) -> Option<&PartitionView> {
         self.run.view.partitions.get(name)
     }
@@ -117,6 +157,11 @@ fn most_members(group: &GroupView) -> Value {
 
 impl Facts for RunFacts<'_> {
     fn value(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Value> {
+        if !self.measured.sites.is_empty()
+            && let Some(value) = self.of_sites(quantity, window)
+        {
+            return Some(value);
+        }
         let count = |value: i64| Value::Count(u64::try_from(value).unwrap_or(0));
         let Measured { counts, .. } = self.measured;
         match quantity {
@@ -157,6 +202,9 @@ impl Facts for RunFacts<'_> {
             Quantity::WalHeld(name) => {
                 Some(Value::Count(self.run.history.connectors.get(name)?.journal.progress().wal_held))
             }
+            Quantity::Unmirrored(topic) => Some(Value::Count(self.measured.across.unmirrored.get(topic)?.0)),
+            Quantity::Rpo(fault) => Some(Value::Count(self.measured.across.rpo.get(fault)?.0)),
+            Quantity::RpoTime(fault) => Some(Value::Duration(self.measured.across.rpo.get(fault)?.1)),
             Quantity::Rto(fault) => self.measured.rto(fault).map(Value::Duration),
             Quantity::Unavailable(name) => self.unavailable(name).map(Value::Duration),
             Quantity::Sampled(metric) => self.sampled(*metric, |_, later| later),

@@ -25,6 +25,7 @@ mod facts;
 mod group;
 mod held_up;
 pub(crate) mod in_sync;
+mod joined;
 mod late_answers;
 mod latency;
 mod lingering;
@@ -34,6 +35,7 @@ mod pauses;
 mod recovery;
 mod refusals;
 mod sends;
+mod sites;
 mod streams;
 mod strikes;
 mod throttle;
@@ -61,6 +63,8 @@ pub use group::{Backlog, GroupFigures, Lag, LagStep, Overload};
 pub use latency::Latencies;
 pub(crate) use loss::by_firing as losses_by_firing;
 pub use recovery::{FaultRecovery, leaders_at};
+pub use sites::Across;
+pub(crate) use sites::exposure;
 pub use streams::StreamFigures;
 pub use throughput::Throughput;
 pub use transactions::TransactionCounts;
@@ -227,6 +231,10 @@ pub struct Measured {
     pub streams: BTreeMap<String, StreamFigures>,
     /// The connectors, by the name of their table.
     pub connectors: BTreeMap<String, tribunal_reports::artifact::ConnectorFigures>,
+    /// What is between sites.
+    pub across: Across,
+    /// With sites, the figures of each one alone.
+    pub sites: Vec<Measured>,
 }
 
 impl Measured {
@@ -286,7 +294,7 @@ impl Measured {
     #[must_use]
     pub fn rto(&self, fault: &str) -> Option<Duration> {
         let own = self.recoveries.iter().filter(|recovery| recovery.fault == fault);
-        own.filter_map(FaultRecovery::rto).max()
+        self.across.rto.get(fault).copied().or_else(|| own.filter_map(FaultRecovery::rto).max())
     }
 }
 
@@ -312,6 +320,10 @@ pub fn end_of(run: &RunOutcome) -> Instant {
 /// Takes the figures of a run.
 #[must_use]
 pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
+    if plan.sites.names.is_empty() { measure_site(plan, run) } else { joined::of_sites(plan, run) }
+}
+
+fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
     let (start, load_end) = run.load();
     let load = Span { start, end: load_end };
     let end = end_of(run);
@@ -357,6 +369,8 @@ pub fn measure(plan: &Plan, run: &RunOutcome) -> Measured {
         between_racks: run.between_racks,
         streams: streams::of(plan, run),
         connectors: connectors::of(plan, run),
+        across: Across::default(),
+        sites: Vec::new(),
         lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
         outage_by_firing: BTreeMap::new(),
     };

@@ -128,7 +128,15 @@ fn brokers_among(names: &[String]) -> Vec<NodeId> {
 }
 
 pub(super) fn stops_process(action: &Action) -> bool {
-    matches!(action, Action::Crash | Action::PowerLoss | Action::Restart | Action::Remove | Action::Pause)
+    matches!(
+        action,
+        Action::Crash
+            | Action::PowerLoss
+            | Action::Restart
+            | Action::Remove
+            | Action::Pause
+            | Action::FailOver { .. }
+    )
 }
 
 /// What happened from one time to another, both included.

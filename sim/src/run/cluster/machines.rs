@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::id::NodeId;
 
+use super::sites::in_site;
 use super::{OPERATOR, host_name, models};
 use crate::evidence::traffic::RackTraffic;
-use crate::runtime::{HostId, LineSink, RuntimeSettings, Simulation};
+use crate::runtime::{HostId, Latency, LineSink, NetworkSettings, RuntimeSettings, Simulation};
 use crate::scenario::Plan;
 use crate::scenario::plan::Network;
 
@@ -17,40 +18,51 @@ pub(super) struct Machines {
     pub(super) clients: BTreeMap<String, HostId>,
 }
 
+/// The latency within a rack, and that between any other hosts of a site.
+fn latencies(plan: &Plan) -> (Latency, Latency) {
+    let between = models::latency(plan.cluster.network.latency);
+    (plan.cluster.racks.as_ref().map_or(between, |racks| models::latency(racks.latency)), between)
+}
+
+/// A simulation without hosts.
+pub(super) fn simulation(plan: &Plan, seed: u64, trace: Option<LineSink>) -> Simulation {
+    let network = NetworkSettings { latency: latencies(plan).0, ..models::network(&plan.cluster.network) };
+    let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
+    simulation.record_trace(trace);
+    if plan.run.network == Network::Turmoil {
+        simulation.use_turmoil();
+    }
+    simulation
+}
+
 impl Machines {
-    pub(super) fn new(plan: &Plan, seed: u64, clients: &[String], trace: Option<LineSink>) -> Machines {
-        let mut network = models::network(&plan.cluster.network);
-        let between_racks = network.latency;
-        if let Some(racks) = &plan.cluster.racks {
-            network.latency = models::latency(racks.latency);
-        }
-        let mut simulation = Simulation::new(seed, RuntimeSettings { network, ..RuntimeSettings::default() });
-        simulation.record_trace(trace);
-        if plan.run.network == Network::Turmoil {
-            simulation.use_turmoil();
-        }
+    /// Adds the hosts of a site.
+    pub(super) fn add(mut simulation: Simulation, plan: &Plan, clients: &[String]) -> Machines {
         let (machine, buffers) =
             (models::host(&plan.cluster), models::node_buffers(&plan.cluster.properties));
         let mut nodes = BTreeMap::new();
         for id in plan.cluster.broker_ids().chain(plan.cluster.controller_ids()) {
-            let host =
-                *nodes.entry(id).or_insert_with(|| simulation.add_host(&host_name(id), machine.clone()));
+            let host = *nodes
+                .entry(id)
+                .or_insert_with(|| simulation.add_host(&in_site(plan, &host_name(id)), machine.clone()));
             simulation.set_socket_buffers(host, buffers);
             simulation.limit_dirty_bytes(host, plan.cluster.dirty_limit);
         }
         let names = clients.iter().map(String::as_str).chain([OPERATOR]);
-        let clients =
-            names.map(|name| (name.to_owned(), simulation.add_host(name, models::client_host()))).collect();
+        let clients = names
+            .map(|name| (name.to_owned(), simulation.add_host(&in_site(plan, name), models::client_host())))
+            .collect();
         let mut machines = Machines { simulation, nodes, clients };
         machines.set_client_buffers(plan);
-        if let Some(racks) = &plan.cluster.racks {
-            let placed = racks_of(plan, (&machines.nodes, &machines.clients));
-            let hosts_in = |name: &str| {
-                placed.iter().filter(|(_, rack)| **rack == name).map(|(host, _)| *host).collect()
-            };
-            machines
-                .simulation
-                .set_zones(&racks.names().into_iter().map(hosts_in).collect::<Vec<_>>(), between_racks);
+        let placed = racks_of(plan, (&machines.nodes, &machines.clients));
+        let hosts_in =
+            |name: &str| placed.iter().filter(|(_, rack)| **rack == name).map(|(host, _)| *host).collect();
+        let zones: Vec<Vec<HostId>> =
+            plan.cluster.racks.iter().flat_map(|racks| racks.names()).map(hosts_in).collect();
+        if !plan.sites.names.is_empty() {
+            machines.simulation.add_site(&zones, latencies(plan));
+        } else if plan.cluster.racks.is_some() {
+            machines.simulation.set_zones(&zones, latencies(plan).1);
         }
         machines
     }
@@ -73,7 +85,13 @@ impl Machines {
         let workers = plan.connectors.iter().map(|table| {
             (vec![table.worker_host()], models::client_buffers(Some(&table.worker.producer), None))
         });
-        for (names, buffers) in producers.chain(consumers).chain(streams).chain(workers) {
+        let mirrors = plan.sites.own_mirrors().map(|table| {
+            (
+                vec![table.host()],
+                models::client_buffers(Some(&table.flow.worker.producer), Some(&table.flow.consumer)),
+            )
+        });
+        for (names, buffers) in producers.chain(consumers).chain(streams).chain(workers).chain(mirrors) {
             for host in names.iter().filter_map(|name| self.clients.get(name)) {
                 self.simulation.set_socket_buffers(*host, buffers);
             }

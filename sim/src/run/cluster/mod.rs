@@ -15,6 +15,7 @@ mod refusal;
 mod requests;
 mod sampler;
 mod scraper;
+mod sites;
 mod speeds;
 mod witness;
 mod world;
@@ -38,6 +39,7 @@ use machines::Machines;
 pub use recorder::Recorder;
 pub(super) use requests::ActiveRequestFault;
 use requests::{AtBroker, RequestFaults};
+pub(super) use sites::seen_from_elsewhere;
 pub(super) use speeds::Speed;
 use speeds::Speeds;
 use witness::Witness;
@@ -101,6 +103,8 @@ pub struct Cluster {
     sampler: Rc<Sampler>,
     speeds: Speeds,
     requests: Rc<RequestFaults>,
+    /// The clusters of the other sites.
+    others: Vec<Cluster>,
 }
 
 impl Cluster {
@@ -113,8 +117,24 @@ impl Cluster {
         recorder: Rc<Recorder>,
         trace: Option<LineSink>,
     ) -> Cluster {
-        let Machines { simulation, nodes, clients } = Machines::new(plan, seed, clients, trace);
-        let rng = Rng::from_seed(seed);
+        Cluster::on(
+            Machines::add(machines::simulation(plan, seed, trace), plan, clients),
+            plan,
+            seed,
+            recorder,
+        )
+    }
+
+    fn on(
+        Machines { simulation, nodes, clients }: Machines,
+        plan: &Plan,
+        seed: u64,
+        recorder: Rc<Recorder>,
+    ) -> Cluster {
+        let rng = match plan.sites.name() {
+            "" => Rng::from_seed(seed),
+            site => Rng::from_seed(seed).fork(&format!("site/{site}")),
+        };
         recorder.listen(plan);
         Cluster {
             simulation,
@@ -137,12 +157,14 @@ impl Cluster {
                 .iter()
                 .flat_map(ConsumerPlan::late_hosts)
                 .chain(plan.streams.iter().flat_map(StreamPlan::late_hosts))
+                .chain(plan.sites.arrivals().flat_map(|table| table.hosts.clone()))
                 .collect(),
             ended: Rc::default(),
             weakened: None,
             sampler: Rc::new(Sampler::new(plan.run.duration)),
             speeds: Speeds::default(),
             requests: Rc::default(),
+            others: Vec::new(),
         }
     }
 
@@ -182,7 +204,7 @@ impl Cluster {
     /// Where clients first ask: every broker.
     #[must_use]
     pub fn bootstrap(&self) -> Vec<Endpoint> {
-        self.plan.cluster.broker_ids().map(endpoint).collect()
+        self.plan.cluster.broker_ids().map(|id| self.endpoint(id)).collect()
     }
 
     /// For tasks: time and attention.
@@ -230,21 +252,25 @@ impl Cluster {
         self.plan.producers.iter().any(|producer| is_client_of(&producer.name, name))
     }
 
-    /// Whether a member of a group, an instance of a stream or a worker runs on the host.
+    /// Whether a member of a group, an instance of a stream, a worker or a mirror runs on the host.
     fn is_member(&self, name: &str) -> bool {
         let groups = self.plan.consumers.iter().filter(|consumer| consumer.group.is_some());
         let mut tables =
             groups.map(|consumer| &consumer.name).chain(self.plan.streams.iter().map(|stream| &stream.name));
         tables.any(|table| is_client_of(table, name)) && self.clients.contains_key(name)
             || self.plan.connectors.iter().any(|connector| connector.worker_host() == name)
+            || self.plan.sites.hosts().any(|host| host == name)
     }
 
     /// Lets time pass in pieces: whoever interrupts the process does not wait for an hour in which nothing happens.
     fn pass_time(&mut self, deadline: Instant) -> Paused {
         loop {
             crate::run::go_on();
-            self.sampler.read_clients(self.now(), &self.recorder.view());
-            let piece = self.now().after(PIECE).min(deadline).min(self.sampler.next());
+            self.all().for_each(|site| site.sampler.read_clients(self.now(), &site.recorder.view()));
+            let piece = self
+                .all()
+                .map(|site| site.sampler.next())
+                .fold(self.now().after(PIECE).min(deadline), Instant::min);
             let paused = self.simulation.run_until(piece);
             if paused == Paused::Attention || piece == deadline {
                 return paused;
@@ -254,8 +280,14 @@ impl Cluster {
 
     /// Lets time pass until `deadline`, or until somebody asked for attention.
     pub fn run_until(&mut self, deadline: Instant) -> Paused {
-        let next = self.halts.next_return().map_or(deadline, |next| next.min(deadline));
+        let next = self.all().filter_map(|site| site.halts.next_return()).fold(deadline, Instant::min);
         let paused = self.pass_time(next);
+        let has_started = self.tend() | self.others.iter_mut().fold(false, |any, site| any | site.tend());
+        if has_started { Paused::Attention } else { paused }
+    }
+
+    /// Takes note of the processes that have ended, and starts those that are due. Returns whether there were any of these.
+    fn tend(&mut self) -> bool {
         for node in self.halted.take() {
             self.halt(node);
         }
@@ -273,7 +305,7 @@ impl Cluster {
         for client in self.ended.take() {
             self.simulation.exit(self.client(&client));
         }
-        if due.is_empty() { paused } else { Paused::Attention }
+        !due.is_empty()
     }
 
     /// Lets time pass until `done` says so; false if `deadline` came first. Asks every 5 ms.
@@ -330,6 +362,7 @@ impl Cluster {
 
     /// Writes down what the scenario does.
     pub fn note_fault(&self, what: What) {
+        self.tell_other_sites(&what);
         self.note(None, what);
     }
 
@@ -367,11 +400,11 @@ impl Cluster {
         let (is_broker, is_controller) = self.roles(node);
         self.shutdowns.insert(node, if is_broker { broker_stops.clone() } else { controller_stops.clone() });
         if is_controller {
-            let settings = self.controller_settings(node, &stream);
+            let (settings, endpoint) =
+                (self.controller_settings(node, &stream), self.controller_endpoint(node));
             let (platform, observer) = (platform.clone(), observer.clone());
             let (shutdown, end, halt) = (controller_stops.clone(), end.clone(), halt.clone());
             self.simulation.spawn(host, "controller", async move {
-                let endpoint = controller_endpoint(node);
                 match start_controller(platform, settings, endpoint, observer, &shutdown).await {
                     Ok(()) => end(),
                     // Kafka halts the whole process, with the broker in it.
@@ -431,7 +464,7 @@ impl Cluster {
     }
 
     fn voters(&self) -> BTreeMap<NodeId, Endpoint> {
-        self.plan.cluster.controller_ids().map(|id| (id, controller_endpoint(id))).collect()
+        self.plan.cluster.controller_ids().map(|id| (id, self.controller_endpoint(id))).collect()
     }
 
     fn broker_settings(&self, node: NodeId, mut stream: Rng) -> BrokerSettings {
@@ -439,7 +472,7 @@ impl Cluster {
         BrokerSettings {
             node,
             cluster_id: CLUSTER_ID.to_owned(),
-            endpoint: endpoint(node),
+            endpoint: self.endpoint(node),
             rack: self.plan.cluster.rack_of(node).map(str::to_owned),
             incarnation: IncarnationId(incarnation),
             voters: self.voters(),
@@ -453,14 +486,6 @@ impl Cluster {
 #[must_use]
 pub fn host_name(node: NodeId) -> String {
     if node.0 >= FIRST_CONTROLLER { format!("controller-{node}") } else { format!("broker-{node}") }
-}
-
-fn endpoint(node: NodeId) -> Endpoint {
-    Endpoint::new(&host_name(node), PORT)
-}
-
-fn controller_endpoint(node: NodeId) -> Endpoint {
-    Endpoint::new(&host_name(node), CONTROLLER_PORT)
 }
 
 /// The directory of a controller when the cluster was made.

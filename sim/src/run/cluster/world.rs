@@ -6,15 +6,16 @@ use tribunal_engine::broker::partition_of_group;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
+use super::sites::direction;
 use super::{Cluster, host_name, models};
 use crate::evidence::damage::DamageKind;
 use crate::evidence::view::{ClusterView, Rot, What};
 use crate::run::workload::SlowWork;
-use crate::runtime::{Direction, DiskFaultId, FaultId, HostId, SlowLink};
+use crate::runtime::{DiskFaultId, FaultId, HostId, SlowLink};
 use crate::scenario::disk_fault::{DiskFaultKind, DiskFaultPlan};
 use crate::scenario::distribution::Distribution;
 use crate::scenario::file_loss::{FileLoss, FileLossKind};
-use crate::scenario::plan::{ConsumerPlan, Cut, StreamPlan};
+use crate::scenario::plan::{ConsumerPlan, Cut, OnPowerLoss, StreamPlan};
 
 /// How long a broker that is asked to stop waits for the controller's leave: the grace period of an orchestrator.
 /// Kafka alone would wait five minutes.
@@ -41,7 +42,7 @@ impl Host {
 
 /// A network fault that can be ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NetworkFault(Vec<FaultId>);
+pub struct NetworkFault(pub(super) Vec<FaultId>);
 
 /// A fault of disks that can be mended, and what it has struck already.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -127,7 +128,7 @@ impl Cluster {
         }
     }
 
-    fn host_ids(&self, hosts: &[Host]) -> Vec<HostId> {
+    pub(super) fn host_ids(&self, hosts: &[Host]) -> Vec<HostId> {
         hosts.iter().map(|host| self.host_id(host)).collect()
     }
 
@@ -140,6 +141,13 @@ impl Cluster {
         if let Host::Node(node) = host {
             self.halts.forget_return(*node);
         }
+    }
+
+    pub(super) fn lose_power(&mut self, host: &Host, model: OnPowerLoss) {
+        self.forget_return(host);
+        self.simulation.power_loss(self.host_id(host), models::power_loss(model));
+        self.note_host(host, What::PowerLost);
+        self.report_losses(host, self.host_id(host), None);
     }
 
     fn note_host(&self, host: &Host, what: What) {
@@ -257,11 +265,7 @@ impl World for Cluster {
     }
 
     fn power_loss(&mut self, host: &Host) {
-        self.forget_return(host);
-        let model = models::power_loss(self.plan.cluster.on_power_loss);
-        self.simulation.power_loss(self.host_id(host), model);
-        self.note_host(host, What::PowerLost);
-        self.report_losses(host, self.host_id(host), None);
+        self.lose_power(host, self.plan.cluster.on_power_loss);
     }
 
     fn start(&mut self, host: &Host) {
@@ -291,11 +295,11 @@ impl World for Cluster {
     }
 
     fn partition(&mut self, from: &[Host], to: &[Host], cut: Cut) -> NetworkFault {
-        let direction = match cut {
-            Cut::Full => Direction::Full,
-            Cut::OneWay => Direction::OneWay,
-        };
-        NetworkFault(vec![self.simulation.partition(&self.host_ids(from), &self.host_ids(to), direction)])
+        NetworkFault(vec![self.simulation.partition(
+            &self.host_ids(from),
+            &self.host_ids(to),
+            direction(cut),
+        )])
     }
 
     fn slow_link(&mut self, one: &[Host], other: &[Host], latency: Distribution) -> NetworkFault {

@@ -17,6 +17,7 @@ pub(super) enum Undo {
     Nothing,
     Process(Held),
     Network(NetworkFault, Sides),
+    Wan(NetworkFault),
     Disks(DiskFault),
     Work(Vec<(Host, SlowWork)>),
     Speed(Speed),
@@ -56,7 +57,7 @@ pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds:
     let held = match action {
         Action::Crash | Action::PowerLoss | Action::LoseFiles(_) => Held::Down,
         Action::Restart => Held::Stopping,
-        Action::Remove => Held::Leaving,
+        Action::Remove | Action::FailOver { .. } => Held::Leaving,
         Action::Pause => Held::Paused,
         Action::Partition { .. }
         | Action::SlowLink { .. }
@@ -71,7 +72,8 @@ pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds:
         | Action::Requests(_)
         | Action::ClockJump { .. }
         | Action::ClockDrift { .. }
-        | Action::SlowCpu { .. } => return None,
+        | Action::SlowCpu { .. }
+        | Action::Elsewhere { .. } => return None,
     };
     cluster.reconfigure(host, &strike.config);
     match held {
@@ -80,6 +82,7 @@ pub(super) fn strike(strike: &Strike, host: &Host, cluster: &mut Cluster, holds:
         Held::Down | Held::Stopping => {
             holds.take_down(host);
             match action {
+                Action::PowerLoss if strike.site_lost().is_some() => cluster.lose_with_its_site(host),
                 Action::PowerLoss => cluster.power_loss(host),
                 Action::LoseFiles(loss) => cluster.lose_files(host, loss),
                 _ if held == Held::Stopping => cluster.stop(host),
@@ -98,6 +101,12 @@ pub(super) fn begin(
     holds: &mut Holds,
 ) -> (Vec<Host>, Undo) {
     let nobody = || (Vec::new(), Undo::Nothing);
+    if let Some(fault) = cluster.disturb_wan(&strike.action) {
+        return (Vec::new(), Undo::Wan(fault));
+    }
+    if let Action::FailOver { to } = &strike.action {
+        return (fail_over(strike, to, rng, cluster, holds), Undo::Process(Held::Leaving));
+    }
     let mut hits = match &strike.action {
         Action::Add => newcomers(strike, cluster),
         _ => resolve(&strike.targets, cluster, rng),
@@ -144,7 +153,10 @@ pub(super) fn begin(
                 return nobody();
             }
             hits.clone_from(&a);
-            let fault = cluster.partition(&a, &b, *cut);
+            let mut fault = cluster.partition(&a, &b, *cut);
+            if is_rest {
+                cluster.cut_from_other_sites(&a, *cut, &mut fault);
+            }
             let nodes = |side: &[Host]| side.iter().filter(|host| matches!(host, Host::Node(_))).count();
             Undo::Network(fault, sides(&a, &b, is_rest && nodes(&b) >= nodes(&a)))
         }
@@ -184,6 +196,27 @@ pub(super) fn begin(
         }
     };
     (hits, undo)
+}
+
+/// Stops the clients for good, also those that are down, and starts their tables in the other site.
+fn fail_over(
+    strike: &Strike,
+    to: &str,
+    rng: &mut Rng,
+    cluster: &mut Cluster,
+    holds: &mut Holds,
+) -> Vec<Host> {
+    let hits = resolve(&strike.targets, cluster, rng);
+    for host in &hits {
+        holds.take_down(host);
+        cluster.stop(host);
+    }
+    for target in &strike.targets.0 {
+        if let Target::Producer(table) | Target::Consumer(table) = target {
+            cluster.at(cluster.site_named(to), |other| other.take_over(table));
+        }
+    }
+    hits
 }
 
 /// A rack has clients, too, but those have neither a disk nor a processor.

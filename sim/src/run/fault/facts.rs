@@ -3,7 +3,8 @@
 use tribunal_engine::time::Instant;
 
 use crate::evidence::view::ClusterView;
-use crate::run::workload::Counts;
+use crate::run::cluster::Cluster;
+use crate::run::workload::{Counts, Load};
 use crate::scenario::expr::{Facts, Quantity, Value, Window};
 
 /// The state of a run at one moment.
@@ -43,8 +44,42 @@ impl Facts for RunningFacts<'_> {
             Quantity::Captured(name) => Some(count(self.counts.capture(name)?.captured)),
             Quantity::Unstored(name) => Some(count(self.counts.capture(name)?.unstored())),
             Quantity::WalHeld(name) => Some(count(self.counts.capture(name)?.wal_held)),
+            Quantity::Unmirrored(topic) => {
+                let own = self.view.partitions.iter().filter(|(name, _)| name.topic.as_str() == topic);
+                own.map(|(name, state)| (state.readable_end().0 - self.counts.mirrored(name).0).max(0))
+                    .reduce(i64::saturating_add)
+                    .map(number)
+            }
             // Only known when all is over.
             _ => None,
+        }
+    }
+}
+
+/// The same of all sites. Counts of clients are added; anything else is that of the first site that has it.
+pub(super) struct FactsOfSites<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) loads: &'a [Load],
+    pub(super) load_began: Instant,
+}
+
+impl Facts for FactsOfSites<'_> {
+    fn value(&self, quantity: &Quantity, window: Option<&Window>) -> Option<Value> {
+        let mut values = self.loads.iter().enumerate().filter_map(|(site, load)| {
+            let view = self.cluster.of(site).recorder().view();
+            RunningFacts {
+                view: &view,
+                counts: load.counts(),
+                load_began: self.load_began,
+                now: self.cluster.now(),
+            }
+            .value(quantity, window)
+        });
+        match quantity {
+            Quantity::Sent | Quantity::Acked | Quantity::Consumed | Quantity::SnapshotsLoaded => {
+                Value::sum(values)
+            }
+            _ => values.next(),
         }
     }
 }

@@ -22,6 +22,8 @@ pub(super) struct Firing {
     strike: Strike,
     state: State,
     pub(super) record: FaultRecord,
+    /// The site in which it acts.
+    pub(super) site: usize,
 }
 
 enum State {
@@ -80,7 +82,7 @@ impl Firing {
         if let State::Active { undo: Undo::Network(_, sides) | Undo::Requests(_, sides), .. } = &state {
             cluster.note_hits(|hits| _ = hits.sides.insert(record.label(), sides.clone()));
         }
-        Some(Firing { strike, state, record })
+        Some(Firing { strike, state, record, site: cluster.site() })
     }
 
     /// When to look again at the latest; `poll` for what tells of itself only when it is asked.
@@ -95,6 +97,11 @@ impl Firing {
             // The end of a process draws attention by itself.
             State::Stopping { .. } | State::Done => None,
         }
+    }
+
+    /// The site that is lost with it.
+    pub(super) fn site_lost(&self) -> Option<&str> {
+        self.strike.site_lost()
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -224,7 +231,7 @@ impl Firing {
         match undo {
             Undo::Process(held) => hits.iter().for_each(|host| held.release(host, cluster, holds)),
             Undo::Nothing | Undo::Operation(_) => {}
-            Undo::Network(network, _) => cluster.heal(network),
+            Undo::Network(network, _) | Undo::Wan(network) => cluster.heal(network),
             Undo::Speed(speed) => hits.iter().for_each(|host| cluster.set_speed(host, speed, false)),
             Undo::Requests(fault, _) => self.record.struck = Some(cluster.stop_intercepting(&fault)),
             Undo::Work(slow) => {

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 
-use super::facts::RunningFacts;
+use super::facts::FactsOfSites;
 use super::firing::Firing;
 use super::holds::Holds;
 use crate::run::FaultRecord;
-use crate::run::cluster::Cluster;
+use crate::run::cluster::{Cluster, Host, World as _, seen_from_elsewhere};
 use crate::run::workload::Load;
 use crate::scenario::Plan;
-use crate::scenario::plan::{FaultPlan, Moment, Strike, Trigger};
+use crate::scenario::plan::{Action, FaultPlan, Moment, Strike, Trigger};
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.
 const POLL: Duration = Duration::from_millis(10);
@@ -24,7 +24,8 @@ pub struct Schedule {
     firings: Vec<Firing>,
     /// The places of those that are not over.
     under_way: Vec<usize>,
-    holds: Holds,
+    /// Of each site.
+    holds: Vec<Holds>,
     load_began: Instant,
     /// How long the cluster has to settle when the load is over.
     settle: Duration,
@@ -33,6 +34,8 @@ pub struct Schedule {
 /// A fault and when it fires next.
 struct Armed {
     plan: FaultPlan,
+    /// The site in which it acts.
+    site: usize,
     rng: Rng,
     /// When it fires, as far as that is known.
     due: BTreeSet<Instant>,
@@ -45,7 +48,8 @@ impl Schedule {
     /// Arms every fault of the plan; times count from `load_began`.
     #[must_use]
     pub fn new(plan: &Plan, rng: &Rng, load_began: Instant) -> Schedule {
-        let arm = |plan: &FaultPlan| {
+        let sites = &plan.sites.of_faults;
+        let arm = |(index, plan): (usize, &FaultPlan)| {
             let mut rng = rng.fork(&format!("fault/{}", plan.name));
             let mut due = BTreeSet::new();
             match &plan.trigger {
@@ -59,14 +63,18 @@ impl Schedule {
                 Trigger::When(_) | Trigger::After { .. } => {}
             }
             let watches = matches!(plan.trigger, Trigger::When(_));
-            Armed { plan: plan.clone(), rng, due, watches, fired: 0 }
+            let plan = FaultPlan {
+                strikes: plan.strikes.iter().map(Strike::as_written).cloned().collect(),
+                ..plan.clone()
+            };
+            Armed { plan, site: sites.get(index).copied().unwrap_or(0), rng, due, watches, fired: 0 }
         };
-        let faults = plan.faults.iter().map(arm).collect();
+        let faults = plan.faults.iter().enumerate().map(arm).collect();
         Schedule {
             faults,
             firings: Vec::new(),
             under_way: Vec::new(),
-            holds: Holds::default(),
+            holds: plan.each_site().map(|_| Holds::default()).collect(),
             load_began,
             settle: plan.settle_max(),
         }
@@ -90,29 +98,43 @@ impl Schedule {
 
     /// Begins and ends what is due.
     pub fn look(&mut self, cluster: &mut Cluster, load: &Load) {
+        self.look_at_sites(cluster, std::slice::from_ref(load));
+    }
+
+    /// Lets time pass and faults strike until `end`. There is a load for each site.
+    pub(in crate::run) fn play(&mut self, cluster: &mut Cluster, loads: &[Load], end: Instant) {
+        watch(cluster, self.watches());
+        while cluster.now() < end {
+            self.look_at_sites(cluster, loads);
+            let next = self.next_look(cluster.now()).unwrap_or(end).min(end);
+            cluster.run_until(next);
+        }
+    }
+
+    fn look_at_sites(&mut self, cluster: &mut Cluster, loads: &[Load]) {
         for index in 0..self.faults.len() {
-            if self.is_due(index, cluster, load) {
-                self.fire(index, cluster);
+            if self.is_due(index, cluster, loads) {
+                cluster.at(self.faults[index].site, |cluster| self.fire(index, cluster));
             }
         }
         for place in 0..self.under_way.len() {
             let index = self.under_way[place];
-            if self.firings[index].look(cluster, &mut self.holds) {
+            let firing = &mut self.firings[index];
+            if cluster.at(firing.site, |cluster| firing.look(cluster, &mut self.holds[firing.site])) {
                 self.ended(index, cluster.now());
             }
         }
         self.under_way.retain(|index| !self.firings[*index].is_done());
-        cluster.recorder().watch(self.watches());
+        watch(cluster, self.watches());
     }
 
     /// Whether the fault fires now. A moment that has come is used up; an expression that is true is not, as its fault
     /// may find nobody to hit.
-    fn is_due(&mut self, index: usize, cluster: &Cluster, load: &Load) -> bool {
+    fn is_due(&mut self, index: usize, cluster: &Cluster, loads: &[Load]) -> bool {
         let now = cluster.now();
         let fault = &mut self.faults[index];
         if let (true, Trigger::When(expression)) = (fault.watches, &fault.plan.trigger) {
-            let view = cluster.recorder().view();
-            let facts = RunningFacts { view: &view, counts: load.counts(), load_began: self.load_began, now };
+            let facts = FactsOfSites { cluster, loads, load_began: self.load_began };
             return expression.evaluate(&facts) == Some(true);
         }
         let Some(at) = fault.due.first().copied().filter(|at| *at <= now) else { return false };
@@ -134,7 +156,8 @@ impl Schedule {
         }
         let strike = fault.draw();
         let number = fault.fired + 1;
-        let firing = Firing::begin(&fault.plan, strike, number, &mut fault.rng, cluster, &mut self.holds);
+        let firing =
+            Firing::begin(&fault.plan, strike, number, &mut fault.rng, cluster, &mut self.holds[fault.site]);
         // Nobody to hit at this moment: a trigger by state may find somebody later.
         let Some(firing) = firing else { return };
         fault.watches = false;
@@ -177,17 +200,46 @@ impl Schedule {
             fault.watches = false;
         }
         for firing in &mut self.firings {
-            firing.end_now(cluster, &mut self.holds);
+            cluster.at(firing.site, |cluster| firing.end_now(cluster, &mut self.holds[firing.site]));
         }
         // Nothing hinders them any more.
         for firing in &mut self.firings {
-            firing.stop_and_end(cluster, &mut self.holds);
+            cluster.at(firing.site, |cluster| firing.stop_and_end(cluster, &mut self.holds[firing.site]));
         }
         // The operator may need a broker that a later fault was still stopping.
         for firing in &mut self.firings {
-            firing.operate_to_the_end(cluster, &mut self.holds, self.settle);
+            cluster.at(firing.site, |cluster| {
+                firing.operate_to_the_end(cluster, &mut self.holds[firing.site], self.settle);
+            });
         }
-        cluster.recorder().watch(false);
+        watch(cluster, false);
+    }
+
+    /// Kills a process of a site, and no fault's end starts it again.
+    pub(in crate::run) fn keep_down(&mut self, cluster: &mut Cluster, site: usize, host: &Host) {
+        self.holds[site].take_down(host);
+        cluster.at(site, |cluster| cluster.crash(host));
+    }
+
+    /// Each site that is lost, with the time and the name of the fault.
+    pub(in crate::run) fn sites_lost(&self) -> Vec<(String, Instant, String)> {
+        let lost = |firing: &Firing| {
+            Some((firing.site_lost()?.to_owned(), firing.record.began?, firing.record.name.clone()))
+        };
+        self.firings.iter().filter_map(lost).collect()
+    }
+
+    /// [`Schedule::records`] for the run of one site.
+    pub(in crate::run) fn records_in(&self, plan: &Plan) -> Vec<FaultRecord> {
+        let mut records = self.records();
+        for record in &mut records {
+            if let Some(Action::Elsewhere { site: Some(site), .. }) =
+                record.planned(plan).map(|(_, strike)| &strike.action)
+            {
+                record.targets.iter_mut().for_each(|target| *target = seen_from_elsewhere(site, target));
+            }
+        }
+        records
     }
 
     /// What the operator began and could not bring to its end, in words.
@@ -217,6 +269,10 @@ impl Schedule {
         };
         self.faults.iter().flat_map(of).collect()
     }
+}
+
+fn watch(cluster: &Cluster, is_watched: bool) {
+    cluster.all().for_each(|site| site.recorder().watch(is_watched));
 }
 
 impl Armed {

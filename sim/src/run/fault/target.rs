@@ -5,7 +5,7 @@ use tribunal_engine::rng::Rng;
 
 use crate::evidence::view::{ClusterView, Committed};
 use crate::run::cluster::{Host, OPERATOR, World};
-use crate::scenario::plan::{database_host, worker_host};
+use crate::scenario::plan::{database_host, mirror_host, worker_host};
 use crate::scenario::target::{Target, TargetExpr};
 
 /// The machines of a list of targets; empty if none of them exists at present (a partition without a leader). Several
@@ -92,7 +92,8 @@ pub(super) fn resolve_one(target: &Target, world: &impl World, rng: &mut Rng) ->
             nodes(world.transaction_coordinator(name).into_iter().collect())
         }
         Target::Any(set) => any(set, &[], world, rng),
-        Target::Rest => rest(&[], world),
+        Target::Rest | Target::Site(_) => rest(&[], world),
+        Target::Mirror(name) => vec![Host::Client(mirror_host(name))],
         Target::OneController(number) => {
             let controllers = (1..).zip(world.controllers());
             nodes(

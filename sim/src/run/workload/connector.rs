@@ -48,7 +48,7 @@ pub(super) fn start(
 }
 
 /// Runs a process whenever its host starts, each time with random numbers of its own.
-fn run(cluster: &mut Cluster, host: &str, process: impl AsyncFn(SimPlatform, Rng) + 'static) {
+pub(super) fn run(cluster: &mut Cluster, host: &str, process: impl AsyncFn(SimPlatform, Rng) + 'static) {
     let (rng, boots, process) =
         (cluster.rng().fork(&format!("connector/{host}")), Cell::new(0_u64), Rc::new(process));
     let start = move |platform: SimPlatform| -> Pin<Box<dyn Future<Output = ()>>> {

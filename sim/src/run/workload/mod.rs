@@ -11,6 +11,7 @@ mod consumer;
 mod group;
 mod keys;
 mod members;
+mod mirror;
 mod operator;
 mod outgoing;
 mod producer;
@@ -25,9 +26,11 @@ use std::rc::Rc;
 use tribunal_engine::client::{Consumer, Producer};
 use tribunal_engine::config::TimestampType;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;
 
 pub use members::{Members, SlowWork};
+pub(super) use operator::read_logs;
 pub use operator::{
     Progress, add_partitions, alter_config, committed_offsets, create_topics, elect_preferred, new_topics,
     probe, read_committed, read_connector, read_everything, read_stream, reassign, set_quotas,
@@ -69,6 +72,8 @@ pub struct Counts {
     unlimited: unlimited::Volume,
     /// The journals of connectors, by the names of their tables.
     connectors: RefCell<BTreeMap<String, tribunal_capture_model::Shared>>,
+    /// Those of the mirrors that read this site.
+    mirrors: RefCell<BTreeMap<String, tribunal_mirror_model::Shared>>,
 }
 
 impl Counts {
@@ -93,6 +98,16 @@ impl Counts {
     /// How far a connector has come.
     pub(crate) fn capture(&self, connector: &str) -> Option<tribunal_capture_model::Progress> {
         Some(self.connectors.borrow().get(connector)?.journal().progress())
+    }
+
+    /// The offset after the highest one of a partition that another site has.
+    pub(crate) fn mirrored(&self, partition: &TopicPartition) -> Offset {
+        self.mirrors
+            .borrow()
+            .values()
+            .map(|shared| shared.journal().reached(partition))
+            .max()
+            .unwrap_or(Offset::ZERO)
     }
 
     /// Whether a client still writes transactions: between two of them it waits for nothing.
@@ -149,7 +164,10 @@ impl Load {
         let producers = plan.producers.iter().flat_map(ProducerPlan::hosts);
         let clients = producers.chain(plan.consumers.iter().flat_map(ConsumerPlan::hosts));
         let clients = clients.chain(plan.streams.iter().flat_map(StreamPlan::hosts));
-        clients.chain(plan.connectors.iter().flat_map(ConnectorPlan::hosts)).collect()
+        clients
+            .chain(plan.connectors.iter().flat_map(ConnectorPlan::hosts))
+            .chain(plan.sites.hosts())
+            .collect()
     }
 
     /// Starts every client of the plan; producers stop at `stop_at`.

@@ -165,3 +165,12 @@ impl Expr {
         }
     }
 }
+
+impl Value {
+    /// The sum of the counts among these; `None` if there is none.
+    pub(crate) fn sum(values: impl Iterator<Item = Value>) -> Option<Value> {
+        let counts =
+            values.filter_map(|value| if let Value::Count(count) = value { Some(count) } else { None });
+        counts.reduce(u64::saturating_add).map(Value::Count)
+    }
+}

@@ -103,6 +103,7 @@ impl fmt::Display for Quantity {
                 About::Group(about)
                 | About::Stream(about)
                 | About::Connector(about)
+                | About::Topic(about)
                 | About::Fault(about) => {
                     write!(formatter, "{name}({about})")
                 }

@@ -86,6 +86,12 @@ pub enum Quantity {
     WalHeld(String),
     /// Further records of changes that were in their topic already.
     Duplicates(String),
+    /// Acknowledged records of a topic that no other site has.
+    Unmirrored(String),
+    /// The acknowledged records that no other site got from the site that a fault took down.
+    Rpo(String),
+    /// The age of the oldest of them at that moment.
+    RpoTime(String),
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -100,6 +106,8 @@ pub(super) enum About<'q> {
     Stream(&'q String),
     /// A connector.
     Connector(&'q String),
+    /// A topic.
+    Topic(&'q String),
     /// A fault.
     Fault(&'q String),
     /// A guarantee.
@@ -118,6 +126,8 @@ pub(super) enum Make {
     Stream(fn(String) -> Quantity),
     /// Of a connector.
     Connector(fn(String) -> Quantity),
+    /// Of a topic.
+    Topic(fn(String) -> Quantity),
     /// Of a fault.
     Fault(fn(String) -> Quantity),
     /// Of a guarantee.
@@ -329,6 +339,30 @@ pub(super) const TABLE: &[Row] = &[
         "number of further records of changes that were already in their topic"
     ),
     row!(
+        "unmirrored",
+        Unmirrored,
+        Topic,
+        Count,
+        true,
+        "number of the topic's records that no other site has"
+    ),
+    row!(
+        "rpo",
+        Rpo,
+        Fault,
+        Count,
+        false,
+        "number of acknowledged records that no other site got from the site that the fault took down"
+    ),
+    row!(
+        "rpo-time",
+        RpoTime,
+        Fault,
+        Duration,
+        false,
+        "age of the oldest of those records when the site went down"
+    ),
+    row!(
         "rto",
         Rto,
         Fault,
@@ -416,6 +450,7 @@ pub fn measures() -> impl Iterator<Item = (&'static str, &'static str, &'static 
             Make::Group(_) => "(GROUP)",
             Make::Stream(_) => "(STREAM)",
             Make::Connector(_) => "(CONNECTOR)",
+            Make::Topic(_) => "(TOPIC)",
             Make::Fault(_) => "(FAULT)",
             Make::Guarantee(_) => "(GUARANTEE)",
         };
@@ -492,6 +527,16 @@ impl Quantity {
         match (self, self.row()) {
             (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.connector(),
             (_, Some((_, About::Connector(connector)))) => Some(connector),
+            _ => None,
+        }
+    }
+
+    /// The topic that it is about.
+    #[must_use]
+    pub fn topic(&self) -> Option<&str> {
+        match (self, self.row()) {
+            (Quantity::Max(MaxOf::Quantity(quantity)), _) => quantity.topic(),
+            (_, Some((_, About::Topic(topic)))) => Some(topic),
             _ => None,
         }
     }

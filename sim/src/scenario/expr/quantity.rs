@@ -99,6 +99,11 @@ fn quantity(tokens: &mut Tokens<'_>) -> Result<Quantity, TextProblem> {
                     .word(codes::BAD_EXPRESSION, "the name of a connector")
                     .map(|(name, _)| make(name.to_owned()))
             }),
+            Make::Topic(make) => in_parentheses(tokens, |tokens| {
+                tokens
+                    .word(codes::BAD_EXPRESSION, "the name of a topic")
+                    .map(|(name, _)| make(name.to_owned()))
+            }),
             Make::Fault(make) => in_parentheses(tokens, |tokens| {
                 let (fault, _) = tokens.word(codes::BAD_EXPRESSION, "the name of a fault")?;
                 Ok(make(fault.to_owned()))

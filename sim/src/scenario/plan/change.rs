@@ -36,6 +36,8 @@ pub enum Change {
         /// How many.
         count: u16,
     },
+    /// A setting of the producer of every connector.
+    Connector(&'static str, &'static str),
 }
 
 impl Plan {
@@ -45,6 +47,10 @@ impl Plan {
         let mut plan = self.clone();
         for change in changes {
             plan.change(*change)?;
+            // A table's index is one of the first site.
+            for site in plan.sites.others.iter_mut().filter(|_| !matches!(change, Change::Members { .. })) {
+                site.change(*change)?;
+            }
         }
         let in_transactions = |plan: &Plan| plan.librdkafka_in_transactions().is_some();
         if plan.protocol_name == "safe" && in_transactions(&plan) && !in_transactions(self) {
@@ -63,6 +69,7 @@ impl Plan {
     /// The plan without the texts of settings: a default that is written out is no other setting.
     fn in_force(&self) -> Plan {
         let mut plan = self.clone();
+        plan.sites.others = self.sites.others.iter().map(Plan::in_force).collect();
         plan.cluster.properties.clear();
         plan.cluster.config.given.clear();
         plan.topics.iter_mut().for_each(|topic| topic.properties.clear());
@@ -95,6 +102,13 @@ impl Plan {
                 self.change_streams(|config| {
                     set_for_client(Scope::Producer, &mut config.producer, name, value);
                 });
+            }
+            Change::Connector(name, value) => {
+                for table in &mut self.connectors {
+                    set(&mut table.worker.producer, name, value);
+                    set(&mut table.source.connector.producer, name, value);
+                    table.producer = ProducerConfig::from_properties(&table.worker.producer).ok()?;
+                }
             }
             Change::ExactlyOnce => {
                 self.change_streams(|config| config.guarantee = ProcessingGuarantee::ExactlyOnce);

@@ -14,6 +14,7 @@ mod network;
 mod pace;
 mod racks;
 mod recovery;
+mod sites;
 mod stream;
 mod tight_limits;
 
@@ -47,6 +48,8 @@ pub(crate) use network::{SMALL_WINDOWS_ONLY, socket_buffer};
 pub(crate) use pace::RateCurve;
 pub use pace::{Pace, RateStep};
 pub use racks::Racks;
+pub(crate) use sites::mirror_host;
+pub use sites::{FailOver, MirrorPlan, Sites, Wan};
 pub use stream::{OwnProgram, PROCESSING_GUARANTEES, StreamPlan};
 pub(crate) use tight_limits::{Owner, RECORD_BYTES, Reached, Stops, TightLimit};
 
@@ -141,6 +144,8 @@ pub struct Plan {
     pub settings: Vec<Setting>,
     /// What the judge allows for, because faults change timeouts and clocks.
     pub leeway: Leeway,
+    /// The other sites, and what is between them.
+    pub sites: Sites,
 }
 
 impl Plan {

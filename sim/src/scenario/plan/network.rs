@@ -61,6 +61,12 @@ pub(crate) fn socket_buffer(scope: Scope, given: &Properties, name: &str) -> Opt
 impl Plan {
     /// The network that it runs on if it is the only variant and names none.
     pub(crate) fn default_network(&self) -> Network {
+        let hosts: usize = self.each_site().map(Plan::host_count).sum();
+        let fits = hosts <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
+        if fits { Network::Turmoil } else { Network::Direct }
+    }
+
+    fn host_count(&self) -> usize {
         let mut nodes: Vec<_> = self.cluster.broker_ids().chain(self.cluster.controller_ids()).collect();
         nodes.sort_unstable();
         nodes.dedup();
@@ -68,9 +74,7 @@ impl Plan {
         let consumers: usize = self.consumers.iter().map(|table| table.hosts().len()).sum();
         let instances: usize = self.streams.iter().map(|table| table.hosts().len()).sum();
         let instances = instances + self.connectors.iter().map(|table| table.hosts().len()).sum::<usize>();
-        let fits =
-            nodes.len() + producers + consumers + instances <= TURMOIL_HOSTS_MAX && !self.has_large_windows();
-        if fits { Network::Turmoil } else { Network::Direct }
+        nodes.len() + producers + consumers + instances + self.sites.hosts().count()
     }
 
     /// How long after the load its records may still be on their way to leaders and followers, if they are more than one window in
@@ -109,8 +113,14 @@ impl Plan {
         let reads =
             |table: &ConsumerPlan| is_large(Scope::Consumer, &table.properties, "receive.buffer.bytes");
         let mut writers = self.writers_with_properties();
-        of_broker("socket.send.buffer.bytes")
-            && (of_broker("replica.socket.receive.buffer.bytes") || self.consumers.iter().any(reads))
+        let mut mirrors = self.sites.mirrors.iter().filter(|mirror| mirror.from == self.sites.own);
+        let is_mirrored =
+            mirrors.any(|mirror| is_large(Scope::Consumer, &mirror.flow.consumer, "receive.buffer.bytes"));
+        self.sites.others.iter().any(Plan::has_large_windows)
+            || of_broker("socket.send.buffer.bytes")
+                && (of_broker("replica.socket.receive.buffer.bytes")
+                    || self.consumers.iter().any(reads)
+                    || is_mirrored)
             || of_broker("socket.receive.buffer.bytes")
                 && writers.any(|(_, given)| is_large(Scope::Producer, given, "send.buffer.bytes"))
     }
@@ -125,6 +135,9 @@ impl Scenario {
     /// Runs every variant on this network.
     pub fn use_network(&mut self, network: Network) {
         self.run.network = network;
-        self.variants.iter_mut().for_each(|plan| plan.run.network = network);
+        for plan in &mut self.variants {
+            plan.run.network = network;
+            plan.sites.others.iter_mut().for_each(|site| site.run.network = network);
+        }
     }
 }

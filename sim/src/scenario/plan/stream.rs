@@ -137,6 +137,7 @@ impl Plan {
         let is_owned = |topic: &TopicName| {
             self.streams.iter().any(|stream| stream.owns(topic))
                 || self.connectors.iter().any(|connector| connector.writes(topic))
+                || self.sites.mirrored.contains(topic)
         };
         self.topics.iter().filter(move |topic| !is_owned(&topic.name))
     }

@@ -124,7 +124,7 @@ fn leave_out(sink: &mut Sink<'_>, entry: Entry, is_strict: bool, left_out: &mut 
             let problem = TextProblem::new(
                 codes::UNKNOWN_SETTING,
                 0..0,
-                format!("unknown connector setting `{}`", shorten(name)),
+                format!("`{}` is not a setting of a worker or a connector", shorten(name)),
             );
             sink.push(entry.key_span, problem.label("unknown setting").help(help));
         }

@@ -13,11 +13,14 @@ use super::super::target::Target;
 use super::super::units::{self, show};
 use super::load::Load;
 use super::refer::Names;
-use super::{after, alter, check_name, operate, strike, trigger};
+use super::{Site, after, alter, check_name, operate, strike, trigger};
 
 /// Everything a fault is read with.
 pub(super) struct Context<'a> {
-    pub(super) names: &'a Names<'a>,
+    /// Those of its site.
+    names: &'a Names<'a>,
+    /// Those of all sites.
+    pub(super) everywhere: &'a Names<'a>,
     pub(super) run: Option<&'a RunSettings>,
     cluster: Option<&'a ClusterPlan>,
     load: &'a Load,
@@ -28,14 +31,17 @@ pub(super) struct Context<'a> {
 pub(super) fn faults(
     sink: &mut Sink<'_>,
     top: &Section<'_>,
-    cluster: &Option<ClusterPlan>,
-    load: &Load,
+    (sites, all_tables): (&[Site], &Load),
+    site_of: &dyn Fn(&str) -> usize,
     run: Option<&RunSettings>,
 ) -> Vec<FaultPlan> {
     let entries = top.objects(sink, "fault");
-    let names = Names::of(cluster.as_ref(), load, alter::grown(&entries));
+    let names: Vec<Names<'_>> = sites
+        .iter()
+        .map(|site| Names::of(site.cluster.as_ref(), &site.load, alter::grown(&entries)))
+        .collect();
+    let everywhere = Names::of(None, all_tables, alter::grown(&entries));
     let all: Vec<String> = entries.iter().map(|entry| entry.key.clone()).collect();
-    let context = Context { names: &names, run, cluster: cluster.as_ref(), load, faults: &all };
     let (mut faults, mut heads) = (Vec::new(), Vec::new());
     for entry in entries {
         check_name(sink, entry, "a fault");
@@ -43,9 +49,16 @@ pub(super) fn faults(
         let path = format!("fault.{}", entry.key);
         let section = Section { path: &path, table, head: entry.key_span };
         heads.push((entry.key.clone(), entry.key_span));
+        let (names, Site { cluster, load, .. }) = (&names[site_of(&entry.key)], &sites[site_of(&entry.key)]);
+        let context =
+            Context { names, everywhere: &everywhere, run, cluster: cluster.as_ref(), load, faults: &all };
         faults.extend(fault(sink, &section, &entry.key, &context));
     }
-    operate::enough_brokers_at_first(sink, &faults, &names, &heads);
+    for (site, names) in names.iter().enumerate() {
+        let own: Vec<FaultPlan> =
+            faults.iter().filter(|fault| site_of(&fault.name) == site).cloned().collect();
+        operate::enough_brokers_at_first(sink, &own, names, &heads);
+    }
     after::check(sink, &faults, &heads, run);
     faults
 }
@@ -150,7 +163,7 @@ fn machines(target: &Target, Context { cluster, load, .. }: &Context<'_>) -> Opt
         Target::AllBrokers => cluster.map(|cluster| cluster.brokers.into()),
         Target::AllControllers => cluster.map(|cluster| cluster.controllers.into()),
         Target::Producer(name) => Some(load.producers.iter().find(|table| table.name == *name)?.count),
-        Target::Worker(_) | Target::Database(_) => Some(1),
+        Target::Worker(_) | Target::Database(_) | Target::Mirror(_) => Some(1),
         Target::Stream(name) => Some(load.streams.iter().find(|table| table.name == *name)?.instances),
         Target::Consumer(name) => {
             Some(load.consumers.iter().find(|table| table.name == *name)?.group.as_ref()?.members)

@@ -26,7 +26,7 @@ pub(super) fn plans(sink: &mut Sink<'_>, variants: &[(Plan, Marks)]) {
         sink.push(Span::default(), problem.help("add a table like: [producer.p] with topic and rate"));
     }
     for (plan, marks) in variants {
-        for topic in &plan.topics {
+        for topic in plan.topics.iter().filter(|topic| !plan.sites.mirrored.contains(&topic.name)) {
             name_taken(sink, topic, marks);
             unused(sink, variants, topic, marks);
             min_insync(sink, variants, plan, topic, marks);

@@ -23,7 +23,7 @@ use super::{Marks, check_name, connector, content, database, group, keys, rate, 
 const VALUE_SIZE_DEFAULT: SizeRange = SizeRange { min: 100, max: 100 };
 
 /// What is produced and read, and every name that was defined, right or wrong.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Load {
     pub(super) topics: Vec<TopicPlan>,
     pub(super) producers: Vec<ProducerPlan>,
@@ -36,6 +36,47 @@ pub(super) struct Load {
     pub(super) topic_names: Vec<String>,
     pub(super) producer_names: Vec<String>,
     pub(super) consumer_names: Vec<String>,
+    /// Those of the whole file, like the mirrors.
+    pub(super) site_names: Vec<String>,
+    pub(super) mirror_names: Vec<String>,
+}
+
+impl Load {
+    /// The tables of all sites.
+    pub(super) fn union<'l>(loads: impl Iterator<Item = &'l Load>) -> Load {
+        let add = |mut all: Load, more: Load| {
+            all.topics.extend(more.topics);
+            all.producers.extend(more.producers);
+            all.consumers.extend(more.consumers);
+            all.streams.extend(more.streams);
+            all.connectors.extend(more.connectors);
+            all.topic_names.extend(more.topic_names);
+            all.producer_names.extend(more.producer_names);
+            all.consumer_names.extend(more.consumer_names);
+            all.stream_names.extend(more.stream_names);
+            all.connector_names.extend(more.connector_names);
+            all.database_names.extend(more.database_names);
+            all
+        };
+        loads.cloned().reduce(add).unwrap_or_default()
+    }
+
+    /// Whether a table has an error, and is left out.
+    pub(super) fn lacks_tables(&self) -> bool {
+        let read = self.topics.len()
+            + self.producers.len()
+            + self.consumers.len()
+            + self.streams.len()
+            + self.connectors.len();
+        let named = [
+            &self.topic_names,
+            &self.producer_names,
+            &self.consumer_names,
+            &self.stream_names,
+            &self.connector_names,
+        ];
+        read < named.map(Vec::len).iter().sum()
+    }
 }
 
 pub(super) fn load(

@@ -24,6 +24,7 @@ mod rate;
 mod refer;
 pub(super) mod request;
 mod run;
+pub(super) mod sites;
 mod steps;
 mod stream;
 mod stream_topics;
@@ -33,6 +34,7 @@ mod transaction;
 mod trigger;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 pub(super) use refer::Names;
 
@@ -41,7 +43,7 @@ use super::diagnostic::{Sink, Span, TextProblem};
 use super::expect::Expectation;
 use super::limits::NAME_MAX;
 use super::matrix::Matrix;
-use super::plan::{Axis, FORMAT, Leeway, Plan, RunSettings, Scenario};
+use super::plan::{Axis, ClusterPlan, FORMAT, FaultPlan, Leeway, Plan, RunSettings, Scenario, Setting};
 use super::read::Section;
 use super::schema;
 use super::tree::{Entry, Kind, Node, Table};
@@ -71,14 +73,16 @@ pub(super) fn scenario(sink: &mut Sink<'_>, root: &Table, file_name: &str, sourc
     let run = run::settings(sink, &top);
     let matrix = Matrix::read(sink, &top);
     let expectations = run::expectations(sink, &top, &matrix);
-    let variants: Vec<(Plan, Marks)> = matrix
+    let variants: Vec<(Plan, Vec<Marks>)> = matrix
         .combinations
         .iter()
         .filter_map(|values| plan(sink, root, &matrix, values, run.as_ref()))
         .collect();
     let expectations = refer::expectations(sink, expectations, &variants);
     if !sink.has_errors() {
-        lint::plans(sink, &variants);
+        let sites =
+            variants.iter().flat_map(|(plan, marks)| plan.each_site().cloned().zip(marks.iter().cloned()));
+        lint::plans(sink, &sites.collect::<Vec<_>>());
     }
     let axes = axes(sink, &matrix);
     let mut scenario = Scenario {
@@ -124,49 +128,67 @@ fn format(sink: &mut Sink<'_>, top: &Section<'_>) {
     }
 }
 
+/// The cluster and the load of one site, or of a scenario without sites.
+struct Site {
+    /// The file as it sees it.
+    file: Table,
+    cluster: Option<ClusterPlan>,
+    protocol: cluster::Protocol,
+    settings: Vec<Setting>,
+    load: load::Load,
+    marks: Marks,
+}
+
+fn section_of(file: &Table) -> Section<'_> {
+    Section { path: "", table: file, head: Span { start: 0, end: 0 } }
+}
+
+impl Site {
+    fn read(sink: &mut Sink<'_>, file: Table, run: Option<&RunSettings>) -> Site {
+        let (top, mut marks) = (section_of(&file), Marks::new());
+        let (mut cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
+        let load = load::load(sink, &top, &cluster, run.map(|run| run.duration), &mut marks, &mut settings);
+        if let Some(cluster) = &mut cluster {
+            racks::of_clients(sink, &top, &load, cluster);
+        }
+        Site { file, cluster, protocol, settings, load, marks }
+    }
+
+    /// Counts the clients that faults add, and checks the names of all.
+    fn add_clients(&mut self, sink: &mut Sink<'_>, faults: &[FaultPlan], duration: Duration) {
+        for consumer in &mut self.load.consumers {
+            if let Some(group) = &mut consumer.group {
+                group.added_max = fault::added_members(faults, &consumer.name, duration);
+            }
+        }
+        for stream in &mut self.load.streams {
+            stream.added_max = fault::added_members(faults, &stream.name, duration);
+        }
+        hosts::check(sink, &section_of(&self.file), &self.load);
+        group::one_table_each(sink, &section_of(&self.file), &self.load.consumers);
+    }
+}
+
+/// The plan of a variant, and the marks of each of its sites.
 fn plan(
     sink: &mut Sink<'_>,
     root: &Table,
     matrix: &Matrix<'_>,
     values: &[usize],
     run: Option<&RunSettings>,
-) -> Option<(Plan, Marks)> {
+) -> Option<(Plan, Vec<Marks>)> {
     let file = matrix.materialize(sink, root, values);
-    let top = Section { path: "", table: &file, head: Span { start: 0, end: 0 } };
-    let mut marks = Marks::new();
-    let (mut cluster, protocol, mut settings) = cluster::cluster(sink, &top, &mut marks);
-    let mut load = load::load(sink, &top, &cluster, run.map(|run| run.duration), &mut marks, &mut settings);
-    if let Some(cluster) = &mut cluster {
-        racks::of_clients(sink, &top, &load, cluster);
-    }
-    let faults = fault::faults(sink, &top, &cluster, &load, run);
+    let top = section_of(&file);
+    let (names, files) = sites::split(sink, &top);
+    let mut sites: Vec<Site> = files.into_iter().map(|file| Site::read(sink, file, run)).collect();
+    let shared = sites::shared(sink, &top, names, &mut sites, run);
     let duration = run.map(|run| run.duration).unwrap_or_default();
-    for consumer in &mut load.consumers {
-        if let Some(group) = &mut consumer.group {
-            group.added_max = fault::added_members(&faults, &consumer.name, duration);
-        }
-    }
-    for stream in &mut load.streams {
-        stream.added_max = fault::added_members(&faults, &stream.name, duration);
-    }
-    hosts::check(sink, &top, &load);
-    group::one_table_each(sink, &top, &load.consumers);
+    sites.iter_mut().for_each(|site| site.add_clients(sink, &shared.faults, duration));
     // A table with an error is missing in the plan, and expectations that name it would be called wrong, too.
-    let read = load.topics.len()
-        + load.producers.len()
-        + load.consumers.len()
-        + load.streams.len()
-        + load.connectors.len()
-        + faults.len();
-    let named = [
-        &load.topic_names,
-        &load.producer_names,
-        &load.consumer_names,
-        &load.stream_names,
-        &load.connector_names,
-    ];
     let fault_tables = top.node("fault").and_then(Node::table).map_or(0, |table| table.entries.len());
-    if sink.has_errors() && read < named.map(Vec::len).iter().sum::<usize>() + fault_tables {
+    if sink.has_errors()
+        && (shared.faults.len() < fault_tables || sites.iter().any(|site| site.load.lacks_tables()))
+    {
         return None;
     }
     let axis_values: BTreeMap<String, String> = matrix
@@ -177,28 +199,36 @@ fn plan(
         .collect();
     let label: Vec<String> =
         matrix.axes.iter().map(|axis| format!("{}={}", axis.name, axis_values[&*axis.name])).collect();
-    let mut plan = Plan {
-        label: label.join(", "),
-        axis_values,
-        run: run?.clone(),
-        cluster: cluster?,
-        topics: load.topics,
-        producers: load.producers,
-        consumers: load.consumers,
-        streams: load.streams,
-        connectors: load.connectors,
-        faults,
-        expectations: Vec::new(),
-        protocol: protocol.1,
-        protocol_name: protocol.0,
-        settings,
-        leeway: Leeway::default(),
+    let of_site = |(own, Site { file, cluster, protocol, settings, load, marks }): (usize, Site)| {
+        let (faults, sites) = shared.for_site(own);
+        let mut plan = Plan {
+            label: label.join(", "),
+            axis_values: axis_values.clone(),
+            run: run?.clone(),
+            cluster: cluster?,
+            topics: load.topics,
+            producers: load.producers,
+            consumers: load.consumers,
+            streams: load.streams,
+            connectors: load.connectors,
+            faults,
+            expectations: Vec::new(),
+            protocol: protocol.1,
+            protocol_name: protocol.0,
+            settings,
+            leeway: Leeway::default(),
+            sites,
+        };
+        plan.leeway = plan.leeway_for_faults();
+        transaction::protocol(sink, &section_of(&file), &mut plan, &marks);
+        stream_topics::check(sink, &plan, &marks);
+        connector::check(sink, &plan, &marks);
+        Some((plan, marks))
     };
-    plan.leeway = plan.leeway_for_faults();
-    transaction::protocol(sink, &top, &mut plan, &marks);
-    stream_topics::check(sink, &plan, &marks);
-    connector::check(sink, &plan, &marks);
-    Some((plan, marks))
+    let (mut plans, marks): (Vec<Plan>, Vec<Marks>) =
+        sites.into_iter().enumerate().map(of_site).collect::<Option<_>>()?;
+    let first = plans.remove(0);
+    Some((shared.join(first, plans), marks))
 }
 
 /// A text for people, with control characters as text: on a terminal they would act.

@@ -31,6 +31,8 @@ pub(in crate::scenario) struct Names<'p> {
     streams: Vec<&'p str>,
     connectors: Vec<&'p str>,
     databases: Vec<&'p str>,
+    sites: &'p [String],
+    mirrors: Vec<&'p str>,
     /// Of the consumers, those without a group; one that could not be read may have one.
     alone: Vec<&'p str>,
 }
@@ -55,6 +57,8 @@ impl<'p> Names<'p> {
             streams: texts(&load.stream_names),
             connectors: texts(&load.connector_names),
             databases: texts(&load.database_names),
+            sites: &load.site_names,
+            mirrors: texts(&load.mirror_names),
             alone: without_group(&load.consumers),
         }
     }
@@ -75,6 +79,8 @@ impl<'p> Names<'p> {
             streams: plan.streams.iter().map(|stream| stream.name.as_str()).collect(),
             connectors: plan.connectors.iter().map(|connector| connector.name.as_str()).collect(),
             databases: plan.connectors.iter().map(|connector| connector.database.as_str()).collect(),
+            sites: &plan.sites.names,
+            mirrors: plan.sites.mirrors.iter().map(|mirror| mirror.name.as_str()).collect(),
             alone: without_group(&plan.consumers),
         }
     }
@@ -108,6 +114,14 @@ impl<'p> Names<'p> {
             Target::Stream(name) => self.check_name(sink, node, "stream", name, &self.streams),
             Target::Worker(name) => self.check_name(sink, node, "connector", name, &self.connectors),
             Target::Database(name) => self.check_name(sink, node, "database", name, &self.databases),
+            Target::Site(name) => self.check_name(
+                sink,
+                node,
+                "site",
+                name,
+                &self.sites.iter().map(String::as_str).collect::<Vec<_>>(),
+            ),
+            Target::Mirror(name) => self.check_name(sink, node, "mirror", name, &self.mirrors),
             Target::OneController(number) => self.check_controller(sink, node, *number),
             Target::Rack(name) => self.cluster.is_none_or(|cluster| {
                 self.check_name(
@@ -203,6 +217,10 @@ impl<'p> Names<'p> {
     /// So many brokers the cluster has.
     pub(super) fn brokers(&self) -> Option<u16> {
         self.cluster.map(|cluster| cluster.brokers)
+    }
+
+    pub(super) fn sites(&self) -> &[String] {
+        self.sites
     }
 
     pub(super) fn cluster(&self) -> Option<&ClusterPlan> {
@@ -329,6 +347,9 @@ impl<'p> Names<'p> {
         if let Some(connector) = quantity.connector() {
             self.check_name(sink, node, "connector", connector, &self.connectors);
         }
+        if let Some(topic) = quantity.topic() {
+            self.check_name(sink, node, "topic", topic, &self.topic_names);
+        }
         if let Some(stream) = quantity.stream() {
             self.check_name(sink, node, "stream", stream, &self.streams);
         }
@@ -367,6 +388,23 @@ fn rto_of_readers(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
     }
 }
 
+fn rpo_without_site(sink: &mut Sink<'_>, node: &Node, plan: &Plan, fault: &str) {
+    if plan
+        .faults
+        .iter()
+        .any(|one| one.name == fault && one.strikes.iter().all(|strike| strike.site_taken_down().is_none()))
+    {
+        let problem =
+            TextProblem::new(codes::BAD_SITES, place(node, fault), format!("`{fault}` takes no site down"));
+        sink.text(
+            node,
+            problem
+                .label("has no RPO")
+                .help("name a `crash` or `power-loss` of `site NAME`; for other faults, use `lost(FAULT)`"),
+        );
+    }
+}
+
 /// A kind of table, and the names of those that a variant has.
 type Tables = (&'static str, fn(&Plan) -> Vec<&str>);
 const FAULTS: Tables = ("fault", |plan| plan.faults.iter().map(|one| one.name.as_str()).collect());
@@ -386,11 +424,12 @@ fn only_in_some(sink: &mut Sink<'_>, node: &Node, (what, name): (&str, &str), ot
 pub(super) fn expectations(
     sink: &mut Sink<'_>,
     read: Vec<(Expectation, Node)>,
-    variants: &[(Plan, Marks)],
+    variants: &[(Plan, Vec<Marks>)],
 ) -> Vec<Expectation> {
     for (expectation, node) in &read {
         let Some(expr) = expectation.claim.condition() else { continue };
         for (plan, _) in variants.iter().filter(|(plan, _)| expectation.applies_to(&plan.axis_values)) {
+            let plan = &plan.with_all_tables();
             let names = Names::of_plan(plan);
             let check = |sink: &mut Sink<'_>, (what, of): Tables, name: &str| {
                 let own = of(plan);
@@ -411,6 +450,10 @@ pub(super) fn expectations(
                 if let Quantity::Rto(fault) = inner {
                     check(sink, FAULTS, fault);
                     rto_of_readers(sink, node, plan, fault);
+                }
+                if let Quantity::Rpo(fault) | Quantity::RpoTime(fault) = inner {
+                    check(sink, FAULTS, fault);
+                    rpo_without_site(sink, node, plan, fault);
                 }
                 if let Quantity::LostBy(fault) = inner {
                     check(sink, FAULTS, fault);

@@ -90,7 +90,7 @@ fn machines(
     }
     let found = targets(sink, section, names, key)?;
     let fits = |target: &Target| match target.base() {
-        Target::Rack(_) => true,
+        Target::Rack(_) | Target::Site(_) => true,
         Target::Rest | Target::Link(..) | Target::Disk(_) => false,
         target => target.is_client() == are_clients,
     };

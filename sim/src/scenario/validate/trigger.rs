@@ -85,7 +85,7 @@ fn when(sink: &mut Sink<'_>, section: &Section<'_>, context: &Context<'_>) -> Op
             return None;
         }
     };
-    condition(sink, section, node, &expr, context.names);
+    condition(sink, section, node, &expr, context.everywhere);
     if let Some((at_least, run)) = earliest_of(&expr).zip(context.run)
         && at_least >= run.duration
     {

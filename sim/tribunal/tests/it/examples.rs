@@ -43,7 +43,9 @@ fn the_guides_to_streams_show_code_that_is_tested() {
     let read = |path: &str| {
         fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a file of the project")
     };
-    let tested = ["examples/revenue.rs", "tests/it/programs.rs"].map(read).concat();
+    let tested = ["examples/revenue.rs", "tests/it/programs.rs", "../../engine/streams/tests/it/behavior.rs"]
+        .map(read)
+        .concat();
     for page in ["../../docs/streams.md", "../../docs/test-your-code.md"].map(read) {
         for shown in page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()) {
             assert!(tested.contains(shown), "the manual shows other code:\n{shown}");

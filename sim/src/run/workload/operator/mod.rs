@@ -4,6 +4,7 @@
 mod alter;
 mod connectors;
 mod final_read;
+mod logs;
 mod probe;
 mod streams;
 mod task;
@@ -19,6 +20,7 @@ use tribunal_engine::message::{
 pub use alter::{add_partitions, alter_config};
 pub use connectors::read_connector;
 pub use final_read::{committed_offsets, read_committed, read_everything};
+pub(in crate::run) use logs::read_logs;
 pub(super) use probe::PROBES;
 pub use probe::probe;
 pub use streams::read_stream;

@@ -96,6 +96,7 @@ tested! {
     coming_from_a_queue: "docs/coming-from-a-queue.md",
     concepts: "docs/concepts.md",
     connector_scenarios: "docs/connector-scenarios.md",
+    plan_a_failover: "docs/plan-a-failover.md",
     exactly_once: "docs/exactly-once.md",
     faults: "docs/faults.md",
     lessons: "docs/lessons.md",

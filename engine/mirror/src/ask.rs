@@ -1,0 +1,167 @@
+//! One cluster of a flow, and requests to it that outlast an outage.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use tribunal_connect::Error;
+use tribunal_engine::client::{
+    Admin, ClientError, ConsumedRecord, Consumer, Kafka, NewTopic, Outcome, Producer, ProducerRecord,
+};
+use tribunal_engine::config::Properties;
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
+use tribunal_engine::message::{MetadataTopic, OffsetSpec};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Duration;
+
+pub(crate) const POLL: Duration = Duration::from_secs(1);
+const PAUSE: Duration = Duration::from_millis(100);
+/// After so long without an answer, the log says that the mirror waits.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+pub(crate) struct Cluster<P: Platform> {
+    pub(crate) alias: String,
+    pub(crate) kafka: Kafka<P>,
+    pub(crate) admin: Admin<P>,
+}
+
+/// A record of one of the mirror's own topics, which have one partition.
+pub(crate) fn own_record(topic: &TopicName, (key, value): (Bytes, Bytes)) -> ProducerRecord {
+    ProducerRecord::new(topic.clone(), value).key(key).partition(0)
+}
+
+pub(crate) fn decoded<T>(record: &ConsumedRecord, decode: impl Fn(&[u8], &[u8]) -> Option<T>) -> Option<T> {
+    decode(record.key.as_ref()?, record.value.as_ref()?)
+}
+
+impl<P: Platform> Cluster<P> {
+    pub(crate) fn new(alias: &str, kafka: &Kafka<P>) -> Cluster<P> {
+        Cluster { alias: alias.to_owned(), kafka: kafka.fork(), admin: kafka.admin() }
+    }
+
+    pub(crate) fn clock(&self) -> &P::Clock {
+        self.kafka.platform().clock()
+    }
+
+    /// Repeats a question until the cluster answers it.
+    pub(crate) async fn ask<T>(&self, mut question: impl AsyncFnMut() -> Outcome<T>) -> T {
+        let mut limit = PATIENCE;
+        loop {
+            match self.clock().timeout(limit, question()).await {
+                Ok(Outcome::Ok(answer)) => return answer,
+                Ok(Outcome::Failed(error) | Outcome::Unknown(error)) => {
+                    tracing::warn!("a request to the cluster {} failed: {error}; trying again", self.alias);
+                    self.clock().sleep(POLL).await;
+                }
+                Err(_) => {
+                    tracing::warn!("the cluster {} does not respond; trying again", self.alias);
+                    limit = (limit * 2).min(6 * PATIENCE);
+                }
+            }
+        }
+    }
+
+    /// Every topic that has partitions.
+    pub(crate) async fn topics(&self) -> BTreeMap<TopicName, MetadataTopic> {
+        self.describe(None).await
+    }
+
+    pub(crate) async fn describe(&self, names: Option<Vec<TopicName>>) -> BTreeMap<TopicName, MetadataTopic> {
+        let topics = self.ask(async || self.admin.describe_topics(names.clone()).await).await.into_iter();
+        topics
+            .filter(|topic| !topic.partitions.is_empty())
+            .filter_map(|topic| Some((topic.name.clone()?, topic)))
+            .collect()
+    }
+
+    /// An offset of each partition that still exists.
+    pub(crate) async fn offsets(
+        &self,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+    ) -> BTreeMap<TopicPartition, Offset> {
+        let listed =
+            self.admin.list_offsets(partitions.iter().map(|one| (one.clone(), spec)).collect()).await;
+        listed.into_iter().filter_map(|(partition, listed)| Some((partition, listed.ok()?.offset))).collect()
+    }
+
+    /// Creates a topic unless it exists. `setting` is the one that has given its replication factor.
+    pub(crate) async fn create(&self, topic: &NewTopic, setting: &str) -> Result<(), Error> {
+        let name = TopicName::new(&topic.name);
+        let refused = |problem: String| {
+            Error::Fatal(format!("cannot create the topic {name} in {}: {problem}", self.alias))
+        };
+        TopicName::check(&topic.name).map_err(&refused)?;
+        while self.describe(Some(vec![name.clone()])).await.is_empty() {
+            match self.admin.create_topic(topic.clone()).await {
+                Outcome::Ok(_) => tracing::info!("created the topic {name} in {}", self.alias),
+                Outcome::Failed(ClientError::Broker(ErrorCode::InvalidReplicationFactor)) => {
+                    let factor = topic.replication_factor;
+                    return Err(refused(format!(
+                        "{setting}={factor} is more than the number of its brokers; lower it"
+                    )));
+                }
+                Outcome::Failed(ClientError::Broker(code))
+                    if !code.is_retriable() && code != ErrorCode::TopicAlreadyExists =>
+                {
+                    return Err(refused(format!("{code}. Create it yourself")));
+                }
+                // The metadata will tell.
+                Outcome::Failed(_) | Outcome::Unknown(_) => {}
+            }
+            self.clock().sleep(PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// A producer for the mirror's own topics.
+    pub(crate) fn producer(&self, client: &str) -> Producer<P> {
+        let settings = [("linger.ms", "0"), ("max.in.flight.requests.per.connection", "1")];
+        self.kafka.fork().client_id(client).producer(&settings).expect("valid settings")
+    }
+
+    /// A consumer that the settings of a flow have been checked for.
+    pub(crate) fn consumer(&self, client: &str, settings: &Properties) -> Consumer<P> {
+        let pairs: Vec<_> = settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        self.kafka.fork().client_id(client).consumer(&pairs).expect("the flow's settings are valid")
+    }
+
+    /// Reads these partitions from their beginning to their present end. The consumer can go on from there.
+    pub(crate) async fn read(
+        &self,
+        partitions: Vec<TopicPartition>,
+        mut take: impl FnMut(&ConsumedRecord),
+    ) -> Consumer<P> {
+        let settings = [("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")];
+        let consumer =
+            self.consumer("mirror-reader", &settings.map(|(name, value)| (name.into(), value.into())).into());
+        consumer.assign(partitions.clone());
+        let mut ends = BTreeMap::new();
+        while ends.len() < partitions.len() {
+            ends = self.offsets(&partitions, OffsetSpec::Latest).await;
+        }
+        let is_before = |partition: &TopicPartition, end: Offset| {
+            end.0 > 0 && consumer.position(partition).is_none_or(|at| at.offset < end)
+        };
+        while ends.iter().any(|(partition, end)| is_before(partition, *end)) {
+            let records = consumer.poll(PAUSE).await;
+            records.iter().for_each(&mut take);
+            // A log that was truncated may never reach its former end.
+            if records.is_empty() {
+                for (partition, now) in self.offsets(&partitions, OffsetSpec::Latest).await {
+                    ends.entry(partition).and_modify(|end| *end = now.min(*end));
+                }
+            }
+        }
+        consumer
+    }
+}
+
+/// The first partitions of a topic.
+pub(crate) fn partitions_of(topic: &TopicName, count: usize) -> Vec<TopicPartition> {
+    (0..)
+        .take(count)
+        .map(|index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) })
+        .collect()
+}

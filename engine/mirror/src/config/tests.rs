@@ -1,0 +1,117 @@
+//! What `mm2.properties` means, and which files are refused.
+
+use tribunal_engine::time::Duration;
+
+use super::*;
+
+const TWO: &str = "clusters = east, west\neast.bootstrap.servers = a:9092\nwest.bootstrap.servers = b:9092, c:9092\neast->west.enabled = true\n";
+
+fn read(text: &str) -> Result<MirrorConfig, Error> {
+    MirrorConfig::new(tribunal_connect::config::parse(text.as_bytes())?)
+}
+
+fn flows(more: &str) -> Vec<FlowConfig> {
+    read(&format!("{TWO}{more}")).unwrap_or_else(|error| panic!("{error}")).flows
+}
+
+#[track_caller]
+fn refused(text: &str, expected: &str) {
+    let said = read(text).expect_err("refused").to_string();
+    assert!(said.contains(expected), "{said}");
+}
+
+#[test]
+fn the_defaults_and_names_are_those_of_mirrormaker() {
+    let [forth, back] = &flows("")[..] else { panic!("two flows") };
+    assert_eq!(
+        (forth.is_enabled, back.is_enabled, back.heartbeats),
+        (true, false, Some(Duration::from_secs(1)))
+    );
+    assert_eq!(
+        (forth.checkpoints, forth.sync_groups, forth.replication),
+        (Some(Duration::from_secs(60)), None, 2)
+    );
+    let names = [forth.remote(&"orders".into()), forth.syncs_topic(), forth.checkpoints_topic()]
+        .map(|name| name.to_string());
+    assert_eq!(names, ["east.orders", "mm2-offset-syncs.west.internal", "east.checkpoints.internal"]);
+    assert!(forth.settings.accepts("retention.ms") && !forth.settings.accepts("min.insync.replicas"));
+    assert!(forth.groups.accepts("billing") && !forth.groups.accepts("console-consumer-7"));
+}
+
+#[test]
+fn a_flow_wins_over_a_cluster_and_a_cluster_over_the_file() {
+    let more = "west->east.enabled=true\nproducer.linger.ms=1\nwest.producer.linger.ms=2\neast.consumer.isolation.level=read_committed\n\
+        replication.factor=3\nwest->east.replication.factor=1";
+    let of = |flow: &FlowConfig| {
+        (
+            flow.worker.producer["linger.ms"].clone(),
+            flow.consumer.contains_key("isolation.level"),
+            flow.replication,
+        )
+    };
+    assert_eq!(
+        flows(more).iter().map(of).collect::<Vec<_>>(),
+        [("2".to_owned(), true, 3), ("1".to_owned(), false, 1)]
+    );
+}
+
+#[test]
+fn a_topic_that_came_through_the_target_is_not_copied_there() {
+    let flow = &flows("")[0];
+    let names = [
+        "orders",
+        "north.orders",
+        "heartbeats",
+        "west",
+        "west.orders",
+        "east.west.orders",
+        "west.heartbeats",
+        "__consumer_offsets",
+    ];
+    let copied: Vec<_> = names.into_iter().filter(|name| flow.mirrors(&(*name).into())).collect();
+    assert_eq!(copied, ["orders", "north.orders", "heartbeats", "west"]);
+    let chosen = &flows("topics = pay.*, orders\ntopics.exclude = payroll")[0];
+    assert_eq!(
+        ["payments", "payroll", "orders-2", "heartbeats"].map(|name| chosen.mirrors(&name.into())),
+        [true, false, false, true]
+    );
+}
+
+#[test]
+fn the_identity_policy_keeps_names_and_refuses_a_loop() {
+    let more = "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy\n\
+        west->east.enabled = true\nwest->east.topics = stock";
+    let flow = &flows(more)[0];
+    assert_eq!(
+        ["orders", "heartbeats"].map(|name| flow.remote(&name.into()).to_string()),
+        ["orders", "east.heartbeats"]
+    );
+    assert_eq!(["orders", "stock"].map(|name| flow.loop_of(&name.into()).is_some()), [false, true]);
+}
+
+#[test]
+fn an_alias_with_the_separator_is_refused() {
+    refused(
+        &format!("{}replication.policy.separator = -", TWO.replace("east", "us-east")),
+        "the alias `us-east` contains",
+    );
+}
+
+#[test]
+fn mistakes_are_named() {
+    for (more, expected) in [
+        ("east->west.topic = a", "did you mean `topics`?"),
+        ("east->wset.topics = a", "not about two of the `clusters`"),
+        ("topics = (", "not a supported regular expression"),
+        ("west.exactly.once.source.support = enabled", "at least once"),
+        ("east.sasl.jaas.config = secret", "neither TLS nor SASL"),
+        ("emit.checkpoints.interval.seconds = 0", "the shortest interval is 1"),
+        ("east->west.enabled = false", "no flow is enabled"),
+        ("west.bootstrap.servers = b", "HOST:PORT"),
+        ("replication.policy.separator =", "IdentityReplicationPolicy"),
+    ] {
+        refused(&format!("{TWO}{more}"), expected);
+    }
+    refused("", "`clusters` must list");
+    refused("clusters = a, b", "`a.bootstrap.servers` is missing");
+}

@@ -1,0 +1,25 @@
+//! Mirrors topics and group offsets between Kafka clusters, with the settings and record formats of MirrorMaker 2 (KIP-382).
+//!
+//! [`MirrorConfig`] reads `mm2.properties`. Each [`Flow`] copies one direction: a source connector on a Connect worker copies the
+//! records, and beside it run the offset syncs, the checkpoints, the sync of group offsets and the heartbeats. [`status`] says how
+//! far a flow has come. Everything logs through the `tracing` crate.
+
+mod ask;
+mod checkpoints;
+mod config;
+mod flow;
+mod groups;
+mod heartbeats;
+mod policy;
+mod records;
+mod source;
+mod status;
+mod syncs;
+mod topics;
+mod translation;
+
+pub use config::{Filter, FlowConfig, MirrorConfig};
+pub use flow::{Flow, Observer};
+pub use policy::Policy;
+pub use records::{Checkpoint, Heartbeat, OffsetSync};
+pub use status::{GroupStatus, PartitionStatus, Status, status};

@@ -1,0 +1,143 @@
+//! The figures across sites, for tables and for the headline.
+
+use crate::artifact::{Failover, GuaranteeVerdict, RunArtifact, SiteFigures, SiteLoss, Tally, Variant};
+use crate::format;
+use crate::variant::with;
+
+/// `12 records`, or `up to 12 records` if runs differ.
+fn records(tally: Tally, noun: &str) -> String {
+    let most = format::plural(tally.most, noun);
+    if tally.mean() < tally.most || tally.total < tally.most.saturating_mul(tally.runs) {
+        format!("up to {most}")
+    } else {
+        most
+    }
+}
+
+fn mean_and_most(tally: Tally) -> String {
+    format!("{} / {}", format::count(tally.mean()), format::count(tally.most))
+}
+
+fn recovery(rto_ns: u64) -> String {
+    if rto_ns == u64::MAX { "never".to_owned() } else { format::duration(rto_ns) }
+}
+
+/// The name of each row, and its cell.
+fn cells(figures: &SiteFigures) -> Vec<(String, String)> {
+    let mut cells = Vec::new();
+    for loss in &figures.losses {
+        let mut add =
+            |figure: &str, cell: String| cells.push((format!("site {}: {figure}", loss.site), cell));
+        add("records lost, mean / most", mean_and_most(loss.records));
+        add("oldest lost record (RPO)", format::duration(loss.age_ns));
+        loss.rto_ns.into_iter().for_each(|rto| add("clients work again (RTO)", recovery(rto)));
+    }
+    for one in &figures.failovers {
+        let (repeated, skipped) =
+            if one.is_real { ("repeated", "skipped") } else { ("would repeat", "would skip") };
+        let mut add = |figure: &str, tally| {
+            cells.push((format!("{} in {}: {figure}, mean / most", one.group, one.to), mean_and_most(tally)));
+        };
+        add(repeated, one.repeated);
+        add(skipped, one.skipped);
+    }
+    for (name, mirror) in &figures.mirrors {
+        let mut add = |figure: &str, cell: String| cells.push((format!("mirror {name}: {figure}"), cell));
+        add(
+            "copied / duplicates",
+            format!("{} / {}", format::count(mirror.copied), format::count(mirror.duplicates)),
+        );
+        for latency in mirror.latency.iter().filter(|latency| latency.samples > 0) {
+            add("latency p50 / p99", [latency.p50_ns, latency.p99_ns].map(format::duration).join(" / "));
+        }
+    }
+    cells
+}
+
+impl Variant {
+    /// A row for each figure across sites that some variant has, with a cell for each variant.
+    #[must_use]
+    pub fn site_rows(variants: &[Variant]) -> Vec<(String, Vec<String>)> {
+        let mut rows: Vec<(String, Vec<String>)> = Vec::new();
+        for (index, variant) in variants.iter().enumerate() {
+            for (name, cell) in cells(&variant.figures.sites) {
+                let place = rows.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
+                    rows.push((name, vec!["–".to_owned(); variants.len()]));
+                    rows.len() - 1
+                });
+                rows[place].1[index] = cell;
+            }
+        }
+        rows
+    }
+}
+
+fn of_loss(loss: &SiteLoss) -> String {
+    let site = &loss.site;
+    match loss.records.most {
+        0 => format!("Site {site} was lost, and every record that it had acknowledged is in another site"),
+        _ => format!(
+            "Site {site} was lost with {} of its last {} (RPO)",
+            records(loss.records, "acknowledged record"),
+            format::duration(loss.age_ns)
+        ),
+    }
+}
+
+/// `variant` names the variant, unless an earlier sentence has.
+fn of_group(one: &Failover, variant: &str) -> String {
+    let (repeated, skipped) = (records(one.repeated, "record"), records(one.skipped, "record"));
+    let mut text = match (one.is_real, one.skipped.most) {
+        (true, 0) => format!("In {}, {} repeated {repeated} and skipped none", one.to, one.group),
+        (true, _) => format!("In {}, {} repeated {repeated} and skipped {skipped}", one.to, one.group),
+        (false, 0) => format!("In {}, {} would repeat {repeated}", one.to, one.group),
+        (false, _) => format!("In {}, {} would repeat {repeated} and skip {skipped}", one.to, one.group),
+    };
+    text.push_str(variant);
+    if !one.is_synced {
+        text.push_str(", because its offsets are not synced (sync.group.offsets.enabled=false)");
+    }
+    text + "."
+}
+
+/// Of the variant that fares worst: what was lost with a site, and then what follows for the clients.
+pub(crate) fn sentences(artifact: &RunArtifact) -> Option<(Option<String>, String)> {
+    let harm = |variant: &&Variant| {
+        let own = &variant.figures.sites;
+        let of_groups = |count: fn(&Failover) -> u64| own.failovers.iter().map(count).max();
+        (
+            of_groups(|one| one.skipped.most).unwrap_or(0),
+            own.losses.iter().map(|loss| loss.records.most).max(),
+            of_groups(|one| one.repeated.most),
+        )
+    };
+    let variant = artifact.variants.iter().rev().max_by_key(harm)?;
+    let own = &variant.figures.sites;
+    let losses: Vec<String> =
+        own.losses.iter().map(|loss| format!("{}{}.", of_loss(loss), with(variant))).collect();
+    let rto = own.losses.iter().filter_map(|loss| loss.rto_ns).max().map(|rto| match rto {
+        u64::MAX => "Some clients never worked again.".to_owned(),
+        rto => format!("Clients worked again after {} (RTO).", format::duration(rto)),
+    });
+    let failures = artifact.variants.iter().flat_map(|variant| &variant.figures.sites.mirrors);
+    let failure = failures
+        .filter_map(|(name, mirror)| Some(format!("Mirror {name} failed: {}.", mirror.failure.as_ref()?)))
+        .take(1);
+    let named = if losses.is_empty() { with(variant) } else { String::new() };
+    let rest: Vec<String> =
+        rto.into_iter().chain(own.failovers.iter().map(|one| of_group(one, &named))).chain(failure).collect();
+    Some((Some(losses.join(" ")).filter(|text| !text.is_empty()), rest.join(" ")))
+}
+
+/// The records that groups repeat in another site in an average run; `None` if there is no such figure.
+pub(crate) fn repeated(variant: &Variant) -> Option<u64> {
+    variant.figures.sites.failovers.iter().map(|one| one.repeated.mean()).reduce(u64::saturating_add)
+}
+
+/// Whether the loss of a site is all that allows a violation.
+pub(crate) fn explains(verdict: &GuaranteeVerdict) -> bool {
+    verdict
+        .allowed_by
+        .as_ref()
+        .is_some_and(|settings| settings.split(", ").all(|one| one.starts_with(SiteLoss::ALLOWS)))
+}

@@ -1,0 +1,132 @@
+//! The guarantees across sites. They compare two finished runs, so [`findings`] checks them once all sites are done, and decides at
+//! once what allows each violation: the first site's run, which carries them, has no other site's ledger.
+
+mod allowance;
+mod copies;
+mod failover;
+pub(crate) mod reached;
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+use tribunal_mirror_model::Pair;
+
+use super::{Allowance, Case, Checker, Excuse, Finding, FinishedRun, Violation};
+use crate::evidence::history::MirrorHistory;
+use crate::scenario::plan::MirrorPlan;
+use crate::scenario::{Guarantee, Plan};
+
+pub(crate) use allowance::lost_with_site;
+
+/// One mirror, with the runs of both its sites.
+struct Mirror<'a, 'r> {
+    /// That of the first site.
+    scenario: &'a Plan,
+    plan: &'a MirrorPlan,
+    source: &'a FinishedRun<'r>,
+    target: &'a FinishedRun<'r>,
+    history: &'a MirrorHistory,
+    pairs: &'a BTreeMap<TopicPartition, Pair>,
+}
+
+impl Mirror<'_, '_> {
+    fn remote(&self, partition: &TopicPartition) -> TopicPartition {
+        self.plan.flow.policy.remote_partition(&self.plan.flow.source, partition)
+    }
+
+    fn violation(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        text: &str,
+        allowed: Option<Excuse>,
+    ) -> Violation {
+        Violation {
+            partition: Some(partition.clone()),
+            offset: Some(offset),
+            case: Case::AcrossSites(allowed),
+            ..Violation::saying(format!("with mirror {}, {text}", self.plan.name))
+        }
+    }
+}
+
+/// What one mirror adds to a finding.
+#[derive(Default)]
+struct Found {
+    checked: u64,
+    violations: Vec<Violation>,
+    undecided: Option<String>,
+}
+
+type Check = fn(&Mirror<'_, '_>) -> Found;
+
+const CHECKS: [(Guarantee, &str, Check); 5] = [
+    (Guarantee::MirrorIsComplete, "records of mirrored topics", copies::completeness),
+    (Guarantee::MirrorKeepsOrder, "mirrored records", copies::order),
+    (Guarantee::MirrorCopiesAllOfIt, "mirrored records", copies::content),
+    (Guarantee::FailoverSkipsNothing, "translated offsets", failover::skips),
+    (Guarantee::TranslationNeverBack, "checkpoints", failover::regressions),
+];
+
+/// The findings on all mirrors of a plan, from the run of each site.
+#[must_use]
+pub fn findings(scenario: &Plan, sites: &[FinishedRun<'_>]) -> Vec<Finding> {
+    let finding = |(guarantee, unit, check): (Guarantee, &'static str, Check)| {
+        let mut all = Found::default();
+        for plan in &scenario.sites.mirrors {
+            let (source, target) = (&sites[plan.from], &sites[plan.to]);
+            let Some(history) = source.history.across.mirrors.get(&plan.name) else { continue };
+            let found = match &history.pairs {
+                Some(pairs) => check(&Mirror { scenario, plan, source, target, history, pairs }),
+                None => Found {
+                    undecided: Some(format!(
+                        "the topics of mirror {} could not be read at the end",
+                        plan.name
+                    )),
+                    ..Found::default()
+                },
+            };
+            all.checked += found.checked.max(found.violations.len() as u64);
+            all.violations.extend(found.violations);
+            all.undecided = all.undecided.or(found.undecided);
+        }
+        Finding { guarantee, checked: all.checked, unit, violations: all.violations, undecided: None }
+            .undecided_if(all.undecided)
+    };
+    CHECKS.map(finding).into()
+}
+
+/// Keeps the place of a guarantee among the findings of the first site.
+#[derive(Debug)]
+pub struct AcrossSites(pub(super) Guarantee);
+
+impl Checker for AcrossSites {
+    fn guarantee(&self) -> Guarantee {
+        self.0
+    }
+
+    fn finish(&mut self, _: &FinishedRun<'_>) -> Finding {
+        let unit = CHECKS.iter().find(|(guarantee, ..)| *guarantee == self.0).map_or("", |(_, unit, _)| unit);
+        Finding { guarantee: self.0, checked: 0, unit, violations: Vec::new(), undecided: None }
+    }
+
+    fn allowance(&self, _: &FinishedRun<'_>, violation: &Violation) -> Option<Allowance> {
+        let Case::AcrossSites(allowed) = &violation.case else { return None };
+        allowed.clone().map(Allowance::from)
+    }
+
+    fn unpromised(&self, plan: &Plan) -> Option<String> {
+        plan.sites.mirrors.iter().find_map(|mirror| allowance::unpromised(plan, mirror, self.0))
+    }
+
+    fn nothing_seen(&self, _: &FinishedRun<'_>) -> String {
+        match self.0 {
+            Guarantee::FailoverSkipsNothing | Guarantee::TranslationNeverBack => {
+                "the mirror wrote no checkpoint; run for longer than emit.checkpoints.interval.seconds"
+            }
+            _ => "no record was mirrored",
+        }
+        .to_owned()
+    }
+}

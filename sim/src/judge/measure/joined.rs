@@ -1,0 +1,154 @@
+//! The figures of all sites as those of one run.
+
+use std::collections::BTreeMap;
+
+use super::sites::first_write;
+use super::{Measured, Span, measure_site, sites};
+use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::Plan;
+
+fn add_to<V: Default>(all: &mut BTreeMap<String, V>, more: &BTreeMap<String, V>, add: impl Fn(&mut V, &V)) {
+    more.iter().for_each(|(name, value)| add(all.entry(name.clone()).or_default(), value));
+}
+
+fn keep_longer(all: &mut BTreeMap<String, Span>, label: &str, span: Span) {
+    let known = all.entry(label.to_owned()).or_insert(span);
+    *known = std::cmp::max_by_key(*known, span, Span::length);
+}
+
+pub(super) fn of_sites(plan: &Plan, run: &RunOutcome) -> Measured {
+    let each: Vec<Measured> =
+        plan.each_site().zip(run.each_site()).map(|(plan, run)| measure_site(plan, run)).collect();
+    let mut all = each[0].clone();
+    each[1..].iter().for_each(|site| all.add_site(site));
+    for recovery in &mut all.recoveries {
+        let site = plan
+            .faults
+            .iter()
+            .zip(&plan.sites.of_faults)
+            .find(|(fault, _)| fault.name == recovery.fault)
+            .map_or(0, |(_, site)| *site);
+        if let Some(own) = each[site].recoveries.iter().find(|own| own.label == recovery.label) {
+            recovery.clone_from(own);
+        }
+    }
+    let across = sites::of(plan, run);
+    for (_, fault, records) in &across.lost {
+        *all.lost.get_or_insert(0) += records;
+        *all.lost_by_fault.entry(fault.clone()).or_default() += records;
+        all.lost_window = all.lost_window.max(across.rpo.get(fault).map(|(_, age)| *age));
+    }
+    for (site, own) in plan.each_site().zip(run.each_site()) {
+        all.add_loss(site, own, run);
+    }
+    for table in groups_that_moved(run) {
+        // What it left unread in its own site, it reads in the other one, or it is lost with the site.
+        if let Some(group) = all.groups.get_mut(table) {
+            (group.backlog, group.lag_at_end, group.unread_at_end) = (None, None, None);
+            (group.fell_behind, group.too_slow_for, group.overload, group.without_members) =
+                (None, None, None, None);
+        }
+    }
+    Measured { across, sites: each, ..all }
+}
+
+fn groups_that_moved(run: &RunOutcome) -> impl Iterator<Item = &String> {
+    run.each_site().flat_map(|site| site.history.across.failed_over.keys())
+}
+
+impl Measured {
+    /// Nobody waits in a lost site, because its producers are lost too. Their outage lasts until they write in another site.
+    fn add_loss(&mut self, plan: &Plan, site: &RunOutcome, run: &RunOutcome) {
+        let Some((start, fault)) = &site.history.across.lost else { return };
+        let label = site
+            .faults
+            .iter()
+            .find(|one| one.name == *fault && one.began == Some(*start))
+            .map(FaultRecord::label);
+        for producer in &plan.producers {
+            let moved = plan.sites.fail_overs.iter().find(|moved| moved.table == producer.name);
+            if moved.is_some_and(|moved| moved.to == plan.sites.own) {
+                continue;
+            }
+            let resumed = moved.and_then(|moved| first_write(run.each_site().nth(moved.to)?, &producer.name));
+            let span =
+                Span { start: *start, end: resumed.unwrap_or(self.load.end).min(self.load.end).max(*start) };
+            if self.longest_outage().is_none_or(|(_, known)| known.length() < span.length()) {
+                self.outage_setting = None;
+                self.fault_of_outage.clone_from(&label);
+                (self.left_in_outage, self.in_the_way_in_outage) = (Vec::new(), Vec::new());
+            }
+            let partitions = self
+                .partitions
+                .iter_mut()
+                .filter(|(name, _)| name.topic == producer.topic)
+                .map(|(_, own)| own);
+            let hosts = producer.hosts();
+            let clients =
+                self.clients.iter_mut().filter(|(name, _)| hosts.contains(name)).map(|(_, own)| own);
+            for own in partitions.chain(clients) {
+                own.longest = own.longest.into_iter().chain([span]).max_by_key(Span::length);
+            }
+            label.iter().for_each(|label| keep_longer(&mut self.outage_by_firing, label, span));
+        }
+    }
+
+    fn add_site(&mut self, site: &Measured) {
+        if site.longest_outage().map(|(_, span)| span.length())
+            > self.longest_outage().map(|(_, span)| span.length())
+        {
+            self.outage_setting.clone_from(&site.outage_setting);
+            self.left_in_outage.clone_from(&site.left_in_outage);
+            self.in_the_way_in_outage.clone_from(&site.in_the_way_in_outage);
+            self.fault_of_outage.clone_from(&site.fault_of_outage);
+        }
+        // A producer that has failed over has the same names in both sites.
+        let is_longer = |own: &super::Availability, known: Option<&super::Availability>| {
+            known.is_none_or(|known| {
+                own.longest.map(|span| span.length()) > known.longest.map(|span| span.length())
+            })
+        };
+        for (name, own) in &site.partitions {
+            if is_longer(own, self.partitions.get(name)) {
+                self.partitions.insert(name.clone(), own.clone());
+            }
+        }
+        for (name, own) in &site.clients {
+            if is_longer(own, self.clients.get(name)) {
+                self.clients.insert(name.clone(), own.clone());
+            }
+        }
+        self.counts.add(&site.counts);
+        self.latency.add(&site.latency);
+        self.unanswered.add(&site.unanswered);
+        self.transactions.add(&site.transactions);
+        for (name, own) in &site.throughput {
+            self.throughput
+                .entry(name.clone())
+                .and_modify(|known| {
+                    (known.records, known.bytes) = (known.records + own.records, known.bytes + own.bytes);
+                })
+                .or_insert(*own);
+        }
+        add_to(&mut self.refusals, &site.refusals, |all, more| *all += more);
+        add_to(&mut self.lost_by_fault, &site.lost_by_fault, |all, more| *all += more);
+        site.outage_by_firing
+            .iter()
+            .for_each(|(label, span)| keep_longer(&mut self.outage_by_firing, label, *span));
+        self.end_to_end.extend(site.end_to_end.clone());
+        self.missed.extend(site.missed.clone());
+        self.readers.extend(site.readers.clone());
+        self.unread.extend(site.unread.clone());
+        self.groups.extend(site.groups.clone());
+        self.streams.extend(site.streams.clone());
+        self.connectors.extend(site.connectors.clone());
+        self.out_of_sync = self.out_of_sync.take().or_else(|| site.out_of_sync.clone());
+        self.lost = self.lost.into_iter().chain(site.lost).reduce(u64::saturating_add);
+        self.lost_window = self.lost_window.max(site.lost_window);
+        self.between_racks = self
+            .between_racks
+            .into_iter()
+            .chain(site.between_racks)
+            .reduce(|all, more| all.with(more, u64::saturating_add));
+    }
+}

@@ -1,0 +1,252 @@
+//! Reads the logs of all sites at the end of a run, and puts each mirrored partition beside its copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_engine::client::ConsumedRecord;
+use tribunal_engine::config::TimestampType;
+use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::{Duration, Instant};
+use tribunal_mirror::Checkpoint;
+use tribunal_mirror_model::{Content, Journal, Log, Pair};
+
+use crate::evidence::history::{MemberLife, MirrorHistory, Start};
+use crate::run::RunOutcome;
+use crate::run::phases::Run;
+use crate::run::workload::read_logs;
+use crate::scenario::Plan;
+use crate::scenario::plan::{FailOver, MirrorPlan};
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+type Records<T> = BTreeMap<TopicPartition, BTreeMap<Offset, T>>;
+
+/// What was read in one site; `None` where that did not come to an end.
+pub(super) struct Logs {
+    /// The topics that it has of its own, and those that mirrors copy to it.
+    all: Option<Records<Content>>,
+    /// The same with `read_committed`, if a mirror reads the site so.
+    committed: Option<Records<Content>>,
+    checkpoints: Records<Option<Checkpoint>>,
+}
+
+fn read_topics<T: 'static>(
+    run: &mut Run<'_>,
+    is_wanted: impl Fn(&TopicName) -> bool,
+    is_committed: bool,
+    keep: fn(&ConsumedRecord) -> T,
+) -> Option<Records<T>> {
+    let partitions = run
+        .cluster
+        .recorder()
+        .view()
+        .partitions
+        .keys()
+        .filter(|name| is_wanted(&name.topic))
+        .cloned()
+        .collect();
+    let (progress, kept) = read_logs(&mut run.cluster, partitions, is_committed, keep);
+    run.wait_for(&progress, PATIENCE);
+    progress.is_done().then(|| kept.take())
+}
+
+/// Whether a topic has the records of applications, and not those that a mirror keeps for itself.
+fn has_data(plan: &Plan, site: &Plan, topic: &TopicName) -> bool {
+    let mut mirrors = plan.sites.mirrors.iter().filter(|mirror| mirror.to == site.sites.own);
+    !site.sites.mirrored.contains(topic)
+        || mirrors.any(|mirror| mirror.topics.iter().any(|own| mirror.flow.remote(own) == *topic))
+}
+
+pub(super) fn read(run: &mut Run<'_>, plan: &Plan) -> Logs {
+    let site = run.site.plan;
+    let has_data = |topic: &TopicName| has_data(plan, site, topic);
+    let needs_committed = plan
+        .sites
+        .mirrors
+        .iter()
+        .any(|mirror| mirror.from == site.sites.own && mirror.consumer.read_committed);
+    let has_checkpoints = |topic: &TopicName| {
+        plan.sites.mirrors.iter().any(|mirror| mirror.flow.new_checkpoints_topic().name == topic.as_str())
+    };
+    let checkpoint =
+        |record: &ConsumedRecord| Checkpoint::decode(record.key.as_ref()?, record.value.as_ref()?);
+    Logs {
+        all: read_topics(run, has_data, false, Content::of),
+        committed: needs_committed.then(|| read_topics(run, has_data, true, Content::of)).flatten(),
+        checkpoints: read_topics(run, has_checkpoints, false, checkpoint).unwrap_or_default(),
+    }
+}
+
+fn log(plan: &Plan, run: &RunOutcome, records: &Records<Content>, partition: &TopicPartition) -> Log {
+    let Some(state) = run.view.partitions.get(partition) else { return Log::default() };
+    let topic =
+        run.altered.as_deref().unwrap_or(plan).topics.iter().find(|topic| topic.name == partition.topic);
+    Log {
+        records: records.get(partition).cloned().unwrap_or_default(),
+        start: state.log_start,
+        compacted_before: state.compacted_before,
+        readable: state.readable.clone(),
+        has_broker_time: topic
+            .is_some_and(|topic| topic.config.log.timestamp_type == TimestampType::LogAppendTime),
+    }
+}
+
+/// The records that were written in this site first. Where mirrors read committed records only, the others are left out.
+fn acknowledged(
+    plan: &Plan,
+    run: &RunOutcome,
+    logs: &Logs,
+) -> BTreeMap<TopicPartition, BTreeMap<Offset, Instant>> {
+    let mut all: BTreeMap<TopicPartition, BTreeMap<Offset, Instant>> = BTreeMap::new();
+    for (_, send) in run.history.load_sends() {
+        if let (Some((partition, Some(offset))), Some(at)) = (send.acknowledged(), send.completed) {
+            all.entry(partition.clone()).or_default().insert(offset, at);
+        }
+    }
+    let Some(records) = logs.committed.as_ref().or(logs.all.as_ref()) else { return all };
+    let is_untold = |topic: &TopicName| {
+        let mut writers = plan.writers().filter(|writer| writer.topic == topic).peekable();
+        writers.peek().is_none()
+            || writers.any(|writer| writer.config.acks == tribunal_engine::message::Acks::None)
+    };
+    let probes: BTreeSet<_> = run
+        .history
+        .sends
+        .iter()
+        .zip(&run.history.producers)
+        .filter(|(_, info)| info.table.is_none())
+        .flat_map(|(sends, _)| sends)
+        .filter_map(|send| send.acknowledged())
+        .collect();
+    for partition in
+        run.view.partitions.keys().filter(|partition| !plan.sites.mirrored.contains(&partition.topic))
+    {
+        let (log, own) = (log(plan, run, records, partition), all.entry(partition.clone()).or_default());
+        if logs.committed.is_some() && plan.has_transactions() {
+            own.retain(|offset, _| log.records.contains_key(offset));
+        }
+        if is_untold(&partition.topic) {
+            let since = log.readable_since();
+            for offset in log.records.keys().filter(|offset| !probes.contains(&(partition, Some(**offset)))) {
+                since(*offset).into_iter().for_each(|at| _ = own.entry(*offset).or_insert(at));
+            }
+        }
+    }
+    all
+}
+
+fn pairs(
+    plan: &Plan,
+    mirror: &MirrorPlan,
+    journal: &Journal,
+    sites: &[RunOutcome],
+    logs: &[Logs],
+) -> Option<BTreeMap<TopicPartition, Pair>> {
+    let (source, target, plans): (_, _, Vec<&Plan>) =
+        (&sites[mirror.from], &sites[mirror.to], plan.each_site().collect());
+    let here = logs.get(mirror.from)?;
+    let here = if mirror.consumer.read_committed { &here.committed } else { &here.all }.as_ref()?;
+    let there = logs.get(mirror.to)?.all.as_ref()?;
+    let pair = |partition: &TopicPartition| {
+        let original = log(plans[mirror.from], source, here, partition);
+        let copy = log(
+            plans[mirror.to],
+            target,
+            there,
+            &mirror.flow.policy.remote_partition(&mirror.flow.source, partition),
+        );
+        let acknowledged = source.history.across.acknowledged.get(partition).into_iter().flatten();
+        let due: BTreeSet<Offset> = match &source.history.across.lost {
+            Some((lost, _)) => {
+                acknowledged.filter(|(_, at)| *at <= lost).map(|(offset, _)| *offset).collect()
+            }
+            None => acknowledged
+                .map(|(offset, _)| offset)
+                .filter(|offset| **offset < original.start)
+                .chain(original.records.keys())
+                .copied()
+                .collect(),
+        };
+        (partition.clone(), Pair::new(journal, partition, &original, &copy, &due))
+    };
+    Some(
+        source
+            .view
+            .partitions
+            .keys()
+            .filter(|partition| mirror.topics.contains(&partition.topic))
+            .map(pair)
+            .collect(),
+    )
+}
+
+/// The name at the source of a partition that a mirror writes.
+fn original(mirror: &MirrorPlan, remote: &TopicPartition) -> Option<TopicPartition> {
+    let topic = mirror.topics.iter().find(|topic| mirror.flow.remote(topic) == remote.topic)?;
+    Some(TopicPartition { topic: topic.clone(), partition: remote.partition })
+}
+
+/// Where a group began in each remote partition: at its first record or reset, or else at the offset that it has there.
+fn starts(mirror: &MirrorPlan, lives: &[MemberLife], target: &RunOutcome) -> BTreeMap<TopicPartition, Start> {
+    let mut seen = Vec::new();
+    for life in lives {
+        let resets = life
+            .resets
+            .iter()
+            .map(|reset| (reset.at, reset.partition, Start { offset: reset.to, is_reset: true }));
+        let deliveries = life
+            .deliveries
+            .iter()
+            .map(|one| (one.at, one.partition, Start { offset: one.offset, is_reset: false }));
+        seen.extend(
+            resets
+                .chain(deliveries)
+                .filter_map(|(at, index, start)| Some((at, life.partition(index)?, start))),
+        );
+    }
+    seen.sort_by_key(|(at, ..)| *at);
+    let group = lives.first().and_then(|life| target.view.groups.get(&life.group));
+    let committed = group
+        .into_iter()
+        .flat_map(|group| &group.committed)
+        .map(|(partition, offset)| (partition, Start { offset: *offset, is_reset: false }));
+    let latest_first =
+        committed.chain(seen.into_iter().rev().map(|(_, partition, start)| (partition, start)));
+    latest_first.filter_map(|(partition, start)| Some((original(mirror, partition)?, start))).collect()
+}
+
+/// The journal of each mirror, and the members of each group that has failed over.
+type Seen<'a> = (BTreeMap<String, Journal>, Vec<(&'a FailOver, Vec<MemberLife>)>);
+
+/// Writes all that into the history of each source.
+pub(super) fn note(plan: &Plan, sites: &mut [RunOutcome], (mut journals, guests): Seen<'_>, logs: &[Logs]) {
+    for ((site, run), logs) in plan.each_site().zip(sites.iter_mut()).zip(logs) {
+        run.history.across.acknowledged = acknowledged(site, run, logs);
+    }
+    for mirror in &plan.sites.mirrors {
+        let Some(journal) = journals.remove(&mirror.name) else { continue };
+        let topic = TopicPartition::new(&mirror.flow.new_checkpoints_topic().name, 0);
+        let stored = logs
+            .get(mirror.to)
+            .and_then(|logs| logs.checkpoints.get(&topic))
+            .into_iter()
+            .flat_map(BTreeMap::values)
+            .flatten();
+        let checkpoints = stored
+            .filter_map(|one| {
+                Some(Checkpoint { partition: original(mirror, &one.partition)?, ..one.clone() })
+            })
+            .collect();
+        let history =
+            MirrorHistory { pairs: pairs(plan, mirror, &journal, sites, logs), journal, checkpoints };
+        sites[mirror.from].history.across.mirrors.insert(mirror.name.clone(), history);
+    }
+    for (table, lives) in guests {
+        let mirror =
+            plan.sites.mirrors.iter().find(|mirror| (mirror.from, mirror.to) == (table.from, table.to));
+        let starts = mirror.map(|mirror| starts(mirror, &lives, &sites[table.to])).unwrap_or_default();
+        let across = &mut sites[table.from].history.across;
+        across.starts.insert(table.table.clone(), starts);
+        across.failed_over.insert(table.table.clone(), lives);
+    }
+}

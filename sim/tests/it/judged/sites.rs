@@ -1,0 +1,181 @@
+//! Several sites: what a mirror copies, what is lost with a site, and what a failover costs.
+
+use tribunal_engine::time::Instant;
+use tribunal_reports::artifact::SiteFigures;
+
+use super::*;
+
+const FILE: &str = "two-sites.toml";
+const CUT: &str = r#"cut = { at = "6s", action = "partition", side-a = "site east", side-b = "site west" }"#;
+const LOSS: &str = r#"loss = { at = "8s", action = "power-loss", target = "site east" }"#;
+const SWITCH: &str = r#"switch = { at = "11s", action = "fail-over", target = ["producer checkout", "consumer billing"], to = "west" }"#;
+const ACROSS: [&str; 5] = [
+    "mirror-is-complete",
+    "mirror-keeps-order",
+    "mirror-copies-all-of-it",
+    "failover-skips-nothing",
+    "translation-never-back",
+];
+
+/// The scenario with these lines under `[fault]`, and other changes.
+fn with(faults: &[&str], changes: &[(&str, &str)]) -> RunArtifact {
+    let faults = format!("[fault]\n{}", faults.join("\n"));
+    judged(FILE, &[&[("[fault]", faults.as_str())], changes].concat(), &[1])
+}
+
+fn figures(artifact: &RunArtifact) -> &SiteFigures {
+    &artifact.variants[0].figures.sites
+}
+
+#[track_caller]
+fn assert_all_hold(artifact: &RunArtifact) {
+    for guarantee in ACROSS {
+        assert_eq!(verdict(&artifact.variants[0], guarantee).outcome, Outcome::Held, "{guarantee}");
+    }
+}
+
+/// The offsets of a topic that could be read in a site at some time, in all its partitions.
+fn length(site: &RunOutcome, topic: &str, until: Instant) -> u64 {
+    let logs = site.view.partitions.iter().filter(|(name, _)| name.topic.as_str() == topic);
+    let ends = logs.filter_map(|(_, log)| log.readable.iter().rfind(|(at, _)| *at <= until));
+    ends.map(|(_, end)| end.0.unsigned_abs()).sum()
+}
+
+#[test]
+fn the_rpo_is_the_difference_between_the_two_logs() {
+    for faults in [LOSS.to_owned(), format!("{CUT}\n{LOSS}")] {
+        let (scenario, warnings, campaign) =
+            campaign_of(FILE, &[("[fault]", &format!("[fault]\n{faults}"))], &[3]);
+        let artifact = report::artifact(&scenario, &warnings, &campaign);
+        let east = runner(&scenario.variants[0], 3);
+        let (lost_at, west) =
+            (east.faults.last().and_then(|fault| fault.began).expect("the loss"), &east.sites[0]);
+        let counted = length(&east, "orders", lost_at) - length(west, "east.orders", west.end());
+        // A send whose response was still on its way is in the log, but was not acknowledged.
+        let (rpo, unknown) =
+            (figures(&artifact).losses[0].records.total, artifact.variants[0].figures.unknown);
+        assert!(unknown <= 1 && (rpo..=rpo + unknown).contains(&counted), "{rpo} {unknown} {counted}");
+        assert!(counted > if faults == LOSS { 0 } else { 60 }, "{counted}");
+        assert_eq!(allowed_by(&artifact.variants[0], "no-acked-record-lost"), "the loss of site east");
+        assert_says(&headline(&artifact).cause, "In west, billing would repeat");
+    }
+}
+
+#[test]
+fn after_a_failover_the_group_repeats_records_and_skips_none() {
+    let artifact = with(&[LOSS, SWITCH], &[]);
+    let (group, variant) = (&figures(&artifact).failovers[0], &artifact.variants[0]);
+    assert!(
+        group.is_real && (1..100).contains(&group.repeated.total) && group.skipped.total == 0,
+        "{group:?}"
+    );
+    assert_eq!(verdict(variant, "failover-skips-nothing").outcome, Outcome::Held);
+    let outage = variant
+        .figures
+        .longest_outage
+        .as_ref()
+        .map(|outage| outage.end_ns - outage.start_ns)
+        .expect("an outage");
+    for nanos in [outage, figures(&artifact).losses[0].rto_ns.expect("an RTO")] {
+        assert!((3_000_000_000..5_000_000_000).contains(&nanos), "{nanos}");
+    }
+}
+
+#[test]
+fn without_synced_offsets_the_reset_policy_decides() {
+    let unsynced = (r#""sync.group.offsets.enabled" = true"#, "");
+    let latest = with(
+        &[r#"stop = { at = "5s", action = "crash", target = "consumer billing" }"#, LOSS, SWITCH],
+        &[unsynced],
+    );
+    assert!(figures(&latest).failovers[0].skipped.total > 60);
+    assert_says(
+        &allowed_by(&latest.variants[0], "failover-skips-nothing"),
+        "sync.group.offsets.enabled=false",
+    );
+    let earliest = with(
+        &[LOSS, SWITCH],
+        &[unsynced, ("members = 1", "members = 1\nconfig = { \"auto.offset.reset\" = \"earliest\" }")],
+    );
+    let group = &figures(&earliest).failovers[0];
+    assert!(group.repeated.total > 250 && group.skipped.total == 0, "{group:?}");
+}
+
+#[test]
+fn a_mirror_that_crashes_copies_records_twice_and_loses_none() {
+    let artifact =
+        with(&[r#"crash = { at = "6s", action = "crash", target = "mirror copy", for = "1s" }"#], &[]);
+    assert_all_hold(&artifact);
+    let mirror = &figures(&artifact).mirrors["copy"];
+    assert_eq!(mirror.copied, artifact.variants[0].figures.acked);
+    assert!(mirror.duplicates > 150, "{mirror:?}");
+}
+
+#[test]
+fn two_sites_mirror_each_other_without_a_loop() {
+    let back = r#"[mirror.back]
+from = "west"
+to = "east"
+[topic.returns]
+site = "west"
+[producer.desk]
+site = "west"
+topic = "returns"
+rate = "20/s"
+[topic.orders]"#;
+    let artifact =
+        with(&[], &[("[topic.orders]", back), ("[topic.returns]", "[topic.returns]\nreplication = 3")]);
+    assert_all_hold(&artifact);
+    let mirrors = &figures(&artifact).mirrors;
+    assert!(mirrors.values().all(|mirror| mirror.copied > 200 && mirror.duplicates == 0), "{mirrors:?}");
+    assert_eq!(mirrors.values().map(|mirror| mirror.copied).sum::<u64>(), artifact.variants[0].figures.acked);
+}
+
+#[test]
+fn the_mirror_shares_the_bandwidth_of_the_wan() {
+    let p99 = |bandwidth: &str| {
+        let wan = format!("[wan]\nbandwidth = \"{bandwidth}\"\n[site.east]");
+        let artifact = with(&[], &[("[site.east]", &wan), ("rate = ", "value-size = \"2kB\"\nrate = ")]);
+        assert_eq!(verdict(&artifact.variants[0], "mirror-is-complete").outcome, Outcome::Held);
+        figures(&artifact).mirrors["copy"].latency.as_ref().expect("a latency").p99_ns
+    };
+    assert!(p99("10MB/s") < 200_000_000 && p99("40kB/s") > 10_000_000_000);
+}
+
+#[test]
+fn a_mirror_fails_when_retention_has_passed_it() {
+    let cut = CUT.replace(" }", r#", for = "8s" }"#);
+    let retention =
+        ("partitions = 2", "partitions = 2\nconfig = { \"retention.ms\" = 2000, \"segment.ms\" = 1000 }");
+    let artifact = with(
+        &[&cut],
+        &[
+            retention,
+            (
+                r#""min.insync"#,
+                r#""log.initial.task.delay.ms" = 0, "log.retention.check.interval.ms" = 500, "min.insync"#,
+            ),
+        ],
+    );
+    assert_says(
+        figures(&artifact).mirrors["copy"].failure.as_deref().unwrap_or_default(),
+        "were deleted before they were mirrored",
+    );
+    assert_eq!(verdict(&artifact.variants[0], "mirror-is-complete").outcome, Outcome::Allowed);
+}
+
+#[test]
+fn what_is_compacted_while_the_mirror_is_down_is_not_lost() {
+    let faults = r#"[fault]
+crash = { at = "3s", action = "crash", target = "mirror copy", for = "6s" }
+loss = { at = "15s", action = "power-loss", target = "site east" }"#;
+    let compacted = r#"partitions = 2
+config = { "cleanup.policy" = "compact", "segment.ms" = 1000, "min.cleanable.dirty.ratio" = 0.01 }"#;
+    let cleaner = (r#""min.insync"#, r#""log.cleaner.backoff.ms" = 500, "min.insync"#);
+    let changes =
+        [("[fault]", faults), ("partitions = 2", compacted), ("rate = ", "keys = 10\nrate = "), cleaner];
+    let artifact = judged(FILE, &changes, &[1, 2, 3]);
+    assert_ne!(verdict(&artifact.variants[0], "mirror-is-complete").outcome, Outcome::Broken);
+    assert!(figures(&artifact).mirrors["copy"].copied + 300 < artifact.variants[0].figures.acked);
+    assert!(figures(&artifact).losses[0].records.most < 10, "{:?}", figures(&artifact).losses);
+}
