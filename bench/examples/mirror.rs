@@ -5,10 +5,10 @@
 
 #![expect(clippy::print_stdout, reason = "the script reads the figure")]
 
+use std::collections::VecDeque;
 use std::error::Error;
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tribunal_engine::client::{Kafka, NewTopic, ProducerRecord, block_on};
 use tribunal_engine::driver::real::RealPlatform;
 use tribunal_engine::driver::{Clock as _, Platform as _};
@@ -33,12 +33,18 @@ async fn write(
     let settings: Vec<(&str, &str)> = settings.iter().filter_map(|setting| setting.split_once('=')).collect();
     let (producer, value) = (kafka.producer(&settings)?, Bytes::from(vec![b'x'; size]));
     let began = kafka.platform().clock().now().mono;
-    let sends = stream::iter(0..records).map(|_| producer.send(ProducerRecord::new(topic, value.clone())));
-    sends
-        .buffered(UNACKNOWLEDGED_BYTES / size.max(1))
-        .map(|sent| sent.into_result().map(drop))
-        .try_collect::<()>()
-        .await?;
+    let mut sends = VecDeque::new();
+    for _ in 0..records {
+        sends.push_back(producer.send(ProducerRecord::new(topic, value.clone())));
+        if sends.len() * size > UNACKNOWLEDGED_BYTES
+            && let Some(oldest) = sends.pop_front()
+        {
+            oldest.await.into_result()?;
+        }
+    }
+    for sent in sends {
+        sent.await.into_result()?;
+    }
     Ok((records, kafka.platform().clock().now().mono.since(began)))
 }
 

@@ -51,6 +51,6 @@ row() {
 
 echo '| Value | Settings of both producers | Producer, records/s | Mirror, records/s | Ratio |'
 echo '|---|---|--:|--:|--:|'
-row 2000000 100
+row 1000000 100
 row 400000 1000
 row 400000 1000 batch.size=262144
