@@ -177,7 +177,9 @@ fn consumers(variant: &Variant) -> FaultCell {
         skipped if repeated == 0 => format!("▲ {} skipped", format::count(skipped)),
         skipped => format!("▲ {} skipped, {} reprocessed", format::count(skipped), format::count(repeated)),
     };
-    let stopped = groups.iter().filter_map(|group| group.stopped_millionths).max();
+    // The share is that of the time in its own site.
+    let stopped =
+        groups.iter().filter_map(|group| group.stopped_millionths).max().filter(|_| moved().next().is_none());
     let second = match variant.figures.costs.spreads.read_wait_ns.most {
         wait if wait >= OUTAGE_MIN => Some(format!("stalled up to {}", format::duration(wait))),
         _ => stopped.map(|share| format!("stopped {} of the time", format::millionths(share))),

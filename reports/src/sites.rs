@@ -77,7 +77,7 @@ fn of_loss(loss: &SiteLoss) -> String {
     match loss.records.most {
         0 => format!("Site {site} was lost, and every record that it had acknowledged is in another site"),
         _ => format!(
-            "Site {site} was lost with {} of its last {} (RPO)",
+            "Site {site} was lost, and with it {}, written in its last {} (RPO)",
             records(loss.records, "acknowledged record"),
             format::duration(loss.age_ns)
         ),
@@ -95,7 +95,7 @@ fn of_group(one: &Failover, variant: &str) -> String {
     };
     text.push_str(variant);
     if !one.is_synced {
-        text.push_str(", because its offsets are not synced (sync.group.offsets.enabled=false)");
+        text.push_str("; it had no synced offsets, so auto.offset.reset decided");
     }
     text + "."
 }
@@ -117,15 +117,30 @@ pub(crate) fn sentences(artifact: &RunArtifact) -> Option<(Option<String>, Strin
         own.losses.iter().map(|loss| format!("{}{}.", of_loss(loss), with(variant))).collect();
     let rto = own.losses.iter().filter_map(|loss| loss.rto_ns).max().map(|rto| match rto {
         u64::MAX => "Some clients never worked again.".to_owned(),
-        rto => format!("Clients worked again after {} (RTO).", format::duration(rto)),
+        rto => format!("The clients that failed over worked again after {} (RTO).", format::duration(rto)),
     });
     let failures = artifact.variants.iter().flat_map(|variant| &variant.figures.sites.mirrors);
     let failure = failures
         .filter_map(|(name, mirror)| Some(format!("Mirror {name} failed: {}.", mirror.failure.as_ref()?)))
         .take(1);
     let named = if losses.is_empty() { with(variant) } else { String::new() };
-    let rest: Vec<String> =
-        rto.into_iter().chain(own.failovers.iter().map(|one| of_group(one, &named))).chain(failure).collect();
+    // With three sites, a record may be in another one than the group.
+    let lost = format::total(own.losses.iter().map(|loss| loss.records.most));
+    let lacking =
+        own.failovers.iter().filter(|one| !own.losses.is_empty() && one.missing.most > lost).map(|one| {
+            format!(
+                "Site {} lacks {} of the topics of {}.",
+                one.to,
+                records(one.missing, "record"),
+                one.group
+            )
+        });
+    let rest: Vec<String> = rto
+        .into_iter()
+        .chain(own.failovers.iter().map(|one| of_group(one, &named)))
+        .chain(lacking)
+        .chain(failure)
+        .collect();
     Some((Some(losses.join(" ")).filter(|text| !text.is_empty()), rest.join(" ")))
 }
 

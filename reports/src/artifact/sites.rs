@@ -102,12 +102,14 @@ pub struct Failover {
     pub to: String,
     /// Whether it happened. Otherwise the figures are those of a start after the last checkpoint was synced.
     pub is_real: bool,
-    /// `sync.group.offsets.enabled`.
+    /// Whether its offsets were synced, in every run.
     pub is_synced: bool,
     /// The records that it processes again.
     pub repeated: Tally,
-    /// The mirrored records that it never processes.
+    /// The records in the other site that it never processes.
     pub skipped: Tally,
+    /// The records of its topics that the other site lacks.
+    pub missing: Tally,
 }
 
 impl SiteFigures {
@@ -144,6 +146,8 @@ impl SiteFigures {
                 Ok(place) => {
                     self.failovers[place].repeated.add(more.repeated);
                     self.failovers[place].skipped.add(more.skipped);
+                    self.failovers[place].missing.add(more.missing);
+                    self.failovers[place].is_synced &= more.is_synced;
                 }
             }
         }

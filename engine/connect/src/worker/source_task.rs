@@ -182,7 +182,9 @@ impl<P: Platform> Writer<P> {
             };
         let bytes = RECORD_OVERHEAD + key.iter().chain(&value).map(|bytes| bytes.len()).sum::<usize>();
         let record = ProducerRecord { topic: topic.clone(), partition, key, value, timestamp };
-        let mut sending = Box::pin(self.producer.send_with_headers(record, headers).map(move |outcome| {
+        // Once tokio's budget is used up, every acknowledged record would be polled again in each turn.
+        let sending = tokio::task::unconstrained(self.producer.send_with_headers(record, headers));
+        let mut sending = Box::pin(sending.map(move |outcome| {
             let outcome = outcome.map(|written| on_acknowledged.into_iter().for_each(|call| call(&written)));
             Sent { ticket, topic, bytes, outcome }
         }));

@@ -1,5 +1,6 @@
 //! What allows that a copy differs from its source: the terms of the mirror or of a group, or permitted harm in either site.
 
+use tribunal_engine::config::OffsetReset;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::message::Acks;
 use tribunal_mirror_model::Absence;
@@ -157,6 +158,12 @@ pub(super) fn of_start(
     let why =
         "A group without a synced offset that the other site still has begins where its reset policy says.";
     Some(Excuse::new(format!("{}, {unsynced}", table.offset_reset()), why))
+}
+
+/// No offset is synced for the topic that producers write after their failover.
+pub(super) fn of_new_topic(table: &ConsumerPlan) -> Option<Excuse> {
+    let why = "The group has no offset for the topic that producers write in the other site, and skips what they wrote before it began.";
+    (table.config.auto_offset_reset == OffsetReset::Latest).then(|| Excuse::new(table.offset_reset(), why))
 }
 
 /// The setting because of which a guarantee is not promised.

@@ -36,6 +36,20 @@ pub(super) fn skips(mirror: &Mirror<'_, '_>) -> Found {
         else {
             continue;
         };
+        for (partition, offset) in
+            mirror.source.history.across.passed_elsewhere.get(&table.name).into_iter().flatten()
+        {
+            let text = format!(
+                "{} never got the record at offset {offset} of {partition} in {}",
+                table.name, mirror.plan.flow.target
+            );
+            found.violations.push(mirror.violation(
+                partition,
+                *offset,
+                &text,
+                allowance::of_new_topic(table),
+            ));
+        }
         let reached = reached(mirror.source.history, &group.id, mirror.source.end);
         for (partition, start) in starts {
             let Some(pair) = mirror.pairs.get(partition) else { continue };

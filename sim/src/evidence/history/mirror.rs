@@ -21,6 +21,8 @@ pub struct AcrossSites {
     pub failed_over: BTreeMap<String, Vec<MemberLife>>,
     /// Where each group that failed over began in the other site, by the names of its table and of the partition at the source.
     pub starts: BTreeMap<String, BTreeMap<TopicPartition, Start>>,
+    /// Of each group that failed over: the records of the other site's own topics that are before its start there.
+    pub passed_elsewhere: BTreeMap<String, Vec<(TopicPartition, Offset)>>,
     /// When the site was lost, and by which fault.
     pub lost: Option<(Instant, String)>,
 }

@@ -54,7 +54,9 @@ pub fn exhibit(
     }
     let shown = super::sites::shown(plan, run, measured);
     let (site, own) = plan.each_site().zip(run.each_site()).nth(shown).unwrap_or((plan, run));
-    let mut exhibit = of_site(scenario, site, own, &measured.sites[shown], summary, &judge_all(site, own));
+    let mut alone = measured.sites[shown].clone();
+    alone.across.clone_from(&measured.across);
+    let mut exhibit = of_site(scenario, site, own, &alone, summary, &judge_all(site, own));
     exhibit.why = format!("{}; the brokers and clients are those of site {}", exhibit.why, site.sites.name());
     exhibit.metrics.sites = sites::tracks(plan, run, exhibit.window_ns);
     exhibit

@@ -391,6 +391,11 @@ fn ending(run: &RunOutcome, measured: &Measured) -> Option<Candidate> {
     let at = run.began(Phase::FinalRead).unwrap_or(measured.end);
     let text = match (&run.abandoned, measured.lost) {
         (Some(why), _) => format!("The run ends early: {why}."),
+        _ if run.history.across.lost.is_some() => {
+            let (_, fault) = run.history.across.lost.as_ref()?;
+            let records = format::plural(measured.across.rpo.get(fault)?.0, "acknowledged record");
+            format!("The lost site was started only to read its logs. No other site has {records} of it.")
+        }
         (None, Some(0)) => {
             format!(
                 "The final read finds no loss among {}.",

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::sites::first_write;
+use tribunal_engine::time::Instant;
+
+use super::sites::{first_write, outages};
 use super::{Measured, Span, measure_site, sites};
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::Plan;
@@ -39,7 +41,9 @@ pub(super) fn of_sites(plan: &Plan, run: &RunOutcome) -> Measured {
         all.lost_window = all.lost_window.max(across.rpo.get(fault).map(|(_, age)| *age));
     }
     for (site, own) in plan.each_site().zip(run.each_site()) {
-        all.add_loss(site, own, run);
+        for (fault, start) in outages(site, site.sites.name(), own) {
+            all.add_outage(site, own, run, (fault, start));
+        }
     }
     for table in groups_that_moved(run) {
         // What it left unread in its own site, it reads in the other one, or it is lost with the site.
@@ -57,25 +61,26 @@ fn groups_that_moved(run: &RunOutcome) -> impl Iterator<Item = &String> {
 }
 
 impl Measured {
-    /// Nobody waits in a lost site, because its producers are lost too. Their outage lasts until they write in another site.
-    fn add_loss(&mut self, plan: &Plan, site: &RunOutcome, run: &RunOutcome) {
-        let Some((start, fault)) = &site.history.across.lost else { return };
-        let label = site
-            .faults
-            .iter()
-            .find(|one| one.name == *fault && one.began == Some(*start))
-            .map(FaultRecord::label);
+    /// Nobody waits in a site that is down, because its producers are down too. Their outage lasts until they write in some site.
+    fn add_outage(
+        &mut self,
+        plan: &Plan,
+        site: &RunOutcome,
+        run: &RunOutcome,
+        (fault, start): (&FaultRecord, Instant),
+    ) {
+        let label = fault.label();
         for producer in &plan.producers {
             let moved = plan.sites.fail_overs.iter().find(|moved| moved.table == producer.name);
             if moved.is_some_and(|moved| moved.to == plan.sites.own) {
                 continue;
             }
-            let resumed = moved.and_then(|moved| first_write(run.each_site().nth(moved.to)?, &producer.name));
-            let span =
-                Span { start: *start, end: resumed.unwrap_or(self.load.end).min(self.load.end).max(*start) };
+            let sites = moved.and_then(|moved| run.each_site().nth(moved.to)).into_iter().chain([site]);
+            let resumed = sites.filter_map(|site| first_write(site, &producer.name, start)).min();
+            let span = Span { start, end: resumed.unwrap_or(self.load.end).min(self.load.end).max(start) };
             if self.longest_outage().is_none_or(|(_, known)| known.length() < span.length()) {
                 self.outage_setting = None;
-                self.fault_of_outage.clone_from(&label);
+                self.fault_of_outage = Some(label.clone());
                 (self.left_in_outage, self.in_the_way_in_outage) = (Vec::new(), Vec::new());
             }
             let partitions = self
@@ -89,7 +94,7 @@ impl Measured {
             for own in partitions.chain(clients) {
                 own.longest = own.longest.into_iter().chain([span]).max_by_key(Span::length);
             }
-            label.iter().for_each(|label| keep_longer(&mut self.outage_by_firing, label, span));
+            keep_longer(&mut self.outage_by_firing, &label, span);
         }
     }
 

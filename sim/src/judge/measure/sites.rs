@@ -88,14 +88,14 @@ pub(super) fn of(plan: &Plan, run: &RunOutcome) -> Across {
     across
 }
 
-/// When a site first acknowledged a record of a producer's table.
-pub(super) fn first_write(site: &RunOutcome, table: &str) -> Option<Instant> {
+/// When a site first acknowledged a record of a producer's table after `since`.
+pub(super) fn first_write(site: &RunOutcome, table: &str, since: Instant) -> Option<Instant> {
     let own = site.history.load_sends().filter(|(info, _)| info.table.as_deref() == Some(table));
-    own.filter_map(|(_, send)| send.acknowledged().and(send.completed)).min()
+    own.filter_map(|(_, send)| send.acknowledged().and(send.completed)).filter(|at| *at > since).min()
 }
 
 /// The times that a fault has taken a site down.
-fn outages<'r>(plan: &Plan, site: &str, run: &'r RunOutcome) -> Vec<(&'r FaultRecord, Instant)> {
+pub(super) fn outages<'r>(plan: &Plan, site: &str, run: &'r RunOutcome) -> Vec<(&'r FaultRecord, Instant)> {
     let is_of_site = |fault: &&FaultRecord| {
         fault.planned(plan).is_some_and(|(_, strike)| strike.site_taken_down() == Some(site))
     };
@@ -165,7 +165,7 @@ impl Across {
         };
         let works = match home.history.across.failed_over.get(&table.table) {
             Some(lives) => lives.iter().flat_map(|life| &life.ownerships).map(|owned| owned.from).min(),
-            None => first_write(other, &table.table),
+            None => first_write(other, &table.table, began),
         };
         let is_down = |(outage, at): &(&FaultRecord, Instant)| {
             *at <= began && outage.ended.is_none_or(|ended| began <= ended)
@@ -220,11 +220,20 @@ impl Across {
             repeated += pair.repeated(reached.processed, start);
             skipped += pair.skipped(reached.passed, start).count() as u64;
         }
+        skipped += own
+            .passed_elsewhere
+            .get(&table.name)
+            .filter(|_| has_moved)
+            .map_or(0, |passed| passed.len() as u64);
+        let pairs =
+            history.pairs.iter().flatten().filter(|(partition, _)| table.topics.contains(&partition.topic));
         let mut figures = Failover::default();
+        figures.missing = Tally::of(pairs.map(|(_, pair)| pair.absent.len() as u64).sum());
         (figures.group, figures.to, figures.is_real) =
             (table.name.clone(), mirror.flow.target.clone(), starts.is_some());
         (figures.repeated, figures.skipped) = (Tally::of(repeated), Tally::of(skipped));
-        figures.is_synced = mirror.flow.sync_groups.is_some();
+        figures.is_synced =
+            mirror.flow.sync_groups.is_some() && history.checkpoints.iter().any(|one| one.group == *group);
         self.figures.failovers.push(figures);
         Some(())
     }

@@ -186,8 +186,8 @@ fn original(mirror: &MirrorPlan, remote: &TopicPartition) -> Option<TopicPartiti
     Some(TopicPartition { topic: topic.clone(), partition: remote.partition })
 }
 
-/// Where a group began in each remote partition: at its first record or reset, or else at the offset that it has there.
-fn starts(mirror: &MirrorPlan, lives: &[MemberLife], target: &RunOutcome) -> BTreeMap<TopicPartition, Start> {
+/// Where a group began in each partition of the other site: at its first record or reset, or else at the offset that it has there.
+fn starts(lives: &[MemberLife], target: &RunOutcome) -> BTreeMap<TopicPartition, Start> {
     let mut seen = Vec::new();
     for life in lives {
         let resets = life
@@ -212,7 +212,7 @@ fn starts(mirror: &MirrorPlan, lives: &[MemberLife], target: &RunOutcome) -> BTr
         .map(|(partition, offset)| (partition, Start { offset: *offset, is_reset: false }));
     let latest_first =
         committed.chain(seen.into_iter().rev().map(|(_, partition, start)| (partition, start)));
-    latest_first.filter_map(|(partition, start)| Some((original(mirror, partition)?, start))).collect()
+    latest_first.map(|(partition, start)| (partition.clone(), start)).collect()
 }
 
 /// The journal of each mirror, and the members of each group that has failed over.
@@ -244,8 +244,19 @@ pub(super) fn note(plan: &Plan, sites: &mut [RunOutcome], (mut journals, guests)
     for (table, lives) in guests {
         let mirror =
             plan.sites.mirrors.iter().find(|mirror| (mirror.from, mirror.to) == (table.from, table.to));
-        let starts = mirror.map(|mirror| starts(mirror, &lives, &sites[table.to])).unwrap_or_default();
+        let (starts, written) =
+            (starts(&lives, &sites[table.to]), &sites[table.to].history.across.acknowledged);
+        let passed = starts.iter().flat_map(|(partition, start)| {
+            let before = written.get(partition).into_iter().flat_map(|all| all.range(..start.offset));
+            before.map(|(offset, _)| (partition.clone(), *offset))
+        });
+        let passed = passed.collect();
+        let starts = starts
+            .iter()
+            .filter_map(|(partition, start)| Some((original(mirror?, partition)?, *start)))
+            .collect();
         let across = &mut sites[table.from].history.across;
+        across.passed_elsewhere.insert(table.table.clone(), passed);
         across.starts.insert(table.table.clone(), starts);
         across.failed_over.insert(table.table.clone(), lives);
     }

@@ -86,17 +86,14 @@ fn without_synced_offsets_the_reset_policy_decides() {
     let unsynced = (r#""sync.group.offsets.enabled" = true"#, "");
     let latest = with(
         &[r#"stop = { at = "5s", action = "crash", target = "consumer billing" }"#, LOSS, SWITCH],
-        &[unsynced],
+        &[unsynced, ("earliest", "latest")],
     );
     assert!(figures(&latest).failovers[0].skipped.total > 60);
     assert_says(
         &allowed_by(&latest.variants[0], "failover-skips-nothing"),
         "sync.group.offsets.enabled=false",
     );
-    let earliest = with(
-        &[LOSS, SWITCH],
-        &[unsynced, ("members = 1", "members = 1\nconfig = { \"auto.offset.reset\" = \"earliest\" }")],
-    );
+    let earliest = with(&[LOSS, SWITCH], &[unsynced]);
     let group = &figures(&earliest).failovers[0];
     assert!(group.repeated.total > 250 && group.skipped.total == 0, "{group:?}");
 }
@@ -178,4 +175,22 @@ config = { "cleanup.policy" = "compact", "segment.ms" = 1000, "min.cleanable.dir
     assert_ne!(verdict(&artifact.variants[0], "mirror-is-complete").outcome, Outcome::Broken);
     assert!(figures(&artifact).mirrors["copy"].copied + 300 < artifact.variants[0].figures.acked);
     assert!(figures(&artifact).losses[0].records.most < 10, "{:?}", figures(&artifact).losses);
+}
+
+#[test]
+fn a_group_that_follows_its_producer_late_skips_the_new_records_unless_it_begins_at_the_start() {
+    let producer =
+        r#"first = { at = "10s", action = "fail-over", target = "producer checkout", to = "west" }"#;
+    let group = r#"second = { at = "14s", action = "fail-over", target = "consumer billing", to = "west" }"#;
+    let skipped =
+        |reset| figures(&with(&[LOSS, producer, group], &[("earliest", reset)])).failovers[0].skipped.total;
+    assert!(skipped("latest") > 100 && skipped("earliest") == 0);
+}
+
+#[test]
+fn a_site_that_returns_has_an_outage_until_its_producers_write_again() {
+    let artifact =
+        with(&[r#"down = { at = "4s", action = "crash", target = "site east", for = "3s" }"#], &[]);
+    let outage = artifact.variants[0].figures.longest_outage.as_ref().expect("an outage");
+    assert!(outage.end_ns - outage.start_ns > 3_000_000_000, "{outage:?}");
 }

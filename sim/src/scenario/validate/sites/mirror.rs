@@ -84,6 +84,16 @@ fn mirror(
         .map_or(&[][..], |table| &table.entries);
     let mut given = Properties::from([("enabled".to_owned(), "true".to_owned())]);
     for entry in entries {
+        if entry.key.contains("->") {
+            let problem =
+                TextProblem::new(codes::BAD_SETTING, 0..0, "a setting of a mirror has no prefix here")
+                    .label("has a prefix");
+            sink.push(
+                entry.key_span,
+                problem.help("remove `SOURCE->TARGET.`; `from` and `to` give the direction"),
+            );
+            continue;
+        }
         match entry.node.scalar() {
             Some(value) => _ = given.insert(entry.key.clone(), value),
             None => sink.wrong_type(

@@ -145,7 +145,9 @@ pub(super) fn shared(
     );
     let of_faults: Vec<usize> =
         faults.iter().map(|fault| of_faults.get(&fault.name).copied().unwrap_or(0)).collect();
-    let fail_overs = fail_over::plan(sink, top, (&faults, &of_faults), (&names, &mirrors, &mirrored), sites);
+    // A mirror with an error is missing, and a failover would seem to need one.
+    let moving = if mirrors.len() == mirror_names.len() { faults.as_slice() } else { &[] };
+    let fail_overs = fail_over::plan(sink, top, (moving, &of_faults), (&names, &mirrors, &mirrored), sites);
     // The topic of a producer that has failed over may be mirrored back.
     topics::add(sink, (&mut mirrors, &heads), &names, sites, &mut mirrored);
     let wans = wan::wans(sink, top, &names);
