@@ -235,8 +235,8 @@ impl<P: Platform> Source for MirrorSource<P> {
             self.place().await?;
         }
         // The consumer reports a missing position only when the poll ends.
-        let is_placed = self.reading.keys().all(|partition| self.consumer.position(partition).is_some());
-        let limit = if is_placed { limit } else { limit.min(Duration::from_millis(10)) };
+        let is_placed = || self.reading.keys().all(|partition| self.consumer.position(partition).is_some());
+        let limit = if is_placed() { limit } else { limit.min(Duration::from_millis(10)) };
         let mut events: Vec<SourceEvent> = Vec::new();
         let mut records = self.consumer.poll(limit).await.into_iter().peekable();
         while let Some(partition) = records.peek().map(|first| first.partition.clone()) {
@@ -258,7 +258,7 @@ impl<P: Platform> Source for MirrorSource<P> {
             event.position = position;
             events.push(event);
         }
-        if is_placed && !self.reading.is_empty() {
+        if is_placed() && !self.reading.is_empty() {
             self.shared.observer.polled(&|| self.consumer.positions());
         }
         Ok(Some(events))

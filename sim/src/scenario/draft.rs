@@ -189,7 +189,7 @@ impl fmt::Display for Draft {
         let filled =
             |name: &'static str| Some((name, self.0.get(name)?.as_table().filter(|it| !it.is_empty())?));
         for (kind, table) in ["run"].iter().chain(CHANGEABLE).copied().filter_map(filled) {
-            if matches!(kind, "run" | "cluster") {
+            if matches!(kind, "run" | "cluster" | "wan") {
                 section(&format!("\n[{kind}]\n"), table)?;
                 continue;
             }
