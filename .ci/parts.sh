@@ -200,6 +200,17 @@ part_mirror() {
     engine/mirror/tests/run.sh "$tribunal" --kafka
 }
 
+part_try() {
+    build "$1"
+    if [ "$1" = sample ]; then
+        quietly sim/try/tests/run.sh "$tribunal" Sample
+        quietly sim/try/tests/packages.sh "$tribunal"
+        return
+    fi
+    sim/try/tests/run.sh "$tribunal"
+    sim/try/tests/packages.sh "$tribunal"
+}
+
 part_timed-clients() {
     build "$1"
     engine/tests/clients/run.sh "$tribunal" timed

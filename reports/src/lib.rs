@@ -4,6 +4,7 @@
 //! file explains and reproduces a run. [`headline`] gives the terminal the same first sentences, [`mod@format`] the
 //! same numbers, [`glossary`] the same words. Everything here is a pure function: no clock, no randomness, no file, no network, no font metrics.
 
+pub mod application;
 pub mod artifact;
 pub mod format;
 pub mod glossary;
@@ -35,7 +36,7 @@ pub use fault_grid::{FaultCell, FaultGrid};
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, failed_run, first_unmet, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
-pub use page::{favicon, render, render_load_test, title};
+pub use page::{favicon, render, render_application, render_load_test, title};
 pub use readers::{lasted, price_of_shorter};
 pub use throughput::UNLIMITED_LATENCY;
 pub use variant::are_of_retention;

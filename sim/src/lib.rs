@@ -20,6 +20,7 @@ pub mod runtime;
 #[cfg(test)]
 mod sample;
 pub mod scenario;
+pub mod served;
 
 // Where these modules were in version 0.1.0.
 pub use campaign::verdict;

@@ -21,6 +21,7 @@ pub mod platform;
 mod preparing;
 #[cfg(feature = "serve")]
 pub mod real;
+mod refusal;
 mod shutdown;
 #[cfg(test)]
 pub(crate) mod test_platform;
@@ -31,4 +32,5 @@ pub use intercept::{Interception, Interceptor, Until};
 pub use limits::ConnectionLimits;
 pub use node::{Node, Observer};
 pub use platform::{Clock, Network, Platform, Spawner};
+pub use refusal::refuse;
 pub use shutdown::ShutdownSignal;

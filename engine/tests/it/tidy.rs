@@ -97,7 +97,8 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("judge", &["scenario", "evidence", "ledger", "checker", "run"]),
     ("campaign", &["scenario", "run", "judge"]),
     ("report", &["scenario", "evidence", "run", "judge", "campaign"]),
-    ("cli", &["scenario", "runtime", "evidence", "run", "judge", "campaign", "report"]),
+    ("served", &["scenario"]),
+    ("cli", &["scenario", "runtime", "evidence", "run", "judge", "campaign", "report", "served"]),
 ];
 
 fn root() -> PathBuf {
@@ -125,6 +126,7 @@ fn sources() -> Vec<(PathBuf, String)> {
         "engine/exporter",
         "engine/mirror",
         "engine/serve",
+        "engine/stage",
         "engine/streams",
         "reports",
         "sim",
@@ -134,6 +136,7 @@ fn sources() -> Vec<(PathBuf, String)> {
         "sim/settings",
         "sim/streams",
         "sim/tribunal",
+        "sim/try",
         "bench",
     ] {
         for folder in ["src", "tests", "benches"] {

@@ -3,6 +3,7 @@
 //! plotters draws what is a curve over two axes; rectangles and text are written by hand, because they need
 //! classes, patterns and an exact common scale. No drawing measures text with a font of the machine.
 
+mod application;
 mod bars;
 mod capture;
 mod counts;
@@ -23,6 +24,7 @@ mod step;
 mod svg;
 mod time_scale;
 
+pub(crate) use application::{instance_lanes, progress};
 pub(crate) use bars::latency_bars;
 pub(crate) use capture::{CAPTURE_LINES, capture};
 pub(crate) use counts::counts;

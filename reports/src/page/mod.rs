@@ -5,6 +5,7 @@
 //! escaping. Nothing depends on JavaScript: the script only copies, compares, filters and steps.
 
 mod alerts;
+mod application;
 mod campaign;
 mod configuration;
 mod connectors;
@@ -27,6 +28,7 @@ mod timeline;
 mod variants;
 mod verdict;
 
+pub use application::render_application;
 pub use load::render_load_test;
 
 use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};

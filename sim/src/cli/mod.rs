@@ -5,11 +5,14 @@
 //! streams they are given, so that they can be tested; this file opens the real ones.
 
 mod alerts;
+mod application;
+mod application_result;
 mod case;
 mod check;
 mod compare;
 mod completions;
 mod connect;
+mod control;
 mod cost;
 mod demo;
 mod doctor;
@@ -76,6 +79,7 @@ Start here:
   tribunal list                                    list the built-in scenarios
   tribunal run leader-crash                        run a scenario and write a report
   tribunal trial --producer producer.properties    test your own settings against common failures
+  tribunal try --input orders=FILE -- COMMAND      test your own application against common failures
   tribunal new my-scenario                         create a starter scenario
   tribunal check my-scenario.toml                  validate a scenario and show its plan
   tribunal replay tribunal-out/*/report.html       reproduce the run that a report shows
@@ -102,6 +106,8 @@ enum Command {
     Merge(merge::Arguments),
     /// Test your broker, producer and consumer properties against common failures
     Trial(new::TrialArguments),
+    /// Test your own application: run it against a cluster, inject faults, and judge what it loses
+    Try(application::Arguments),
     /// Create a starter scenario
     New(new::NewArguments),
     /// Validate scenario files and show what they would run
@@ -186,6 +192,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Run(arguments) => run::execute(&arguments, streams),
         Command::Merge(arguments) => merge::execute(&arguments, streams),
         Command::Trial(arguments) => new::trial(&arguments, streams),
+        Command::Try(arguments) => application::execute(&arguments, streams),
         Command::New(arguments) => new::new(&arguments, streams),
         Command::Check(arguments) => check::execute(&arguments, streams),
         Command::Replay(arguments) => replay::execute(&arguments, streams),

@@ -10,6 +10,7 @@ use tribunal_engine::config::properties::decode;
 use tribunal_engine::driver::real::{FileLimit, Publish};
 use tribunal_engine::id::NodeId;
 use tribunal_exporter::{Board, Server};
+use tribunal_stage::Options;
 
 use super::Streams;
 use crate::campaign::verdict::Exit;
@@ -29,6 +30,7 @@ Examples:
   tribunal serve --config min.insync.replicas=2      set a Kafka broker setting (see `tribunal explain`)
   tribunal serve --brokers 6 --racks a,b,c           two brokers in each of three racks
   tribunal serve --metrics 9404                      let Prometheus scrape 127.0.0.1:9404
+  tribunal serve --control 9090                      inject faults from tests (docs/control-port.md)
   tribunal serve --judge                             use the defaults that Kafka client test suites expect
   tribunal serve --node 1 --config server.properties run one node of a multi-process cluster
 
@@ -80,6 +82,12 @@ pub(super) struct Arguments {
     /// Serve metrics for Prometheus at http://ADDR/metrics. A port alone listens on 127.0.0.1
     #[arg(long, value_name = "ADDR")]
     metrics: Option<String>,
+    /// Open a control port on 127.0.0.1, to inject faults and inspect the cluster from tests. 0: any free port
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["node", "data"])]
+    control: Option<u16>,
+    /// Shut down when stdin ends, so that the cluster does not outlive the process that started it
+    #[arg(long)]
+    while_stdin: bool,
     /// Log level for stderr
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "info")]
     log_level: Level,
@@ -95,17 +103,22 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Ok(metrics) => metrics,
         Err(problem) => return super::refuse(streams, &problem),
     };
-    let open = match open(arguments, streams)? {
+    let Some(planned) = plan(arguments, streams)? else { return Ok(Exit::Usage) };
+    let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
+    if let (Some(control), Planned::Cluster(plan, _)) = (arguments.control, &planned) {
+        let options =
+            Options { first_port: arguments.port, clients: 1, hear: tribunal_serve::hear(), publish };
+        return super::control::serve(plan, options, (control, metrics), arguments.while_stdin, streams);
+    }
+    let open = match planned.open() {
         Ok(open) => open,
         Err(error) => {
             writeln!(streams.err, "tribunal: {error}")?;
             return Ok(Exit::Usage);
         }
     };
-    let Some(open) = open else { return Ok(Exit::Usage) };
     let brokers = open.bootstrap();
     let bootstrap: Vec<String> = brokers.iter().map(ToString::to_string).collect();
-    let publish = metrics.map(|_| -> Publish { Arc::new(move |snapshot| board.publish(snapshot)) });
     let mut running = match Running::start_with_metrics(open, &hear_at(&brokers), publish.as_ref()) {
         Ok(running) => running,
         Err(error) => {
@@ -114,7 +127,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         }
     };
     let waker = running.waker();
-    on_interrupt(move || waker.send(Wake::Interrupted).is_ok());
+    on_end(arguments.while_stdin, move || waker.send(Wake::Interrupted).is_ok())?;
     if running.wait_until_ready() {
         writeln!(streams.out, "ready: bootstrap.servers={}", bootstrap.join(","))?;
         if let Some(address) = metrics {
@@ -145,8 +158,8 @@ fn serve_metrics(given: &str, board: &Board) -> Result<SocketAddr, String> {
     })
 }
 
-/// Reads settings and opens directories and ports; `None` if the settings have problems, which are printed.
-fn open(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<Option<Open>, ServeError>> {
+/// Reads the settings; `None` if they have problems, which are printed.
+fn plan(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Option<Planned>> {
     let mut problems = Vec::new();
     let properties = properties(arguments, &mut problems)?;
     let planned = match arguments.node {
@@ -157,19 +170,21 @@ fn open(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Result<O
         None => {
             let data = arguments.data.clone().map_or(Data::Temporary, Data::Kept);
             let controllers = arguments.controllers.as_ref().and_then(|count| count.parse().ok());
-            ClusterPlan::new(arguments.brokers, controllers, arguments.port, properties, arguments.judge)
+            // With a control port, clients reach the brokers through a gateway, which has the ports.
+            let port = if arguments.control.is_some() { 0 } else { arguments.port };
+            ClusterPlan::new(arguments.brokers, controllers, port, properties, arguments.judge)
                 .and_then(|plan| plan.with_racks(&arguments.racks))
                 .map(|plan| Planned::Cluster(Box::new(plan), data))
         }
     };
     match planned {
-        Ok(planned) if problems.is_empty() => Ok(planned.open().map(Some)),
+        Ok(planned) if problems.is_empty() => Ok(Some(planned)),
         planned => {
             problems.extend(planned.err().unwrap_or_default());
             for problem in &problems {
                 writeln!(streams.err, "{problem}")?;
             }
-            Ok(Ok(None))
+            Ok(None)
         }
     }
 }
@@ -216,6 +231,19 @@ fn properties(arguments: &Arguments, problems: &mut Vec<Problem>) -> io::Result<
         problems.extend(properties.add_flag(text).err());
     }
     Ok(properties)
+}
+
+/// [`on_interrupt`], and with `while_stdin` the end of stdin calls `stop` too.
+pub(super) fn on_end(while_stdin: bool, stop: impl Fn() -> bool + Clone + Send + 'static) -> io::Result<()> {
+    on_interrupt(stop.clone());
+    if while_stdin {
+        std::thread::Builder::new().name("stdin".to_owned()).spawn(move || {
+            // An error ends it too.
+            _ = io::copy(&mut io::stdin(), &mut io::sink());
+            stop();
+        })?;
+    }
+    Ok(())
 }
 
 /// The first Ctrl-C or SIGTERM calls `stop`, which says whether anybody heard. A later one ends the process.

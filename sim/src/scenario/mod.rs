@@ -41,6 +41,7 @@ pub mod seeds;
 mod settings;
 mod syntax;
 pub mod target;
+pub(crate) mod timer;
 mod tree;
 pub mod units;
 mod validate;
@@ -54,6 +55,7 @@ pub use guarantee::Guarantee;
 pub use json_schema::{json_schema, key_meanings};
 pub(crate) use matrix::one_line;
 pub use plan::{Plan, Scenario};
+pub(crate) use validate::moment;
 
 use diagnostic::{Sink, Span, TextProblem};
 

@@ -25,11 +25,14 @@
 //!
 //! [`trial_of_topology`] and [`trial_of_function`] put your own code on trial.
 //!
-//! Three parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
+//! [`testing`] serves a cluster with faults to any Kafka client in your tests.
+//!
+//! Other parts of Tribunal can also be used on their own: [`client`], a producer, a consumer and an admin client for any
 //! Kafka cluster; [`streams`], stream processing with the semantics of Kafka Streams; [`connect`], a Connect worker
 //! for your own connectors; and [`simulation`], in which a protocol of your own runs on simulated machines.
 
 mod program;
+pub mod testing;
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;

@@ -27,8 +27,8 @@ pub use entropy::{incarnation, seed};
 pub use input::FileLimit;
 pub use limits::raise_file_limit;
 pub use links::BrokenLink;
-pub use network::{TcpNetwork, listen};
-pub use process::{Hear, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
+pub use network::{Routes, TcpNetwork, listen};
+pub use process::{Hear, Paused, Process, ProcessEnd, ProcessSettings, Publish, Report, Role, Tell};
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};

@@ -4,6 +4,7 @@
 //! nothing has happened yet, and a port the system chose is known to everybody before anybody starts.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -23,6 +24,9 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Told of one trouble.
 type Trouble = Box<dyn FnOnce(&str)>;
+
+/// Where a process really connects to when it wants an endpoint.
+pub type Routes = BTreeMap<Endpoint, Endpoint>;
 
 /// A listening socket on `host:port`; port 0 lets the system choose.
 ///
@@ -53,6 +57,7 @@ pub struct TcpNetwork {
     opened: Rc<RefCell<Vec<(Endpoint, std::net::TcpListener)>>>,
     /// Told once that there are no descriptors for connections, in words for a person.
     trouble: Rc<RefCell<Option<Trouble>>>,
+    routes: Rc<Routes>,
 }
 
 impl fmt::Debug for TcpNetwork {
@@ -73,6 +78,11 @@ impl TcpNetwork {
     pub(super) fn and(self, others: Vec<(Endpoint, std::net::TcpListener)>) -> TcpNetwork {
         self.opened.borrow_mut().extend(others);
         self
+    }
+
+    #[must_use]
+    pub(super) fn routed(self, routes: Routes) -> TcpNetwork {
+        TcpNetwork { routes: Rc::new(routes), ..self }
     }
 
     /// The same, and `trouble` is told when connections cannot be taken.
@@ -127,6 +137,7 @@ impl Network for TcpNetwork {
     }
 
     async fn connect(&self, endpoint: &Endpoint) -> io::Result<TcpStream> {
+        let endpoint = self.routes.get(endpoint).unwrap_or(endpoint);
         let stream = match endpoint.host.parse::<IpAddr>() {
             Ok(address) => TcpStream::connect((address, endpoint.port)).await?,
             Err(_) => TcpStream::connect((&*endpoint.host, endpoint.port)).await?,

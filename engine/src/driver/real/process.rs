@@ -11,18 +11,19 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::pin::pin;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 
 use futures_util::{FutureExt, select_biased};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
 
 use super::disk::{BLOCKING_THREADS_MAX, FileDisk};
 use super::in_sync::InSync;
 use super::limits::survive_size_limit;
-use super::network::TcpNetwork;
+use super::network::{Routes, TcpNetwork};
 use super::{LocalSpawner, RealPlatform};
 use crate::broker::{Broker, BrokerSettings};
 use crate::controller::{Controller, ControllerSettings};
@@ -130,10 +131,31 @@ pub enum ProcessEnd {
     Panicked,
 }
 
+/// What a test does to a process.
+#[derive(Debug)]
+enum Fault {
+    Kill,
+    /// Until the sender is dropped.
+    Pause(mpsc::Receiver<()>),
+}
+
+/// Keeps a process paused until it is dropped.
+#[derive(Debug)]
+pub struct Paused {
+    _until: mpsc::Sender<()>,
+}
+
+/// The sockets of a process besides its first listener.
+struct Sockets {
+    others: Vec<(Endpoint, std::net::TcpListener)>,
+    routes: Routes,
+}
+
 /// A running process.
 #[derive(Debug)]
 pub struct Process {
     stop: Arc<Notify>,
+    faults: UnboundedSender<Fault>,
     thread: JoinHandle<()>,
 }
 
@@ -170,7 +192,25 @@ impl Process {
         tell: Tell,
         publish: Option<Publish>,
     ) -> io::Result<Process> {
-        let audience = Audience { hear, tell, publish };
+        Process::launch(settings, Sockets { others, routes: Routes::new() }, Audience { hear, tell, publish })
+    }
+
+    /// Starts a process whose connections to other processes take these routes.
+    ///
+    /// # Errors
+    /// If the system gives no thread, or no sockets at all.
+    pub fn start_with_routes(
+        settings: ProcessSettings,
+        routes: Routes,
+        hear: Hear,
+        tell: Tell,
+        publish: Option<Publish>,
+    ) -> io::Result<Process> {
+        Process::launch(settings, Sockets { others: Vec::new(), routes }, Audience { hear, tell, publish })
+    }
+
+    fn launch(settings: ProcessSettings, sockets: Sockets, audience: Audience) -> io::Result<Process> {
+        let (faults, injected) = unbounded_channel();
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_io()
             .enable_time()
@@ -180,19 +220,34 @@ impl Process {
         let (stopped, name) = (stop.clone(), settings.name.clone());
         let thread_name = name.clone();
         let body = move || {
-            let run = || run(runtime, settings, others, &audience, &stopped);
-            let end = catch_unwind(AssertUnwindSafe(run)).unwrap_or(ProcessEnd::Panicked);
-            (audience.tell)(Report::Ended { name, end });
+            let run = || run(runtime, settings, sockets, &audience, &stopped, injected);
+            if let Some(end) = catch_unwind(AssertUnwindSafe(run)).unwrap_or(Some(ProcessEnd::Panicked)) {
+                (audience.tell)(Report::Ended { name, end });
+            }
         };
         let builder = std::thread::Builder::new().name(thread_name);
         #[expect(clippy::disallowed_methods, reason = "one process is one thread, and here it is")]
         let thread = builder.spawn(body)?;
-        Ok(Process { stop, thread })
+        Ok(Process { stop, faults, thread })
     }
 
     /// Asks the process to stop. It reports when it has.
     pub fn stop(&self) {
         self.stop.notify_one();
+    }
+
+    /// Ends the process as a crash does: it says nothing to anybody, and flushes nothing. A paused one ends when it is resumed.
+    pub fn kill(&self) {
+        // It may have ended already.
+        let _ = self.faults.send(Fault::Kill);
+    }
+
+    /// Blocks its thread, so that it neither responds nor sends heartbeats.
+    #[must_use]
+    pub fn pause(&self) -> Paused {
+        let (until, paused) = mpsc::channel();
+        let _ = self.faults.send(Fault::Pause(paused));
+        Paused { _until: until }
     }
 
     /// Waits for the thread to end. It does soon after its last report.
@@ -202,13 +257,26 @@ impl Process {
     }
 }
 
+/// Ends when the process is killed.
+async fn suffer(mut faults: UnboundedReceiver<Fault>) {
+    loop {
+        match faults.recv().await {
+            Some(Fault::Kill) => return,
+            Some(Fault::Pause(until)) => _ = until.recv(),
+            None => std::future::pending().await,
+        }
+    }
+}
+
+/// `None` if it was killed.
 fn run(
     runtime: Runtime,
     settings: ProcessSettings,
-    others: Vec<(Endpoint, std::net::TcpListener)>,
+    sockets: Sockets,
     audience: &Audience,
     stop: &Notify,
-) -> ProcessEnd {
+    faults: UnboundedReceiver<Fault>,
+) -> Option<ProcessEnd> {
     let disk = {
         let (hear, name) = (audience.hear.clone(), settings.name.clone());
         FileDisk::new(&settings.directory, move |words| hear(&name, Err(words)))
@@ -224,15 +292,17 @@ fn run(
         let mut stopped = pin!(stop.notified().fuse());
         let mut panicked = pin!(spawner.panicked().fuse());
         let serving =
-            serve(settings, others, disk.clone(), spawner.clone(), shutdown.clone(), audience.clone());
+            serve(settings, sockets, disk.clone(), spawner.clone(), shutdown.clone(), audience.clone());
         let mut serving = spawner.spawn_loop(serving).fuse();
         let mut checking = pin!(disk.check_files().fuse());
+        let mut killed = pin!(suffer(faults).fuse());
         loop {
             select_biased! {
-                () = panicked => return ProcessEnd::Panicked,
+                () = killed => return None,
+                () = panicked => return Some(ProcessEnd::Panicked),
                 outcome = serving => {
-                    let Ok(outcome) = outcome else { return ProcessEnd::Panicked };
-                    return outcome.map_or_else(ProcessEnd::Failed, |()| ProcessEnd::Stopped);
+                    let Ok(outcome) = outcome else { return Some(ProcessEnd::Panicked) };
+                    return Some(outcome.map_or_else(ProcessEnd::Failed, |()| ProcessEnd::Stopped));
                 }
                 () = stopped => shutdown.request(SHUTDOWN_PATIENCE),
                 () = checking => {}
@@ -243,16 +313,16 @@ fn run(
     // Tasks first, then the operations that other threads are still at: after that nobody writes.
     drop(tasks);
     drop(runtime);
-    match end {
+    Some(match end? {
         ProcessEnd::Stopped => disk.sync_all().map_or_else(ProcessEnd::Unsynced, |()| ProcessEnd::Stopped),
         other => other,
-    }
+    })
 }
 
 /// Serves until `shutdown` was requested and the machine has stopped.
 async fn serve(
     settings: ProcessSettings,
-    others: Vec<(Endpoint, std::net::TcpListener)>,
+    Sockets { others, routes }: Sockets,
     disk: FileDisk,
     spawner: LocalSpawner,
     shutdown: ShutdownSignal,
@@ -285,7 +355,10 @@ async fn serve(
         publish,
     });
     let platform = |advertised: &Endpoint| {
-        let network = TcpNetwork::with_listener(advertised.clone(), listener).and(others).telling(trouble);
+        let network = TcpNetwork::with_listener(advertised.clone(), listener)
+            .and(others)
+            .routed(routes)
+            .telling(trouble);
         RealPlatform::new(network, disk.clone(), spawner)
     };
     match role {

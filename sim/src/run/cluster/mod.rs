@@ -11,7 +11,6 @@ mod logs;
 mod machines;
 mod models;
 mod recorder;
-mod refusal;
 mod requests;
 mod sampler;
 mod scraper;

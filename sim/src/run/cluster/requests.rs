@@ -13,9 +13,9 @@ use tribunal_engine::machine::RequestContext;
 use tribunal_engine::message::{ApiKey, Request};
 use tribunal_engine::rng::Rng;
 
-use super::refusal;
 use crate::runtime::SimClock;
 use crate::scenario::request_fault::{Api, RequestFault, RequestFaultKind};
+use tribunal_engine::driver::refuse;
 
 /// A fault by request while it lasts.
 pub(crate) struct ActiveRequestFault {
@@ -114,7 +114,7 @@ impl Interceptor for AtBroker {
                     fault.plan.topic.as_ref().map(|name| {
                         (name.clone(), self.faults.topic_ids.borrow().get(name.as_str()).copied())
                     });
-                refusal::of(request, error, topic)
+                refuse(request, error, topic)
             }
             RequestFaultKind::Delay(by) => {
                 let (sleep, ends) =

@@ -1,7 +1,5 @@
 //! The faults of a plan in one run: when each fires, and everything that is under way.
 
-use std::collections::BTreeSet;
-
 use tribunal_engine::rng::Rng;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -12,7 +10,8 @@ use crate::run::FaultRecord;
 use crate::run::cluster::{Cluster, Host, World as _, seen_from_elsewhere};
 use crate::run::workload::Load;
 use crate::scenario::Plan;
-use crate::scenario::plan::{Action, FaultPlan, Moment, Strike, Trigger};
+use crate::scenario::plan::{Action, FaultPlan, Moment, Strike};
+use crate::scenario::timer::Timer;
 
 /// How often triggers are asked besides on every change of the cluster: client counts and time change in between.
 const POLL: Duration = Duration::from_millis(10);
@@ -36,12 +35,7 @@ struct Armed {
     plan: FaultPlan,
     /// The site in which it acts.
     site: usize,
-    rng: Rng,
-    /// When it fires, as far as that is known.
-    due: BTreeSet<Instant>,
-    /// Fires when its expression becomes true.
-    watches: bool,
-    fired: u32,
+    timer: Timer,
 }
 
 impl Schedule {
@@ -50,24 +44,13 @@ impl Schedule {
     pub fn new(plan: &Plan, rng: &Rng, load_began: Instant) -> Schedule {
         let sites = &plan.sites.of_faults;
         let arm = |(index, plan): (usize, &FaultPlan)| {
-            let mut rng = rng.fork(&format!("fault/{}", plan.name));
-            let mut due = BTreeSet::new();
-            match &plan.trigger {
-                Trigger::At(range) => drop(due.insert(load_began.after(range.at(rng.unit())))),
-                Trigger::Every { gap, from, until, .. } => {
-                    let first = from.unwrap_or_else(|| gap.at(rng.unit()));
-                    if until.is_none_or(|until| first < until) {
-                        due.insert(load_began.after(first));
-                    }
-                }
-                Trigger::When(_) | Trigger::After { .. } => {}
-            }
-            let watches = matches!(plan.trigger, Trigger::When(_));
+            let weights = plan.strikes.iter().map(|strike| strike.weight).collect();
+            let timer = Timer::new(&plan.name, (&plan.trigger, plan.chance), weights, rng, load_began);
             let plan = FaultPlan {
                 strikes: plan.strikes.iter().map(Strike::as_written).cloned().collect(),
                 ..plan.clone()
             };
-            Armed { plan, site: sites.get(index).copied().unwrap_or(0), rng, due, watches, fired: 0 }
+            Armed { plan, site: sites.get(index).copied().unwrap_or(0), timer }
         };
         let faults = plan.faults.iter().enumerate().map(arm).collect();
         Schedule {
@@ -83,13 +66,13 @@ impl Schedule {
     /// True while a fault waits for a state of the cluster.
     #[must_use]
     pub fn watches(&self) -> bool {
-        self.faults.iter().any(|fault| fault.watches)
+        self.faults.iter().any(|fault| fault.timer.watches)
     }
 
     /// When to look again at the latest.
     #[must_use]
     pub fn next_look(&self, now: Instant) -> Option<Instant> {
-        let due = self.faults.iter().filter_map(|fault| fault.due.first().copied());
+        let due = self.faults.iter().filter_map(|fault| fault.timer.next_due());
         let poll = self.watches().then(|| now.after(POLL));
         let firings =
             self.under_way.iter().filter_map(|index| self.firings[*index].next_look(now.after(POLL)));
@@ -128,48 +111,21 @@ impl Schedule {
         watch(cluster, self.watches());
     }
 
-    /// Whether the fault fires now. A moment that has come is used up; an expression that is true is not, as its fault
-    /// may find nobody to hit.
     fn is_due(&mut self, index: usize, cluster: &Cluster, loads: &[Load]) -> bool {
-        let now = cluster.now();
-        let fault = &mut self.faults[index];
-        if let (true, Trigger::When(expression)) = (fault.watches, &fault.plan.trigger) {
-            let facts = FactsOfSites { cluster, loads, load_began: self.load_began };
-            return expression.evaluate(&facts) == Some(true);
-        }
-        let Some(at) = fault.due.first().copied().filter(|at| *at <= now) else { return false };
-        fault.due.remove(&at);
-        if let Trigger::Every { gap, until, .. } = &fault.plan.trigger {
-            let next = at.after(gap.at(fault.rng.unit()));
-            if until.is_none_or(|until| next < self.load_began.after(until)) {
-                fault.due.insert(next);
-            }
-        }
-        true
+        let facts = FactsOfSites { cluster, loads, load_began: self.load_began };
+        self.faults[index].timer.is_due(cluster.now(), |expression| expression.evaluate(&facts) == Some(true))
     }
 
     fn fire(&mut self, index: usize, cluster: &mut Cluster) {
-        let fault = &mut self.faults[index];
-        if fault.plan.chance < 1.0 && fault.rng.unit() >= fault.plan.chance {
-            fault.watches = false;
-            return;
-        }
-        let strike = fault.draw();
-        let number = fault.fired + 1;
+        let Armed { plan, site, timer } = &mut self.faults[index];
+        let Some(strike) = timer.draw() else { return };
         let firing =
-            Firing::begin(&fault.plan, strike, number, &mut fault.rng, cluster, &mut self.holds[fault.site]);
+            Firing::begin(plan, strike, timer.fired + 1, &mut timer.rng, cluster, &mut self.holds[*site]);
         // Nobody to hit at this moment: a trigger by state may find somebody later.
         let Some(firing) = firing else { return };
-        fault.watches = false;
-        fault.fired = number;
-        if let Trigger::Every { times: Some(times), .. } = fault.plan.trigger
-            && number >= times
-        {
-            fault.due.clear();
-        }
+        let moments = timer.has_fired();
         self.under_way.push(self.firings.len());
         self.firings.push(firing);
-        let moments = if number == 1 { &[Moment::Begin, Moment::First][..] } else { &[Moment::Begin] };
         self.tell(index, moments, cluster.now());
     }
 
@@ -183,22 +139,12 @@ impl Schedule {
     /// Arms the faults that wait for one of these moments of a fault.
     fn tell(&mut self, index: usize, moments: &[Moment], now: Instant) {
         let name = self.faults[index].plan.name.clone();
-        for fault in &mut self.faults {
-            if let Trigger::After { fault: other, moment, delay } = &fault.plan.trigger
-                && *other == name
-                && moments.contains(moment)
-            {
-                fault.due.insert(now.after(delay.at(fault.rng.unit())));
-            }
-        }
+        self.faults.iter_mut().for_each(|fault| fault.timer.hear(&name, moments, now));
     }
 
     /// Ends whatever is active; what has not fired never will.
     pub fn end_all(&mut self, cluster: &mut Cluster) {
-        for fault in &mut self.faults {
-            fault.due.clear();
-            fault.watches = false;
-        }
+        self.faults.iter_mut().for_each(|fault| fault.timer.disarm());
         for firing in &mut self.firings {
             cluster.at(firing.site, |cluster| firing.end_now(cluster, &mut self.holds[firing.site]));
         }
@@ -273,25 +219,6 @@ impl Schedule {
 
 fn watch(cluster: &Cluster, is_watched: bool) {
     cluster.all().for_each(|site| site.recorder().watch(is_watched));
-}
-
-impl Armed {
-    /// Which of its strikes it is this time.
-    fn draw(&mut self) -> usize {
-        let strikes = &self.plan.strikes;
-        if strikes.len() == 1 {
-            return 0;
-        }
-        let total: u64 = strikes.iter().map(|strike| u64::from(strike.weight)).sum();
-        let mut drawn = self.rng.below(total);
-        for (index, strike) in strikes.iter().enumerate() {
-            match drawn.checked_sub(u64::from(strike.weight)) {
-                Some(rest) => drawn = rest,
-                None => return index,
-            }
-        }
-        0
-    }
 }
 
 /// What a strike has changed before it strikes: only some actions count.

@@ -33,6 +33,8 @@ mod topic;
 mod transaction;
 mod trigger;
 
+pub(crate) use trigger::moment;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 

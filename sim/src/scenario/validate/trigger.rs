@@ -144,7 +144,7 @@ fn after(sink: &mut Sink<'_>, section: &Section<'_>, context: &Context<'_>) -> O
     Some(Trigger::After { fault, moment, delay })
 }
 
-fn moment(text: &str) -> Result<(String, Moment, DurationRange), TextProblem> {
+pub(crate) fn moment(text: &str) -> Result<(String, Moment, DurationRange), TextProblem> {
     let example = "write it like `blackout.end + 800ms`";
     let mut tokens = Tokens::new(text);
     let (word, at) = tokens.word(codes::BAD_FAULT, "the name of a fault").map_err(|it| it.help(example))?;

@@ -4,6 +4,7 @@ mod anywhere;
 mod cli;
 mod command;
 mod connect;
+mod control;
 mod examples;
 mod explanations;
 mod headlines;

@@ -1,17 +1,18 @@
 //! The response that refuses a client's request with an error.
 
-use tribunal_engine::driver::Interception;
-use tribunal_engine::error::ErrorCode;
-use tribunal_engine::id::{ProducerId, TopicId, TopicName, TopicPartition};
-use tribunal_engine::message::{
+use super::Interception;
+use crate::error::ErrorCode;
+use crate::id::{ProducerId, TopicId, TopicName, TopicPartition};
+use crate::message::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddedPartitions, EndTxnResponse, FetchedPartition,
     InitProducerIdResponse, PartitionsToAdd, ProduceResponse, ProducedPartition, Request, Response,
     TransactionOutcome, refusal,
 };
-use tribunal_engine::offset::Offset;
+use crate::offset::Offset;
 
 /// A read is refused only for `topic`, if there is one. Any other request is refused as a whole.
-pub(super) fn of(
+#[must_use]
+pub fn refuse(
     request: &Request,
     error: ErrorCode,
     topic: Option<(TopicName, Option<TopicId>)>,

@@ -1,0 +1,122 @@
+//! The HTTP server of the control port. It listens on loopback, and refuses what a web page could send.
+
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::io;
+use std::net::Ipv4Addr;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::time::Duration;
+
+use hyper::body::{Body as _, Incoming};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderValue, ORIGIN};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+
+use crate::stage::TICK;
+use crate::{sleep, spawn, within};
+
+const BODY_BYTES_MAX: usize = 1 << 20;
+const HEAD_BYTES_MAX: usize = 16 << 10;
+const CONNECTIONS_MAX: usize = 128;
+/// The longest that a request may wait for a condition.
+pub const WAIT_MAX: Duration = Duration::from_secs(3600);
+
+/// A request.
+#[derive(Clone, Debug)]
+pub struct Call {
+    /// Such as `POST`.
+    pub method: String,
+    /// With the query, still percent-encoded.
+    pub path: String,
+    /// JSON, or nothing.
+    pub body: Vec<u8>,
+}
+
+/// A status code and a body.
+pub type Reply = (u16, Value);
+
+/// A reply that says what is wrong.
+#[must_use]
+pub fn problem(status: u16, text: &str) -> Reply {
+    (status, json!({ "error": text }))
+}
+
+/// Serves a port of 127.0.0.1 on this thread, and returns its number. 0 takes a free one.
+///
+/// # Errors
+/// If the port cannot be used.
+pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> io::Result<u16> {
+    let (listener, handle) = (TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?, Rc::new(handle));
+    let (port, room) = (listener.local_addr()?.port(), std::sync::Arc::new(Semaphore::new(CONNECTIONS_MAX)));
+    spawn(async move {
+        while let Ok(place) = std::sync::Arc::clone(&room).acquire_owned().await {
+            let Ok((stream, _)) = listener.accept().await else {
+                sleep(TICK).await;
+                continue;
+            };
+            let handle = Rc::clone(&handle);
+            let service = service_fn(move |request| {
+                let handle = Rc::clone(&handle);
+                async move {
+                    let (status, body) = match read(request).await {
+                        Ok(call) => handle(call).await,
+                        Err(refusal) => refusal,
+                    };
+                    let mut response = Response::new(format!("{body}\n"));
+                    *response.status_mut() =
+                        StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+                    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+                    Ok::<_, Infallible>(response)
+                }
+            });
+            let connection = http1::Builder::new()
+                .keep_alive(false)
+                .max_buf_size(HEAD_BYTES_MAX)
+                .serve_connection(TokioIo::new(stream), service);
+            spawn(async move {
+                // A client whose request fails sees that itself.
+                within(2 * WAIT_MAX, connection).await;
+                drop(place);
+            });
+        }
+    });
+    Ok(port)
+}
+
+/// Browsers add these headers, and a page that has pointed its own name at loopback has that name as the host.
+fn is_from_a_page(headers: &HeaderMap) -> bool {
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let is_local = matches!(host.rsplit_once(':').map_or(host, |(name, _)| name), "127.0.0.1" | "localhost");
+    !is_local
+        || headers.contains_key(ORIGIN)
+        || headers.get("sec-fetch-site").is_some_and(|site| site != "none")
+}
+
+async fn read(request: Request<Incoming>) -> Result<Call, Reply> {
+    let (head, mut incoming) = request.into_parts();
+    if is_from_a_page(&head.headers) {
+        return Err(problem(
+            403,
+            "requests from web pages are refused; use 127.0.0.1 as the host, and send no Origin header",
+        ));
+    }
+    let mut body = Vec::new();
+    while let Some(frame) = poll_fn(|context| Pin::new(&mut incoming).poll_frame(context)).await {
+        let frame = frame.map_err(|error| problem(400, &format!("cannot read the body: {error}")))?;
+        body.extend_from_slice(frame.data_ref().map_or(&[], |data| data));
+        if body.len() > BODY_BYTES_MAX {
+            return Err(problem(413, "the body has more than 1 MiB"));
+        }
+    }
+    Ok(Call {
+        method: head.method.to_string(),
+        path: head.uri.path_and_query().map(ToString::to_string).unwrap_or_default(),
+        body,
+    })
+}

@@ -1,0 +1,381 @@
+//! Puts nodes, links and the gateway together.
+
+use std::cell::{Cell, Ref, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tribunal_engine::client::Kafka;
+use tribunal_engine::driver::real::{Hear, Publish, RealPlatform, listen, raise_file_limit};
+use tribunal_engine::id::{Endpoint, NodeId};
+use tribunal_serve::{ClusterPlan, Data, ServeError};
+
+use crate::folder::Folder;
+use crate::gateway::{self, Door};
+use crate::journal::Journal;
+use crate::links::LinkRule;
+use crate::nodes::{Audience, News, Node};
+use crate::requests::ActiveRule;
+use crate::{Entry, Fact, NodeState, State};
+
+pub(crate) const LOOPBACK: &str = "127.0.0.1";
+/// How often a condition is looked at.
+pub(crate) const TICK: Duration = Duration::from_millis(10);
+const START_MAX: Duration = Duration::from_secs(120);
+
+/// Waits in real time.
+pub async fn sleep(time: Duration) {
+    tokio::time::sleep(time).await;
+}
+
+/// `None` if the work takes longer.
+pub async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+    tokio::time::timeout(limit, work).await.ok()
+}
+
+/// Runs a task on this thread.
+pub fn spawn(task: impl Future<Output = ()> + 'static) {
+    tokio::task::spawn_local(task);
+}
+
+/// A fault that lasts until this is dropped.
+#[must_use = "the fault ends when it is dropped"]
+pub struct Hold {
+    affected: Rc<Cell<u64>>,
+    end: Option<Box<dyn FnOnce()>>,
+}
+
+impl Hold {
+    /// A fault that `end` ends.
+    pub fn new(affected: Rc<Cell<u64>>, end: impl FnOnce() + 'static) -> Hold {
+        Hold { affected, end: Some(Box::new(end)) }
+    }
+
+    /// How many requests, messages, connections or processes it has affected.
+    #[must_use]
+    pub fn affected(&self) -> u64 {
+        self.affected.get()
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        self.end.take().into_iter().for_each(|end| end());
+    }
+}
+
+/// How clients reach a cluster, and who listens to it.
+pub struct Options {
+    /// The port of the first broker for the first client; the others follow. 0 takes free ports.
+    pub first_port: u16,
+    /// So many sets of ports tell clients apart.
+    pub clients: usize,
+    /// Hears the events of all nodes.
+    pub hear: Hear,
+    /// Gets their metrics.
+    pub publish: Option<Publish>,
+}
+
+pub(crate) struct Shared {
+    began: Instant,
+    nodes: RefCell<BTreeMap<NodeId, Node>>,
+    audience: Audience,
+    news: RefCell<UnboundedReceiver<(NodeId, News)>>,
+    journal: RefCell<Journal>,
+    pub(crate) broker_ports: BTreeMap<NodeId, u16>,
+    /// `bootstrap.servers` of each client, and last of the stage's own.
+    addresses: Vec<String>,
+    pub(crate) state: RefCell<State>,
+    pub(crate) links: RefCell<Vec<Rc<LinkRule>>>,
+    pub(crate) rules: RefCell<Vec<Rc<ActiveRule>>>,
+    /// Members whose next heartbeat is told that the group rebalances.
+    pub(crate) must_rejoin: RefCell<BTreeSet<String>>,
+    folder: RefCell<Option<Folder>>,
+}
+
+impl Shared {
+    pub(crate) fn now(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    pub(crate) fn note(&self, fact: Fact) {
+        self.journal.borrow_mut().add(self.now(), fact);
+    }
+
+    /// `None` if the process is down.
+    pub(crate) async fn connect(&self, node: NodeId, port: u16) -> Option<TcpStream> {
+        self.nodes.borrow().get(&node).filter(|node| node.serves(port))?;
+        let stream = TcpStream::connect((LOOPBACK, port)).await.ok()?;
+        stream.set_nodelay(true).ok().map(|()| stream)
+    }
+
+    fn change(&self, id: NodeId, change: impl FnOnce(&mut Node)) {
+        if let Some(node) = self.nodes.borrow_mut().get_mut(&id) {
+            change(node);
+            node.adjust(&self.audience);
+            self.state.borrow_mut().nodes.insert(id, node.state());
+        }
+    }
+
+    async fn listen_to_nodes(&self) {
+        while let Some((node, news)) =
+            std::future::poll_fn(|context| self.news.borrow_mut().poll_recv(context)).await
+        {
+            match news {
+                News::Event(event) => {
+                    let facts = self.state.borrow_mut().take(node, event);
+                    facts.into_iter().for_each(|fact| self.note(fact));
+                }
+                News::Report(start, report) => self.change(node, |node| node.hear(start, report)),
+            }
+        }
+    }
+}
+
+fn bind(port: u16) -> Result<(u16, TcpListener), ServeError> {
+    let endpoint = Endpoint::new(LOOPBACK, port);
+    let bound = listen(&endpoint)
+        .and_then(|listener| Ok((listener.local_addr()?.port(), TcpListener::from_std(listener)?)));
+    bound.map_err(|source| ServeError::Listen { endpoint, source })
+}
+
+fn accept<F: Future<Output = ()> + 'static>(listener: TcpListener, serve: impl Fn(TcpStream) -> F + 'static) {
+    spawn(async move {
+        loop {
+            match listener.accept().await {
+                Ok((stream, _)) if stream.set_nodelay(true).is_ok() => spawn(serve(stream)),
+                // There may be no file descriptor left.
+                _ => sleep(TICK).await,
+            }
+        }
+    });
+}
+
+/// A cluster that runs. Clones are the same cluster.
+#[derive(Clone)]
+pub struct Stage(pub(crate) Rc<Shared>);
+
+impl Stage {
+    /// Starts the cluster of a plan whose own ports are free ones, and waits until it serves.
+    ///
+    /// # Errors
+    /// If a port or the temporary directory cannot be used, or a node does not start.
+    pub async fn start(plan: &ClusterPlan, options: Options) -> Result<Stage, ServeError> {
+        raise_file_limit();
+        let temporary = std::env::temp_dir();
+        let folder = Folder::new(&temporary).map_err(|error| {
+            ServeError::System(io::Error::other(format!(
+                "cannot create a directory in {}: {error}; set TMPDIR",
+                temporary.display()
+            )))
+        })?;
+        let members = std::mem::take(&mut plan.open(&Data::Kept(folder.path().to_owned()))?.members);
+        let mut nodes =
+            members.into_iter().map(Node::new).collect::<io::Result<Vec<_>>>().map_err(ServeError::System)?;
+        let ports = nodes
+            .iter()
+            .map(|node| Ok((node.id(), node.ports()?)))
+            .collect::<io::Result<BTreeMap<_, _>>>()
+            .map_err(ServeError::System)?;
+        let broker_ports: BTreeMap<NodeId, u16> =
+            ports.iter().filter_map(|(id, own)| Some((*id, *own.last()?))).collect();
+        let mut doors = Vec::new();
+        for index in 0..=options.clients {
+            let first = if index == 0 { options.first_port } else { 0 };
+            let too_high =
+                || ServeError::Ports { first, count: u16::try_from(ports.len()).unwrap_or(u16::MAX) };
+            let port =
+                |place: u16| if first == 0 { Ok(0) } else { first.checked_add(place).ok_or_else(too_high) };
+            doors
+                .push((0..).zip(&ports).map(|(place, _)| bind(port(place)?)).collect::<Result<Vec<_>, _>>()?);
+        }
+        let mut relays = Vec::new();
+        for node in &mut nodes {
+            for (to, port) in ports.iter().flat_map(|(to, own)| own.iter().map(|port| (*to, *port))) {
+                let (relay, listener) = bind(0)?;
+                node.routes.insert(Endpoint::new(LOOPBACK, port), Endpoint::new(LOOPBACK, relay));
+                relays.push((listener, node.id(), to, port));
+            }
+        }
+        let address = |door: &Vec<(u16, TcpListener)>| {
+            door.iter().map(|(port, _)| format!("{LOOPBACK}:{port}")).collect::<Vec<_>>().join(",")
+        };
+        let (news, heard) = unbounded_channel();
+        let shared = Rc::new(Shared {
+            began: Instant::now(),
+            nodes: RefCell::new(nodes.into_iter().map(|node| (node.id(), node)).collect()),
+            audience: Audience { news, hear: options.hear, publish: options.publish },
+            news: RefCell::new(heard),
+            journal: RefCell::default(),
+            addresses: doors.iter().map(address).collect(),
+            broker_ports,
+            state: RefCell::default(),
+            links: RefCell::default(),
+            rules: RefCell::default(),
+            must_rejoin: RefCell::default(),
+            folder: RefCell::new(Some(folder)),
+        });
+        shared.state.borrow_mut().controllers =
+            ports.iter().filter(|(_, own)| own.len() > 1).map(|(id, _)| *id).collect();
+        for (listener, from, to, port) in relays {
+            let shared = Rc::clone(&shared);
+            accept(listener, move |stream| {
+                let shared = Rc::clone(&shared);
+                async move { shared.relay(stream, from, to, port).await }
+            });
+        }
+        for (index, listeners) in doors.into_iter().enumerate() {
+            let ports =
+                shared.broker_ports.values().copied().zip(listeners.iter().map(|(port, _)| *port)).collect();
+            let door = Rc::new(Door { client: (index < options.clients).then_some(index), ports });
+            for ((broker, port), (_, listener)) in shared.broker_ports.clone().into_iter().zip(listeners) {
+                let own = (Rc::clone(&shared), Rc::clone(&door));
+                accept(listener, move |stream| {
+                    let (shared, door) = own.clone();
+                    async move { gateway::serve(&shared, stream, &door, broker, port).await }
+                });
+            }
+        }
+        let stage = Stage(Rc::clone(&shared));
+        spawn(async move { shared.listen_to_nodes().await });
+        stage.start_nodes().await.inspect_err(|_| stage.close()).map_err(ServeError::System)?;
+        Ok(stage)
+    }
+
+    async fn start_nodes(&self) -> io::Result<()> {
+        self.0.broker_ports.keys().for_each(|id| self.0.change(*id, |_| {}));
+        let is_ready = self
+            .wait(START_MAX, |_| {
+                self.failure().is_some() || self.0.nodes.borrow().values().all(Node::is_ready)
+            })
+            .await;
+        match self.failure() {
+            None if is_ready => Ok(()),
+            failure => {
+                Err(io::Error::other(failure.unwrap_or_else(|| {
+                    format!("the brokers were not ready within {} s", START_MAX.as_secs())
+                })))
+            }
+        }
+    }
+
+    /// Replaces the cluster with an empty one on the same ports. No fault may be held.
+    ///
+    /// # Errors
+    /// If a node does not start.
+    pub async fn reset(&self) -> io::Result<()> {
+        self.0.nodes.borrow_mut().values_mut().for_each(Node::erase);
+        while self.0.news.borrow_mut().try_recv().is_ok() {}
+        let mut empty = State::default();
+        (empty.controllers, empty.connections) =
+            (self.state().controllers.clone(), self.state().connections.clone());
+        self.0.state.replace(empty);
+        self.0.journal.borrow_mut().clear();
+        self.start_nodes().await
+    }
+
+    /// Ends all nodes, and removes their data.
+    pub fn close(&self) {
+        self.0.nodes.borrow_mut().clear();
+        self.0.folder.take();
+    }
+
+    /// The time since the start.
+    #[must_use]
+    pub fn now(&self) -> Duration {
+        self.0.now()
+    }
+
+    /// The cluster as it is now.
+    #[must_use]
+    pub fn state(&self) -> Ref<'_, State> {
+        self.0.state.borrow()
+    }
+
+    /// Why a node has ended by itself.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.0.nodes.borrow().values().find_map(|node| node.failure.clone())
+    }
+
+    /// Returns whether the condition came true in time.
+    pub async fn wait(&self, limit: Duration, mut condition: impl FnMut(&State) -> bool) -> bool {
+        let until = self.now().saturating_add(limit);
+        loop {
+            let is_true = condition(&self.state());
+            if is_true || self.now() >= until {
+                return is_true;
+            }
+            sleep(TICK).await;
+        }
+    }
+
+    /// The entries of the journal after the one with this number.
+    #[must_use]
+    pub fn entries_after(&self, number: u64) -> Vec<Entry> {
+        self.0.journal.borrow().after(number)
+    }
+
+    /// Adds to the journal.
+    pub fn note(&self, fact: Fact) {
+        self.0.note(fact);
+    }
+
+    /// How many sets of ports clients have.
+    #[must_use]
+    pub fn clients(&self) -> usize {
+        self.0.addresses.len() - 1
+    }
+
+    /// `bootstrap.servers` for the client with this index.
+    #[must_use]
+    pub fn bootstrap(&self, client: usize) -> &str {
+        &self.0.addresses[client]
+    }
+
+    /// Clients that no fault of links or requests affects, and that are not in the journal.
+    ///
+    /// # Panics
+    /// Never: the addresses are the stage's own.
+    #[must_use]
+    pub fn kafka(&self) -> Kafka<RealPlatform> {
+        Kafka::connect(self.bootstrap(self.clients())).expect("addresses of loopback").client_id("tribunal")
+    }
+
+    /// `count` is the number of faults of that kind on a node. A fault affects the connections that clients have to it.
+    fn hold(&self, id: NodeId, count: fn(&mut Node) -> &mut u32, act: impl FnOnce(&mut Node)) -> Hold {
+        let (shared, state) = (Rc::clone(&self.0), self.state().nodes.get(&id).copied());
+        let connections =
+            self.state().connections.get(&id).copied().filter(|_| state != Some(NodeState::Down));
+        shared.change(id, |node| {
+            *count(node) += 1;
+            act(node);
+        });
+        Hold::new(Rc::new(Cell::new(connections.unwrap_or(0))), move || {
+            shared.change(id, |node| *count(node) -= 1);
+        })
+    }
+
+    /// Kills a node. It starts again when no fault keeps it down.
+    pub fn crash(&self, node: NodeId) -> Hold {
+        self.hold(node, |node| &mut node.held_down, Node::kill)
+    }
+
+    /// The same, and its files are gone.
+    pub fn replace_disk(&self, node: NodeId) -> Hold {
+        self.hold(node, |node| &mut node.held_down, Node::erase)
+    }
+
+    /// Shuts a node down gracefully.
+    pub fn stop(&self, node: NodeId) -> Hold {
+        self.hold(node, |node| &mut node.held_down, Node::stop)
+    }
+
+    /// Blocks the threads of a node.
+    pub fn pause(&self, node: NodeId) -> Hold {
+        self.hold(node, |node| &mut node.held_paused, |_| {})
+    }
+}

@@ -1,0 +1,159 @@
+//! The file of a trial.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use toml::{Table, Value};
+use tribunal_serve::ClusterPlan;
+use tribunal_try::Promise;
+
+use super::fault::Fault;
+use super::keys::Keys;
+use crate::scenario::diagnostic::{Lines, list, suggest};
+use crate::scenario::plan::Trigger;
+use crate::scenario::units;
+
+/// What runs without a file.
+pub(crate) const STANDARD: &str = include_str!("standard.toml");
+pub(crate) const INSTANCES_MAX: u32 = 16;
+const DURATION_DEFAULT: Duration = Duration::from_secs(300);
+
+/// `[input.TOPIC]`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct InputTable {
+    pub(crate) topic: String,
+    pub(crate) records: Option<PathBuf>,
+    pub(crate) interval: Option<Duration>,
+    pub(crate) key: Option<String>,
+    pub(crate) partitions: Option<u32>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct TrialFile {
+    pub(crate) name: String,
+    /// No fault fires later.
+    pub(crate) duration: Duration,
+    pub(crate) brokers: u16,
+    /// Each as `KEY=VALUE`.
+    pub(crate) config: Vec<String>,
+    pub(crate) command: Vec<String>,
+    pub(crate) instances: Option<u32>,
+    pub(crate) promise: Option<Promise>,
+    pub(crate) processed: Option<String>,
+    pub(crate) topics: Vec<String>,
+    pub(crate) inputs: Vec<InputTable>,
+    pub(crate) faults: Vec<Fault>,
+}
+
+fn input((topic, mut keys): (String, Keys)) -> Result<InputTable, String> {
+    let (records, interval) = (
+        keys.text("records")?.map(PathBuf::from),
+        keys.parsed("rate", units::rate)?.map(units::Rate::interval),
+    );
+    let input = InputTable {
+        topic,
+        records,
+        interval,
+        key: keys.text("key")?,
+        partitions: keys.number("partitions", 1..=1000)?,
+    };
+    keys.finish().map(|()| input)
+}
+
+impl TrialFile {
+    pub(crate) fn parse(text: &str) -> Result<TrialFile, String> {
+        let table = text.parse::<Table>().map_err(|error| {
+            format!(
+                "line {}: {}",
+                Lines::new(text).line(error.span().unwrap_or_default().start),
+                error.message()
+            )
+        })?;
+        let mut top = Keys::new(table);
+        top.number("format", 1..=1).and_then(|format| top.required("format", format))?;
+        let (mut run, mut cluster, mut app) = (top.table("run")?, top.table("cluster")?, top.table("app")?);
+        let promise = |name: String| {
+            let found = Promise::NAMED.iter().find(|(known, _)| *known == name).map(|(_, promise)| *promise);
+            found.ok_or_else(|| {
+                format!("`app.promise`: expected one of {}", list(Promise::NAMED.map(|(name, _)| name)))
+            })
+        };
+        let setting = |(name, value): (String, Value)| {
+            format!("{name}={}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+        };
+        let file = TrialFile {
+            name: top.text("name")?.unwrap_or_else(|| "A trial".to_owned()),
+            duration: run.parsed("duration", units::duration)?.unwrap_or(DURATION_DEFAULT),
+            brokers: cluster
+                .number("brokers", 1..=ClusterPlan::BROKERS_MAX.into())?
+                .map_or(3, |brokers| brokers as u16),
+            config: cluster.table("config")?.into_table().into_iter().map(setting).collect(),
+            command: app.texts("command")?.unwrap_or_default(),
+            instances: app.number("instances", 1..=INSTANCES_MAX)?,
+            promise: app.text("promise")?.map(promise).transpose()?,
+            processed: app.text("processed")?,
+            topics: app.texts("topics")?.unwrap_or_default(),
+            inputs: top.named("input")?.into_iter().map(input).collect::<Result<_, _>>()?,
+            faults: top
+                .named("fault")?
+                .into_iter()
+                .map(|(name, keys)| Fault::new(name, keys))
+                .collect::<Result<_, _>>()?,
+        };
+        [top, run, cluster, app].into_iter().try_for_each(Keys::finish)?;
+        file.faults.iter().try_for_each(|fault| file.check_after(fault))?;
+        Ok(file)
+    }
+
+    /// Every chain of `after` must begin with a fault that fires by itself.
+    fn check_after(&self, first: &Fault) -> Result<(), String> {
+        let mut fault = first;
+        for _ in &self.faults {
+            let Trigger::After { fault: name, .. } = &fault.trigger else { return Ok(()) };
+            let unknown = || {
+                format!(
+                    "`fault.{}.after`: there is no fault `{name}`; {}",
+                    fault.name,
+                    suggest(name, self.faults.iter().map(|fault| fault.name.as_str()))
+                )
+            };
+            fault = self.faults.iter().find(|other| other.name == *name).ok_or_else(unknown)?;
+        }
+        Err(format!("`fault.{}.after`: these faults wait for each other; give one of them `at`", first.name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_standard_trial_is_a_file() {
+        assert_eq!(TrialFile::parse(STANDARD).expect("valid").faults.len(), 9);
+    }
+
+    #[test]
+    fn a_mistake_is_told_with_its_place() {
+        for (fault, says) in [
+            (
+                "at = '1s', action = 'power-loss', target = 'broker 1'",
+                "`fault.x.action`: `power-loss` can only be simulated",
+            ),
+            ("at = '1s', action = 'crsh'", "did you mean `crash`"),
+            ("at = '1s', action = 'crash', target = 'rack north'", "`rack north` is no target here"),
+            ("at = '1s', action = 'crash', target = 'broker 1', fro = '1s'", "unknown key `fault.x.fro`"),
+            (
+                "at = '1s', action = 'refuse', api = 'Fetch', error = 'NOT_ENOUGH_REPLICAS'",
+                "Fetch can be refused with only",
+            ),
+            ("action = 'crash', target = 'broker 1'", "exactly one of"),
+            ("when = 'lost > 1', action = 'crash', target = 'broker 1'", "`lost` cannot be used"),
+            ("after = 'x', action = 'crash', target = 'broker 1'", "wait for each other"),
+            ("after = 'y', action = 'crash', target = 'broker 1'", "there is no fault `y`"),
+            ("at = 1s", "line 2"),
+        ] {
+            let problem = TrialFile::parse(&format!("format = 1\nfault.x = {{ {fault} }}")).expect_err(fault);
+            assert!(problem.contains(says), "{problem}");
+        }
+    }
+}

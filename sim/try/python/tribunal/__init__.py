@@ -1,0 +1,97 @@
+"""A Kafka cluster that tests can inject faults into. docs/control-port.md describes faults and expressions."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+COMMAND = str(Path(__file__).parent / "bin" / "tribunal")
+# The control port is on loopback, so no proxy may see its requests.
+_HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class TribunalError(AssertionError):
+    """A request was refused, a condition did not come true, or a trial did not hold."""
+
+
+class Cluster:
+    """A served cluster on free ports. It ends with this process. `options` are those of `tribunal serve`."""
+
+    def __init__(self, *options: str) -> None:
+        arguments = [COMMAND, "serve", "--control=0", "--port=0", "--while-stdin", "--judge", "--log-level=error"]
+        arguments += ["--config=group.initial.rebalance.delay.ms=0", *options]
+        self._process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        ready, control = (self._process.stdout.readline() if self._process.stdout else "" for _ in range(2))
+        if not control:
+            self.close()
+            raise TribunalError("the cluster did not start; its message is on stderr")
+        self.bootstrap_servers: str = ready.partition("=")[2].strip()
+        self.control: str = control.partition(" ")[2].strip()
+
+    def close(self) -> None:
+        """Stops the cluster, and removes its data."""
+        self._process.communicate()
+
+    def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
+        request = urllib.request.Request(f"{self.control}/v1/{path}", json.dumps(body).encode() if body else None, method=method)
+        try:
+            with _HTTP.open(request) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            raise TribunalError(json.load(error)["error"]) from None
+
+    def state(self) -> Any:
+        """Brokers, partitions and groups."""
+        return self._call("GET", "state")
+
+    def inject(self, action: str, **keys: Any) -> Any:
+        """Begins a fault. Write `side-a` as `side_a`, and `for` as `for_`."""
+        return self._call("POST", "faults", {"action": action, **{key.rstrip("_").replace("_", "-"): value for key, value in keys.items()}})
+
+    @contextmanager
+    def fault(self, action: str, **keys: Any) -> Iterator[Any]:
+        """A fault that lasts for a `with` block. After the block, `affected` says what it has hit."""
+        fault = self.inject(action, **keys)
+        try:
+            yield fault
+        finally:
+            fault.update(self._call("DELETE", f"faults/{fault['id']}"))
+
+    def wait(self, when: str, within: str = "30s") -> None:
+        """Waits until an expression is true, such as `lag(billing) == 0`."""
+        self._call("POST", "wait", {"when": when, "within": within})
+
+    def commits(self, group: str) -> Any:
+        """The commits of a group, also those that were refused."""
+        return self._call("GET", f"groups/{urllib.parse.quote(group, safe='')}/commits")["commits"]
+
+    def events(self, since: int = 0) -> Any:
+        """The events after the one with this number."""
+        return self._call("GET", f"events?since={since}")["events"]
+
+    def reset(self) -> None:
+        """Removes all topics, groups and faults. The ports stay."""
+        self._call("POST", "reset")
+
+
+def try_application(command: Sequence[str], *options: str) -> Any:
+    """Runs `tribunal try` with these options, and returns its result if the application keeps its promise."""
+    done = subprocess.run([COMMAND, "try", "--json", *options, "--", *command], capture_output=True, text=True, check=False)
+    result = json.loads(done.stdout) if done.stdout else None
+    if done.returncode != 0:
+        raise TribunalError(" ".join([f"{result['verdict']}:", result["headline"], *result["details"]]) if result else done.stderr)
+    return result
+
+
+def main() -> None:
+    """The `tribunal` command."""
+    os.execv(COMMAND, ["tribunal", *sys.argv[1:]])

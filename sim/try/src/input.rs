@@ -1,0 +1,190 @@
+//! The records of an input file. Each line is a template, and every record that is made from one has a number of its own.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::{Duration, SystemTime};
+
+use serde_json::value::RawValue;
+use tribunal_engine::driver::real::FileLimit;
+use tribunal_engine::id::TopicName;
+
+/// A file with a record on each line.
+pub const INPUT_FILE: FileLimit = FileLimit { kind: "an input file", bytes: 64 << 20, streams: true };
+/// A trial sends no more.
+pub const RECORDS_MAX: usize = 1_000_000;
+const LINE_BYTES_MAX: usize = 900 << 10;
+/// Such a number fits into an `int`, and is unlikely to be in an output by chance.
+const DIGITS: usize = 9;
+const PLACEHOLDERS: [(&str, Piece); 3] =
+    [("${n}", Piece::Number), ("${uuid}", Piece::Uuid), ("${now}", Piece::Now)];
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Piece {
+    Text(Vec<u8>),
+    Number,
+    Uuid,
+    Now,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Template(Vec<Piece>);
+
+impl Template {
+    pub(crate) fn new(mut text: &[u8]) -> Template {
+        let mut pieces = Vec::new();
+        while let Some((byte, rest)) = text.split_first() {
+            match (PLACEHOLDERS.iter().find(|(name, _)| text.starts_with(name.as_bytes())), pieces.last_mut())
+            {
+                (Some((name, piece)), _) => {
+                    pieces.push(piece.clone());
+                    text = &text[name.len()..];
+                    continue;
+                }
+                (None, Some(Piece::Text(last))) => last.push(*byte),
+                (None, _) => pieces.push(Piece::Text(vec![*byte])),
+            }
+            text = rest;
+        }
+        Template(pieces)
+    }
+
+    fn has_number(&self) -> bool {
+        self.0.iter().any(|piece| matches!(piece, Piece::Number | Piece::Uuid))
+    }
+
+    pub(crate) fn fill(&self, number: u32) -> Vec<u8> {
+        let piece = |piece: &Piece| match piece {
+            Piece::Text(text) => text.clone(),
+            Piece::Number => number.to_string().into_bytes(),
+            Piece::Uuid => format!("00000000-0000-4000-8000-abc{number}").into_bytes(),
+            Piece::Now => {
+                SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().to_string().into_bytes()
+            }
+        };
+        self.0.iter().flat_map(piece).collect()
+    }
+}
+
+/// The field of a JSON object that looks like its id: its name, where its value is, and a template for that.
+fn id_field(line: &str) -> Option<(String, Range<usize>, String)> {
+    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(line).ok()?;
+    let ids = fields
+        .into_iter()
+        .filter(|(name, _)| name == "id" || ["_id", "-id", "Id", "ID"].iter().any(|end| name.ends_with(end)));
+    let with_template = ids.filter_map(|(name, value)| {
+        let (value, is_uuid) = (value.get(), |text: &str| text.split('-').map(str::len).eq([8, 4, 4, 4, 12]));
+        let template = match value.strip_prefix('"').and_then(|text| text.strip_suffix('"')) {
+            Some(text) if is_uuid(text) => "\"${uuid}\"".to_owned(),
+            Some(text) if text.contains('\\') => "\"${n}\"".to_owned(),
+            Some(text) => format!("\"{}${{n}}\"", text.trim_end_matches(|last: char| last.is_ascii_digit())),
+            None => value.parse::<u64>().ok().map(|_| "${n}".to_owned())?,
+        };
+        let start = value.as_ptr().addr() - line.as_ptr().addr();
+        Some((name, start..start + value.len(), template))
+    });
+    with_template.min_by_key(|(name, at, _)| (name != "id", at.start))
+}
+
+/// What is sent to one topic.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Input {
+    /// The topic.
+    pub topic: TopicName,
+    /// How many partitions it is created with.
+    pub partitions: i32,
+    /// From one record to the next.
+    pub interval: Duration,
+    pub(crate) key: Template,
+    pub(crate) lines: Vec<Template>,
+    /// The fields whose values are replaced with the number.
+    pub(crate) id_fields: BTreeSet<String>,
+}
+
+impl Input {
+    /// From the content of a file. `key` is the template of the keys.
+    ///
+    /// # Errors
+    /// If it has no record, or one that is too large.
+    pub fn new(topic: TopicName, content: &[u8], key: &str) -> Result<Input, String> {
+        let (mut lines, mut id_fields) = (Vec::new(), BTreeSet::new());
+        let content = content.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(content);
+        for (number, line) in (1..)
+            .zip(content.split(|byte| *byte == b'\n'))
+            .filter(|(_, line)| !line.trim_ascii().is_empty())
+            .take(RECORDS_MAX)
+        {
+            if line.len() > LINE_BYTES_MAX {
+                return Err(format!(
+                    "line {number} has more than {} KiB; put one record on each line",
+                    LINE_BYTES_MAX >> 10
+                ));
+            }
+            let mut line = line.strip_suffix(b"\r").unwrap_or(line).to_vec();
+            if let Some((name, at, template)) =
+                str::from_utf8(&line).ok().filter(|_| !Template::new(&line).has_number()).and_then(id_field)
+            {
+                line.splice(at, template.into_bytes());
+                id_fields.insert(name);
+            }
+            lines.push(Template::new(&line));
+        }
+        if lines.is_empty() {
+            return Err("it is empty; put one record on each line".to_owned());
+        }
+        Ok(Input {
+            topic,
+            partitions: 4,
+            interval: Duration::from_millis(20),
+            key: Template::new(key.as_bytes()),
+            lines,
+            id_fields,
+        })
+    }
+}
+
+/// The number of the first record. It differs between trials, so that what an earlier one has left in a database is not counted.
+pub(crate) fn first_number(random: u64) -> u32 {
+    (100 + u32::try_from(random % 899).unwrap_or(0)) * 1_000_000
+}
+
+/// Everything in a text that can be the number of a record.
+pub(crate) fn numbers(text: &[u8]) -> impl Iterator<Item = u32> {
+    let runs = text.split(|byte| !byte.is_ascii_digit()).filter(|run| run.len() == DIGITS);
+    runs.filter_map(|run| str::from_utf8(run).ok()?.parse().ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn made(line: &str) -> String {
+        let input = Input::new("orders".into(), line.as_bytes(), "").unwrap();
+        String::from_utf8(input.lines[0].fill(123_000_007)).unwrap()
+    }
+
+    #[test]
+    fn an_id_keeps_its_form_and_nothing_else_changes() {
+        assert_eq!(
+            made(r#"{"total": 12.50, "order_id": "o-17", "customer_id": 3}"#),
+            r#"{"total": 12.50, "order_id": "o-123000007", "customer_id": 3}"#
+        );
+        assert_eq!(
+            made(r#"{"userId":1,"id":2,"item":{"id":3}}"#),
+            r#"{"userId":1,"id":123000007,"item":{"id":3}}"#
+        );
+        assert_eq!(
+            made(r#"{"id":"4bf92f35-77b3-4da6-a3ce-929d0e0e4736"}"#),
+            r#"{"id":"00000000-0000-4000-8000-abc123000007"}"#
+        );
+        assert_eq!(made("\n{\"id\":1,\"ref\":\"r${n}\"}\r\n"), r#"{"id":1,"ref":"r123000007"}"#);
+        assert_eq!(made("not json ${x}"), "not json ${x}");
+    }
+
+    #[test]
+    fn a_number_is_found_only_as_a_whole() {
+        assert_eq!(
+            numbers(b"o-123000007,1230000089,abc123000009 12300001").collect::<Vec<_>>(),
+            [123_000_007, 123_000_009]
+        );
+    }
+}
