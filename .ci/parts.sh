@@ -209,6 +209,8 @@ part_try() {
     fi
     sim/try/tests/run.sh "$tribunal"
     sim/try/tests/packages.sh "$tribunal"
+    cp target/ci/try/trials/python-worker-pool-0/report.html target/ci/try/page-try.html
+    reports/tests/browser/run.sh target/ci/try/page-try.html target/ci/try/screenshots
 }
 
 part_timed-clients() {

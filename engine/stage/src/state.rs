@@ -29,7 +29,7 @@ pub enum NodeState {
 }
 
 /// A partition, as its brokers have reported it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Partition {
     /// It may be down; see [`State::leader`].
     pub leader: Option<NodeId>,
@@ -43,6 +43,19 @@ pub struct Partition {
     pub end: Offset,
     /// Whether a client has asked for its records.
     pub is_fetched: bool,
+}
+
+impl Default for Partition {
+    fn default() -> Partition {
+        Partition {
+            leader: None,
+            epoch: 0,
+            replicas: BTreeSet::new(),
+            isr: Vec::new(),
+            end: Offset::ZERO,
+            is_fetched: false,
+        }
+    }
 }
 
 /// A consumer group.

@@ -46,7 +46,7 @@ pub fn render_application(trial: &ApplicationTrial) -> String {
             p.product { "Tribunal" span.muted { " promise " code { (trial.promise) } } }
         }
         main {
-            section class=(format!("verdict {}", class(outcome))) {
+            section id="verdict" class=(format!("verdict {}", class(outcome))) {
                 div.answer { h2 { (word) } p.lead { (trial.headline) } @for detail in &trial.details { p { (detail) } } }
             }
             section.untitled { h2 { "Checks" } (table("", "Checks", &["Check", "Verdict", "What was seen"].map(words), &checks)) }

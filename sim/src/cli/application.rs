@@ -59,9 +59,9 @@ pub(super) struct Arguments {
     /// A topic that the application reads, and a file with a record on each line. Can be repeated
     #[arg(long, value_name = "TOPIC=FILE")]
     input: Vec<String>,
-    /// What the application is held to. Default: at-least-once
-    #[arg(long, value_name = "PROMISE", value_parser = Promise::NAMED.map(|(name, _)| name))]
-    promise: Option<String>,
+    /// What the application is held to: at-least-once (the default), at-most-once or effectively-once
+    #[arg(long, value_name = "PROMISE", value_parser = promise)]
+    promise: Option<Promise>,
     /// A shell command that lists what was processed, with the id of an input on each line
     #[arg(long, value_name = "COMMAND")]
     processed: Option<String>,
@@ -103,6 +103,13 @@ pub(super) struct Arguments {
     command: Vec<OsString>,
 }
 
+fn promise(text: &str) -> Result<Promise, String> {
+    let found = Promise::NAMED.iter().find(|(name, _)| *name == text).map(|(_, promise)| *promise);
+    found.ok_or_else(|| {
+        "expected at-least-once, at-most-once or effectively-once, which is Kafka's exactly-once".to_owned()
+    })
+}
+
 fn topic(name: &str) -> Result<TopicName, String> {
     TopicName::check(name)
         .map(|()| TopicName::new(name))
@@ -112,7 +119,8 @@ fn topic(name: &str) -> Result<TopicName, String> {
 impl Arguments {
     fn trial_file(&self) -> Result<TrialFile, String> {
         let Some(path) = &self.file else { return TrialFile::parse(STANDARD) };
-        let hint = if self.command.is_empty() && !path.exists() {
+        let hint = if self.command.is_empty() && path.extension().is_none_or(|extension| extension != "toml")
+        {
             "; put `--` before the command of the application"
         } else {
             ""
@@ -120,7 +128,7 @@ impl Arguments {
         let text = FileLimit::SETTINGS
             .read_text(path)
             .map_err(|error| format!("{}{hint}", files::named(path, &error)))?;
-        let mut file = TrialFile::parse(&text).map_err(|why| format!("{}: {why}", path.display()))?;
+        let mut file = TrialFile::parse(&text).map_err(|why| format!("{}: {why}{hint}", path.display()))?;
         for records in file.inputs.iter_mut().filter_map(|input| input.records.as_mut()) {
             *records = path.parent().unwrap_or(Path::new("")).join(&records);
         }
@@ -129,9 +137,9 @@ impl Arguments {
 
     fn inputs(&self, mut tables: Vec<InputTable>) -> Result<Vec<Input>, String> {
         for given in &self.input {
-            let (name, path) = given
-                .split_once('=')
-                .ok_or_else(|| format!("--input {given} has no file; write --input TOPIC=FILE"))?;
+            let (name, path) = given.split_once('=').ok_or_else(|| {
+                format!("--input {given} lacks the topic or the file; write --input TOPIC=FILE")
+            })?;
             match tables.iter_mut().find(|table| table.topic == name) {
                 Some(table) => table.records = Some(path.into()),
                 None => tables.push(InputTable {
@@ -174,10 +182,7 @@ impl Arguments {
         if self.patience < Duration::from_secs(1) {
             return Err("--patience must be at least 1s".to_owned());
         }
-        let (inputs, promise) = (
-            self.inputs(file.inputs.clone())?,
-            Promise::NAMED.iter().find(|(name, _)| Some(*name) == self.promise.as_deref()),
-        );
+        let inputs = self.inputs(file.inputs.clone())?;
         let mut topics = file
             .topics
             .iter()
@@ -190,7 +195,7 @@ impl Arguments {
             inputs,
             topics: topics.into_iter().collect(),
             processed: self.processed.clone().or_else(|| file.processed.clone()),
-            promise: promise.map(|(_, promise)| *promise).or(file.promise).unwrap_or_default(),
+            promise: self.promise.or(file.promise).unwrap_or_default(),
             patience: self.patience,
             is_real_time: self.real_time,
             folder: self.out.clone(),
@@ -283,7 +288,10 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
         Ok(Some(result)) => {
             application_result::conclude(&result, (&arguments.out, junit), arguments.json, streams)
         }
-        Ok(None) => application_result::not_run(Exit::Interrupted, junit),
+        Ok(None) => {
+            writeln!(streams.err, "tribunal: interrupted, so there is no verdict")?;
+            application_result::not_run(Exit::Interrupted, junit)
+        }
         Err(problem) => {
             super::refuse(streams, &problem).and_then(|exit| application_result::not_run(exit, junit))
         }

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tribunal_engine::client::ProducerRecord;
+use tribunal_engine::client::{NewTopic, ProducerRecord};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::message::MorePartitions;
 use tribunal_engine::rng::Rng;
@@ -126,6 +126,10 @@ async fn operate(world: &World, effect: &Effect) -> Result<u64, String> {
             )
             .await),
         (Effect::Send(topic, Err((key, value))), None) => {
+            if stage.state().partitions_of(topic.as_str()).next().is_none() {
+                // If it exists by now, the record is written all the same.
+                _ = stage.kafka().admin().create_topic(NewTopic::new(topic.as_str(), -1, -1)).await;
+            }
             let record = ProducerRecord {
                 key: (!key.is_empty()).then(|| key.clone().into()),
                 ..ProducerRecord::new(topic.clone(), value.clone())

@@ -53,7 +53,7 @@ impl Keys {
     }
 
     pub(super) fn text(&mut self, key: &'static str) -> Result<Option<String>, String> {
-        self.typed(key, "a string", |value| value.as_str().map(str::to_owned))
+        self.typed(key, "a string in quotes", |value| value.as_str().map(str::to_owned))
     }
 
     /// One string, or a list of them.

@@ -76,7 +76,12 @@ pub(crate) async fn play(
             };
             let firing = Firing::begin(&world, &fault.name, strike, &mut timer.rng)
                 .map_err(|why| format!("`fault.{}`: {why}", fault.name))?;
-            tell(&format!("{}: {} {}", fault.name, firing.action, firing.targets.join(", ")));
+            let targets = if firing.targets.is_empty() {
+                "has no target".to_owned()
+            } else {
+                firing.targets.join(", ")
+            };
+            tell(&format!("{}: {} {targets}", fault.name, firing.action));
             fired.push(Fired {
                 fault: index,
                 recovery: await_recovery(trial, &firing),

@@ -4,7 +4,7 @@ set -euo pipefail
 tribunal=${1:?expected the tribunal binary} out=${2:?expected a directory for the wheel}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cp -r "$(dirname "$0")"/{pyproject.toml,tribunal} "$work"
+cp -R "$(dirname "$0")"/{pyproject.toml,tribunal} "$work"
 mkdir -p "$work/tribunal/bin" "$out"
 strip -o "$work/tribunal/bin/tribunal" "$tribunal"
 python3 -m venv "$work/tools"

@@ -99,13 +99,14 @@ impl Trial {
         let rate: f64 = self.setup.inputs.iter().map(|input| 1.0 / input.interval.as_secs_f64()).sum();
         let mut next = self.stage.now();
         loop {
-            let is_behind = self.progress.borrow().open.len() as f64 > rate * BACKLOG_MAX.as_secs_f64();
+            let is_behind = self.progress.borrow().open.len() as f64
+                > rate / f64::from(self.slowdown.get()) * BACKLOG_MAX.as_secs_f64();
             if !self.is_feeding.get() || is_behind {
                 next = self.stage.now() + TICK;
             }
             while next <= self.stage.now() {
                 self.send_next(input);
-                next += interval;
+                next += interval * self.slowdown.get();
             }
             sleep(next.saturating_sub(self.stage.now()).min(TICK)).await;
         }

@@ -62,6 +62,8 @@ pub(crate) struct Log {
     pub(crate) committed: Option<usize>,
     pub(crate) delivered: usize,
     pub(crate) commits: Vec<(Duration, usize)>,
+    /// The last offset at which it has continued after leaving some out.
+    pub(crate) jumped_to: usize,
     /// Whether the application has asked where it ends.
     pub(crate) was_asked_for_end: bool,
 }
@@ -151,6 +153,15 @@ impl Evidence {
             .is_some_and(|(partition, offset)| self.logs[partition].committed > Some(*offset))
     }
 
+    /// The application will not get it again.
+    pub(crate) fn is_passed(&self, record: &Record) -> bool {
+        self.is_committed(record)
+            || record
+                .place
+                .as_ref()
+                .is_some_and(|(partition, offset)| self.logs[partition].jumped_to > *offset)
+    }
+
     /// The application is past it, and has never got it.
     pub(crate) fn is_skipped(&self, record: &Record) -> bool {
         let is_passed =
@@ -230,6 +241,9 @@ impl Evidence {
         match fact {
             Fact::Delivered { client, partition, from, to } if self.inputs.contains(&partition.topic) => {
                 let log = self.logs.entry(partition).or_default();
+                if index(from) > log.delivered {
+                    log.jumped_to = index(from);
+                }
                 log.delivered = log.delivered.max(index(to));
                 for offset in index(from)..index(to) {
                     let slot = log.slot(offset);

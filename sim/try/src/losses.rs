@@ -14,6 +14,7 @@ use crate::verdict::Case;
 enum Cause {
     BeganAtTheEnd,
     NeverFetched,
+    NotResumed,
     /// It is in the first, and not in the second.
     OnlyInOne(Sink, Sink),
     CommittedWhileStopping,
@@ -30,6 +31,9 @@ impl Cause {
                 "It never fetched {some}: without a committed offset, it began at the end of the partition (auto.offset.reset=latest)."
             ),
             Cause::NeverFetched => format!("It never fetched {some}, but continued after them."),
+            Cause::NotResumed => {
+                format!("It had fetched {some} without processing them, and then continued after them.")
+            }
             Cause::OnlyInOne(has, lacks) => format!(
                 "It writes to two places, and does not repeat the second write after a failure: {has} has {some} that {lacks} lacks."
             ),
@@ -37,10 +41,10 @@ impl Cause {
                 "When it got SIGTERM, it committed {some} whose outputs it had not written, and exited."
             ),
             Cause::CommittedWhileRefused => format!(
-                "It commits before its outputs are written: while its writes were refused, it committed past {some} that never got an output."
+                "It commits before its outputs are written, or ignores their errors: while its writes were refused, it committed past {some} that never got an output."
             ),
             Cause::WeakAcks(acks) => format!(
-                "It writes with acks={acks}, and the outputs of {some} were not replicated when a broker failed."
+                "It writes with acks={acks}, so it did not learn that the outputs of {some} were lost."
             ),
             Cause::CommittedEarly => format!(
                 "It committed past {some} that never got an output. Check that it waits for every write, and handles its error."
@@ -61,7 +65,7 @@ impl Case<'_> {
             .learned
             .missing(evidence)
             .into_iter()
-            .filter(|(record, _)| self.has_read_all && evidence.is_committed(&records[*record]));
+            .filter(|(record, _)| self.has_read_all && evidence.is_passed(&records[*record]));
         let skipped = (0..records.len())
             .filter(|record| records[*record].line.is_some() && evidence.is_skipped(&records[*record]));
         missing
@@ -101,7 +105,7 @@ impl Case<'_> {
             return Cause::OnlyInOne(has.clone(), lacking.clone());
         }
         let Some(((delivered, instance), passed)) = deliveries.last().copied().zip(*passed) else {
-            return Cause::CommittedEarly;
+            return Cause::NotResumed;
         };
         let life = self.lives.iter().find(|life| life.covers(instance, delivered));
         let weak = if let Sink::Topic(topic) = lacking {
@@ -118,6 +122,7 @@ impl Case<'_> {
             _ if life.and_then(|life| life.told_to_stop).is_some_and(|told| told <= passed) => {
                 Cause::CommittedWhileStopping
             }
+            Some(0) => Cause::WeakAcks(0),
             _ if self.was_refused(passed) => Cause::CommittedWhileRefused,
             Some(acks) if self.faults.iter().any(is_at_broker_fault) => Cause::WeakAcks(*acks),
             _ => Cause::CommittedEarly,

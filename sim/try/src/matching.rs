@@ -26,13 +26,15 @@ pub(crate) struct Learned {
     /// The records of the calm phase.
     pub(crate) inputs: u64,
     pub(crate) sinks: BTreeMap<Sink, Match>,
+    /// Whether outputs may wait for later inputs.
+    pub(crate) buffers: bool,
 }
 
 impl Learned {
-    pub(crate) fn new(evidence: &Evidence) -> Learned {
+    /// From the first `records`.
+    pub(crate) fn new(evidence: &Evidence, records: usize) -> Learned {
         let calm = || {
-            evidence
-                .records
+            evidence.records[..records]
                 .iter()
                 .filter(|record| evidence.is_delivered(record))
                 .filter_map(|record| Some((record.line?, record)))
@@ -55,7 +57,11 @@ impl Learned {
             };
             (sink.clone(), found)
         };
-        Learned { inputs: calm().count() as u64, sinks: evidence.written.iter().map(of_sink).collect() }
+        Learned {
+            inputs: calm().count() as u64,
+            sinks: evidence.written.iter().map(of_sink).collect(),
+            buffers: records < evidence.records.len(),
+        }
     }
 
     pub(crate) fn usable(&self) -> impl Iterator<Item = (&Sink, &Match)> {
@@ -65,6 +71,7 @@ impl Learned {
     /// Whether a record is likely to get an output in a topic. That is enough to wait for it, and not to blame anybody.
     pub(crate) fn awaits_output(&self, record: &Record) -> bool {
         record.line.is_some()
+            && !self.buffers
             && self.usable().any(|(sink, found)| *sink != Sink::Listed && found.filtered.is_empty())
     }
 
@@ -174,7 +181,7 @@ mod tests {
     fn after(calm: &[(usize, u32)], later: &[(usize, u32)]) -> (Learned, Evidence) {
         let mut evidence = Evidence::default();
         add(&mut evidence, "out", calm);
-        let learned = Learned::new(&evidence);
+        let learned = Learned::new(&evidence, evidence.records.len());
         add(&mut evidence, "out", later);
         (learned, evidence)
     }

@@ -53,7 +53,7 @@ impl Now<'_> {
         let is_all_there_is =
             evidence.is_delivered(record) && !has_commits && !self.learned.awaits_output(record);
         record.place.is_some() && !record.outputs.is_empty()
-            || evidence.is_committed(record)
+            || evidence.is_passed(record)
             || evidence.is_skipped(record)
             || is_all_there_is
     }

@@ -91,7 +91,7 @@ impl Case<'_> {
         notes.extend(self.learned.sinks.iter().map(|(sink, found)| match (found.is_usable, found.matched) {
             (true, matched) => format!("In the calm phase, {} of {inputs} were found in {sink} by their numbers.", count(matched)),
             (false, 0) => format!("In the calm phase, {sink} had {}, but none with the number of an input.", plural(found.written, "record")),
-            (false, matched) => format!("In the calm phase, only {} of {inputs} were found in {sink}, by no rule that the trial knows.", count(matched)),
+            (false, matched) => format!("In the calm phase, only {} of {inputs} were found in {sink}, and their lines do not decide which. It is not used.", count(matched)),
         }));
         let late = evidence
             .written

@@ -73,6 +73,8 @@ pub struct Trial {
     pub(crate) next_lines: Vec<Cell<usize>>,
     pub(crate) is_feeding: Cell<bool>,
     pub(crate) is_calm: Cell<bool>,
+    /// The rate is divided by this, if the application could not keep up in the calm phase.
+    pub(crate) slowdown: Cell<u32>,
     /// What has gone wrong on the trial's side.
     pub(crate) failure: RefCell<Option<String>>,
     learned: RefCell<Learned>,
@@ -133,6 +135,7 @@ impl Trial {
             next_lines: setup.inputs.iter().map(|_| Cell::new(0)).collect(),
             is_feeding: Cell::new(false),
             is_calm: Cell::new(true),
+            slowdown: Cell::new(1),
             failure: RefCell::default(),
             learned: RefCell::default(),
             trouble: RefCell::default(),
@@ -325,13 +328,10 @@ impl Trial {
         false
     }
 
-    /// Feeds the application without faults, and learns what it writes.
-    ///
-    /// # Errors
-    /// If it processes nothing, or the user's command fails.
-    pub async fn calm(&self) -> Result<(), String> {
+    /// Feeds the application for a time, and waits until it has nothing more to write.
+    async fn feed_and_settle(&self, time: Duration) {
         self.is_feeding.set(true);
-        self.stage.wait(CALM, |_| self.is_in_trouble()).await;
+        self.stage.wait(time, |_| self.is_in_trouble()).await;
         self.is_feeding.set(false);
         let is_settled = |now: &Now<'_>| {
             let (evidence, quiet) =
@@ -360,6 +360,20 @@ impl Trial {
         if !self.settle(is_settled).await {
             self.trouble.borrow_mut().get_or_insert_with(Trial::too_slow);
         }
+    }
+
+    /// Feeds the application without faults, and learns what it writes.
+    ///
+    /// # Errors
+    /// If it processes nothing, or the user's command fails.
+    pub async fn calm(&self) -> Result<(), String> {
+        let began = self.stage.now();
+        self.feed_and_settle(CALM).await;
+        let took = self
+            .with_now(|now| now.evidence.last_output.max(now.evidence.last_delivery).saturating_sub(began));
+        if took > 2 * CALM {
+            self.slowdown.set(2 * u32::try_from(took.as_secs() / CALM.as_secs()).unwrap_or(1));
+        }
         let has_worked = self.with_now(|now| {
             now.evidence.has_commits() || now.evidence.written.values().any(|written| *written > 0)
         });
@@ -370,7 +384,17 @@ impl Trial {
             return Err(self.with_log("the application exits before it has processed any record; check that it can read those of the input file"));
         }
         self.list_processed().await?;
-        self.learned.replace(Learned::new(&self.evidence.borrow()));
+        let records = self.evidence.borrow().records.len();
+        let is_partial = Learned::new(&self.evidence.borrow(), records)
+            .sinks
+            .values()
+            .any(|found| !found.is_usable && found.matched > 0);
+        if is_partial {
+            // The last outputs may be in a buffer that only further records empty.
+            self.feed_and_settle(OUTPUTS_QUIET).await;
+            self.list_processed().await?;
+        }
+        self.learned.replace(Learned::new(&self.evidence.borrow(), records));
         self.is_calm.set(false);
         self.is_feeding.set(true);
         Ok(())
@@ -486,7 +510,7 @@ impl Trial {
     fn notes(&self, list_failure: Option<String>) -> Vec<String> {
         let ids = self.setup.inputs.iter().flat_map(|input| {
             input.id_fields.iter().map(move |field| {
-                format!("In {}, the field {field} of each record has got its number.", input.topic)
+                format!("In {}, the number of each record is in its field {field}.", input.topic)
             })
         });
         let slow = self
@@ -501,7 +525,11 @@ impl Trial {
         let slow = slow.then(|| {
             format!("The application did not exit within {} of SIGTERM, and was killed.", time(GRACE))
         });
-        ids.chain(self.unknown_topics())
+        let slowdown = Some(self.slowdown.get()).filter(|factor| *factor > 1).map(|factor| {
+            format!("It could not keep up in the calm phase, so the rate was divided by {factor}.")
+        });
+        ids.chain(slowdown)
+            .chain(self.unknown_topics())
             .chain(slow)
             .chain(saved)
             .chain(list_failure.map(|why| format!("At the end, {why}.")))

@@ -150,8 +150,20 @@ impl Case<'_> {
                     vec![why],
                 )
             }
+            _ if self.learned.sinks.get(&Sink::Listed).is_some_and(|found| !found.is_usable) => {
+                let text =
+                    "The trial cannot use the list of --processed: it lacked records without any fault."
+                        .to_owned();
+                finding(
+                    name,
+                    Verdict::NotTested,
+                    0,
+                    text,
+                    vec!["The command must print the number of every input that was processed.".to_owned()],
+                )
+            }
             _ if sinks.is_empty() => {
-                let text = "The application skipped no record, but the trial cannot tell which ones it has processed.".to_owned();
+                let text = "The trial cannot tell which records the application has processed.".to_owned();
                 finding(name, Verdict::NotTested, 0, text, vec![HOW_TO_MATCH.to_owned()])
             }
             _ if missing > 0 => {

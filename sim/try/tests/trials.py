@@ -136,6 +136,7 @@ class Others(Case):
     def test_other_faults_and_promises(self):
         rough = self.pool.submit(trial, "python none group.protocol=consumer", [HERE / "rough.toml"])
         twice = self.pool.submit(trial, "node never-commits", ["--promise", "at-most-once"], run="twice")
+        self.assert_broken(self.pool.submit(trial, "python buffered", ["--processed", LIST_PAID]), "The application lost")
         self.assert_held(rough)
         self.assert_broken(twice, "more than once")
 

@@ -57,6 +57,7 @@ fn a_leader_that_fails_in_any_way_is_replaced_and_returns_on_its_port() {
 #[test]
 fn a_fault_by_request_affects_its_topic_and_a_dropped_response_has_an_effect() {
     let cluster = cluster();
+    drop(cluster.fault(&json!({ "action": "send", "topic": "other", "record": "first" })).expect("written"));
     block_on(async {
         let producer =
             Kafka::connect(cluster.bootstrap_servers()).expect("an address").producer(&[]).expect("valid");
@@ -71,7 +72,7 @@ fn a_fault_by_request_affects_its_topic_and_a_dropped_response_has_an_effect() {
         let _dropping =
             cluster.fault(&json!({ "action": "drop-response", "api": "Produce" })).expect("a fault");
         assert!(within(Duration::from_secs(3), send("orders")).await.is_none());
-        cluster.wait("acked == 3", LONG).expect("it was written");
+        cluster.wait("acked == 4", LONG).expect("it was written");
     });
 }
 

@@ -68,7 +68,7 @@ fn bash_completes_commands_and_flags() {
     let output = Command::new("bash").args(["-c", ask]).current_dir(&folder).output().expect("bash runs");
     assert_eq!(
         String::from_utf8_lossy(&output.stdout),
-        "shrink\n--match\ntrial\nleader-crash\nmin.insync.replicas\n"
+        "shrink\n--match\ntrial try\nleader-crash\nmin.insync.replicas\n"
     );
     for shell in ["zsh", "fish"] {
         assert!(done(&folder, &format!("completions {shell}")).contains("shrink"), "{shell}");

@@ -79,7 +79,21 @@ def database_first(records):
     commit()
 
 
-handlers = {"none": right, "poison": right, "commit-first": commit_first, "worker-pool": worker_pool, "off-by-one": off_by_one, "database-first": database_first}
+buffer = []
+
+
+def buffered(records):
+    """It writes the payments and commits, but its rows wait for more."""
+    right(records)
+    buffer.extend((parsed(record)["order_id"],) for record in records)
+    if len(buffer) >= 40:
+        with sqlite3.connect("payments.db") as database:
+            database.execute("create table if not exists paid (id text)")
+            database.executemany("insert into paid values (?)", buffer)
+        buffer.clear()
+
+
+handlers = {"none": right, "poison": right, "commit-first": commit_first, "worker-pool": worker_pool, "off-by-one": off_by_one, "database-first": database_first, "buffered": buffered}
 consumer.subscribe(["orders"])
 while not stopping:
     if batch := [record for record in consumer.consume(100, 0.05) if not record.error()]:
