@@ -258,7 +258,10 @@ impl Progress {
                 return Some(now.unless_starved(now.patience, sentence, detail));
             }
         };
-        let sentence = format!("The application did not come back{}.", now.after_fault());
+        let sentence = match now.evidence.last_fault {
+            Some(_) => format!("The application did not come back{}.", now.after_fault()),
+            None => "The application stopped working before the first fault.".to_owned(),
+        };
         Some(now.unless_starved(
             now.patience,
             sentence,

@@ -35,7 +35,7 @@ WRONG = [
     ("go latest", [HERE / "more-partitions.toml"], "auto.offset.reset=latest"),
     ("node no-flush", [], "When it got SIGTERM, it committed"),
     ("node never-commits", [], "never commits"),
-    ("node gives-up", [], "did not come back"),
+    ("node gives-up", ["--topic", "payments"], "did not come back after the fault"),
 ]
 RIGHT = [("python none", []), ("java none", []), ("java transactions", ["--promise", "effectively-once"]), ("go none", []), ("node none", [])]
 
