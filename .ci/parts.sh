@@ -166,6 +166,8 @@ part_streams() {
     build "$1"
     if [ "$1" = sample ]; then
         cargo test --locked -p tribunal-streams --features persistent --lib
+        # Of an example that has tests, `cargo test` builds only the tests.
+        cargo build --locked --examples
         quietly engine/streams/tests/kills.sh target/debug/examples 10 "$tribunal"
         return
     fi
