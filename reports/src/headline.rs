@@ -250,6 +250,9 @@ fn why_failed(artifact: &RunArtifact, missed: &Expectation) -> Option<String> {
 /// Why a bound on a time or a lag was missed; empty for other expectations.
 fn why_slow(artifact: &RunArtifact, missed: &Expectation) -> String {
     let says = |words: &[&str]| words.iter().any(|word| missed.text.contains(word));
+    if let Some(alarms) = missed.cause.as_ref().filter(|_| missed.text.starts_with("slow ")) {
+        return alarms.clone();
+    }
     if !says(&["(produce)", "(end-to-end)", "rto(", "unavailable(", "lag(", "catch-up(", "-per-second"]) {
         return String::new();
     }

@@ -8,6 +8,7 @@ pub mod application;
 pub mod artifact;
 pub mod format;
 pub mod glossary;
+pub mod swarm;
 
 mod backlog;
 mod catch_up;
@@ -36,7 +37,7 @@ pub use fault_grid::{FaultCell, FaultGrid};
 pub use group_figures::{GROUP_FIGURES, GroupFigure};
 pub use headline::{Headline, failed_run, first_unmet, headline};
 pub use load_test::{LOAD_PERCENTILES, LoadCurve, LoadPoint, LoadTest};
-pub use page::{favicon, render, render_application, render_load_test, title};
+pub use page::{favicon, render, render_application, render_load_test, render_swarm, title};
 pub use readers::{lasted, price_of_shorter};
 pub use throughput::UNLIMITED_LATENCY;
 pub use variant::are_of_retention;

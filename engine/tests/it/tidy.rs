@@ -137,6 +137,7 @@ fn sources() -> Vec<(PathBuf, String)> {
         "sim/streams",
         "sim/tribunal",
         "sim/try",
+        "sim/worlds",
         "bench",
     ] {
         for folder in ["src", "tests", "benches"] {

@@ -24,12 +24,14 @@ mod settings_read;
 mod sites;
 mod source;
 mod story;
+mod swarm;
 mod timeline;
 mod variants;
 mod verdict;
 
 pub use application::render_application;
 pub use load::render_load_test;
+pub use swarm::render_swarm;
 
 use crate::artifact::{Exhibit, Outcome, RunArtifact, Variant};
 use crate::embed;

@@ -17,6 +17,7 @@ mod ended;
 mod pool;
 mod shard;
 pub(crate) mod shrink;
+pub(crate) mod swarm;
 mod totals;
 pub mod verdict;
 

@@ -138,6 +138,27 @@ pub(super) fn each<T: Send>(
     results.into_iter().map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
 }
 
+/// Works on each number, and gives each result to `take` as soon as there is one.
+pub(super) fn for_each<T>(
+    jobs: usize,
+    numbers: &mut (dyn Iterator<Item = u64> + Send),
+    work: &(dyn Fn(u64) -> Option<T> + Sync),
+    take: &mut (dyn FnMut(T) + Send),
+) {
+    let jobs = jobs.min(numbers.size_hint().1.unwrap_or(jobs));
+    let (numbers, take) = (Mutex::new(numbers), Mutex::new(take));
+    let run = || {
+        let next = || lock(&numbers).next();
+        std::iter::from_fn(next).filter_map(work).for_each(|result| (*lock(&take))(result));
+    };
+    std::thread::scope(|scope| {
+        for _ in 1..jobs {
+            scope.spawn(run);
+        }
+        run();
+    });
+}
+
 /// The first of `count` jobs that gives something, and its number: the same with any number of threads. Nothing if there is none, or
 /// if the stop flag was raised.
 pub(super) fn first<T: Send>(

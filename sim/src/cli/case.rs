@@ -7,7 +7,7 @@ use clap::Args;
 use tribunal_reports::artifact::RunArtifact;
 
 use super::select::OnNetwork;
-use super::shard_file::Reader;
+use super::shard_file::{Head, Reader};
 use super::{Loaded, Streams, files, select};
 use crate::scenario;
 use crate::scenario::seeds::SeedSet;
@@ -56,7 +56,7 @@ impl Which {
             }
             Some(Err(error)) => return Err(io::Error::other(format!("{file}: {error}"))),
             None if self.file.extension().is_some_and(|ending| ending == "gz") => {
-                let (head, _) = Reader::open(&self.file)?;
+                let (head, _) = Reader::<Head>::open(&self.file)?;
                 (head.scenario, head.source, head.seeds, OnNetwork::recorded(&head.network), None)
             }
             None => {

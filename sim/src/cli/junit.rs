@@ -55,7 +55,7 @@ pub(super) fn not_merged(problem: &str) -> TestSuite {
     suite
 }
 
-fn without_verdict(exit: Exit) -> TestCase {
+pub(super) fn without_verdict(exit: Exit) -> TestCase {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
     status.set_message(format!("exit {}: {}", exit.code(), exit.meaning()));
     TestCase::new("the scenario runs to a verdict", status)

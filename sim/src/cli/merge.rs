@@ -3,23 +3,18 @@
 //! The runs come from files and not from threads; what is made of them is the same code.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use clap::Args;
 
-use super::limits::SHARD_DEPTH_MAX;
 use super::outcome::{self, Output, Places};
-use super::shard_file::{Head, Reader, shard_of};
-use super::{Loaded, Streams, files, junit};
+use super::shard_file::Head;
+use super::{Loaded, Streams, junit, shard_set, swarm};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{CampaignOptions, Gathered, Shard};
 use crate::scenario;
-
-/// Shards that a message names.
-const NAMED_MAX: usize = 20;
 
 /// The arguments of `tribunal merge`.
 #[derive(Args, Debug)]
@@ -32,11 +27,13 @@ The report, files, output and exit code are byte for byte those of a single `tri
 it repeats some failing seeds with other settings to suggest a fix, unless --no-advice is given. With --no-report,
 the suggested replay commands refer to a shard file if the scenario is not on this machine.")]
 pub(super) struct Arguments {
-    /// Directories with the files written by `tribunal run --shard`. If one has none, its subdirectories are searched
+    /// Directories with the files written by `tribunal run --shard` or `tribunal swarm --shard`. If one has none, its subdirectories are searched
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    shrinking: swarm::Shrinking,
 }
 
 /// The runs of all shards.
@@ -51,6 +48,9 @@ struct Merged {
 /// Puts the campaign together and judges it.
 pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
     let output = &arguments.output;
+    if swarm::has_shards_in(&arguments.folders) {
+        return swarm::merge(&arguments.folders, &output.for_swarm(&arguments.shrinking)?, streams);
+    }
     let merged = merge(&arguments.folders, streams);
     let merged = merged.and_then(|merged| output.check(output.out.as_deref()).map(|()| merged));
     let Merged { first, first_path, loaded, gathered } = match merged {
@@ -79,28 +79,14 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
 
 /// Reads the shards in these folders. It is an error if they are not one whole campaign.
 fn merge(folders: &[PathBuf], streams: &mut Streams<'_>) -> io::Result<Merged> {
-    let mut shards = Vec::new();
-    for folder in folders {
-        for path in files_in(folder, SHARD_DEPTH_MAX)? {
-            // Not kept open: a process may have fewer files than a campaign has shards.
-            let (head, _) = Reader::open(&path)?;
-            shards.push((head, path));
-        }
-    }
+    let mut shards = shard_set::open::<Head>(folders)?;
     // Whatever the order of the folders, the first shard says how the scenario was called.
     shards.sort_by(|(one, path), (other, other_path)| {
         (one.shard, &one.scenario, path).cmp(&(other.shard, &other.scenario, other_path))
     });
     let (first, first_path) = shards.first().cloned().ok_or_else(|| io::Error::other(nothing_in(folders)))?;
     let one = first_path.display();
-    for (head, path) in &shards {
-        if let Some(difference) = first.difference(head) {
-            let other = path.display();
-            return Err(io::Error::other(format!(
-                "{one} and {other} belong to different campaigns: {difference}"
-            )));
-        }
-    }
+    shard_set::check_alike(&shards)?;
     let loaded = super::said(scenario::parse(&first.scenario, &first.source), streams)?;
     let mut loaded = loaded.ok_or_else(|| io::Error::other(format!("{one}: its scenario is invalid")))?;
     super::select::OnNetwork::recorded(&first.network).apply(&mut loaded.0);
@@ -109,49 +95,11 @@ fn merge(folders: &[PathBuf], streams: &mut Streams<'_>) -> io::Result<Merged> {
         return Err(io::Error::other(format!("{one}: its variants do not match its scenario")));
     }
     let mut gathered = Gathered::new(&options);
-    let mut damaged = Vec::new();
-    for (_, path) in &shards {
-        let (_, mut reader) = Reader::open(path)?;
-        while let Some(ended) = reader.run()? {
-            gathered.add(ended);
-        }
-        if reader.is_damaged {
-            damaged.push(path.display().to_string());
-        }
-    }
+    let damaged = shard_set::read(&shards, &mut |ended| gathered.add(ended))?;
     match missing(first.shard, &options, &gathered, &damaged) {
         Some(problem) => Err(io::Error::other(problem)),
         None => Ok(Merged { first, first_path, loaded, gathered }),
     }
-}
-
-/// The files of shards in a folder; a file may be named itself. If the folder has none, those in its subdirectories, down to
-/// `depth` levels: CI systems unpack each artifact into its own.
-fn files_in(folder: &Path, depth: usize) -> io::Result<Vec<PathBuf>> {
-    if folder.is_file() {
-        return Ok(vec![folder.to_owned()]);
-    }
-    let named = |error: io::Error| files::named(folder, &error);
-    let (mut found, mut below) = (Vec::new(), Vec::new());
-    for entry in fs::read_dir(folder).map_err(named)? {
-        let entry = entry.map_err(named)?;
-        // Links to directories are not followed: they can form a cycle.
-        if entry.file_type().map_err(named)?.is_dir() {
-            below.push(entry.path());
-        } else if shard_of(&entry.file_name().to_string_lossy()).is_some() {
-            found.push(entry.path());
-        }
-    }
-    if found.is_empty() && depth > 0 {
-        for folder in below {
-            match files_in(&folder, depth - 1) {
-                // Such as `lost+found`. If it has shards, they are reported as missing.
-                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
-                files => found.extend(files?),
-            }
-        }
-    }
-    Ok(found)
 }
 
 fn nothing_in(folders: &[PathBuf]) -> String {
@@ -174,30 +122,5 @@ fn missing(
     for shard in gathered.runs().filter_map(|run| first.sibling_with(run, options)) {
         *counts.entry(shard).or_default() += 1;
     }
-    let mut open = Vec::new();
-    for shard in (1..=first.of()).filter_map(|number| Shard::new(number, first.of()).ok()) {
-        let (asked, ended) = (shard.run_count(options), counts.get(&shard).copied().unwrap_or(0));
-        match ended {
-            _ if ended == asked => {}
-            0 => open.push(shard.to_string()),
-            _ => open.push(format!("{shard} ({ended} of {asked} runs finished)")),
-        }
-    }
-    if open.is_empty() {
-        return None;
-    }
-    let more = open.len().saturating_sub(NAMED_MAX);
-    open.truncate(NAMED_MAX);
-    if more > 0 {
-        open.push(format!("and {more} more"));
-    }
-    let damaged = if damaged.is_empty() {
-        String::new()
-    } else {
-        format!("; the end of {} cannot be read", damaged.join(", "))
-    };
-    Some(format!(
-        "missing or incomplete shards: {}{damaged}. Run them again with --resume, or pass the directories that contain them",
-        open.join(", ")
-    ))
+    shard_set::missing(first, &counts, &|shard| shard.run_count(options), damaged)
 }

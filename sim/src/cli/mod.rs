@@ -20,6 +20,7 @@ mod error_meanings;
 mod explain;
 mod files;
 mod junit;
+mod known_bugs;
 pub mod limits;
 mod list;
 mod merge;
@@ -37,9 +38,11 @@ mod select;
 mod serve;
 mod shard;
 mod shard_file;
+mod shard_set;
 mod shrink;
 mod starter;
 mod style;
+mod swarm;
 mod table;
 mod text;
 mod words;
@@ -80,6 +83,7 @@ Start here:
   tribunal run leader-crash                        run a scenario and write a report
   tribunal trial --producer producer.properties    test your own settings against common failures
   tribunal try --input orders=FILE -- COMMAND      test your own application against common failures
+  tribunal swarm --for 1m                          look for failures in random scenarios
   tribunal new my-scenario                         create a starter scenario
   tribunal check my-scenario.toml                  validate a scenario and show its plan
   tribunal replay tribunal-out/*/report.html       reproduce the run that a report shows
@@ -108,6 +112,10 @@ enum Command {
     Trial(new::TrialArguments),
     /// Test your own application: run it against a cluster, inject faults, and judge what it loses
     Try(application::Arguments),
+    /// Draw random clusters, settings, loads and faults, and shrink what they find
+    Swarm(swarm::Arguments),
+    /// Inject each known bug into drawn worlds, and show the first world that finds it
+    KnownBugs(known_bugs::Arguments),
     /// Create a starter scenario
     New(new::NewArguments),
     /// Validate scenario files and show what they would run
@@ -193,6 +201,8 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Merge(arguments) => merge::execute(&arguments, streams),
         Command::Trial(arguments) => new::trial(&arguments, streams),
         Command::Try(arguments) => application::execute(&arguments, streams),
+        Command::Swarm(arguments) => swarm::execute(&arguments, streams),
+        Command::KnownBugs(arguments) => known_bugs::execute(&arguments, streams),
         Command::New(arguments) => new::new(&arguments, streams),
         Command::Check(arguments) => check::execute(&arguments, streams),
         Command::Replay(arguments) => replay::execute(&arguments, streams),

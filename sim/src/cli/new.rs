@@ -72,15 +72,22 @@ pub(super) fn new(arguments: &NewArguments, streams: &mut Streams<'_>) -> io::Re
 
 /// Runs the scenario that `new` would write.
 pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io::Result<Exit> {
-    let starter = match starter(TRIAL, &arguments.settings, Path::new("")) {
+    let Some((loaded, assumed)) = read(&arguments.settings, streams)? else { return Ok(Exit::Usage) };
+    writeln!(streams.err, "note: the trial assumes {}", assumed.join(", "))?;
+    run::loaded(&arguments.how, &loaded, streams)
+}
+
+/// That scenario, and what it assumes. What is wrong with the files goes to stderr.
+pub(super) fn read(files: &Files, streams: &mut Streams<'_>) -> io::Result<Option<(Loaded, Vec<String>)>> {
+    let starter = match starter(TRIAL, files, Path::new("")) {
         Ok(starter) => starter,
-        Err(problem) => return super::refuse(streams, &problem),
+        Err(problem) => return super::refuse(streams, &problem).map(|_| None),
     };
     let (scenario, warnings) = match loaded(&starter.text) {
         Ok(loaded) => loaded,
         Err(mut problems) => {
             problems.problems.retain(|problem| !is_idle(problem));
-            return super::said(Err(problems), streams).map(|_| Exit::Usage);
+            return super::said(Err(problems), streams).map(|_| None);
         }
     };
     let (idle, others): (Vec<Diagnostic>, Vec<Diagnostic>) = warnings.iter().cloned().partition(is_idle);
@@ -98,8 +105,7 @@ pub(super) fn trial(arguments: &TrialArguments, streams: &mut Streams<'_>) -> io
             "warning: {first}{others} {have} no effect in the simulator; `tribunal new` with these files lists them"
         )?;
     }
-    writeln!(streams.err, "note: the trial assumes {}", starter.assumed.join(", "))?;
-    run::loaded(&arguments.how, &(scenario, warnings), streams)
+    Ok(Some(((scenario, warnings), starter.assumed)))
 }
 
 /// Files that people have are full of addresses and serializers: that they do nothing here is one line.

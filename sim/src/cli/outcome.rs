@@ -13,7 +13,7 @@ use tribunal_reports::format;
 
 use super::progress::Trying;
 use super::style::Style;
-use super::{Loaded, Streams, alerts, files, junit, new, text};
+use super::{Loaded, Streams, alerts, files, junit, new, swarm, text};
 use crate::campaign::verdict::{self, Exit};
 use crate::campaign::{self, Campaign};
 use crate::report;
@@ -50,7 +50,7 @@ pub(super) struct Output {
 
 /// Whether to open the report.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Default, Debug)]
-enum Open {
+pub(super) enum Open {
     /// Never.
     #[default]
     No,
@@ -62,6 +62,17 @@ impl Output {
     /// Runs at the same time.
     pub(super) fn jobs(&self) -> usize {
         self.jobs.map_or_else(cores, NonZeroUsize::get)
+    }
+
+    /// What of this applies to a swarm.
+    pub(super) fn for_swarm(&self, shrinking: &swarm::Shrinking) -> io::Result<swarm::Output> {
+        if !self.alerts.is_empty() {
+            return Err(io::Error::other(
+                "--alerts does not apply to the shards of a swarm; use it with `tribunal run`",
+            ));
+        }
+        let Output { jobs, out, json, junit, no_report, open, .. } = self.clone();
+        Ok(swarm::Output { jobs, out, json, junit, no_report, open, shrinking: shrinking.clone() })
     }
 
     /// Sees whether the files can be written and the alert rules are valid: not after an hour of runs.
@@ -239,7 +250,7 @@ fn report_failures(
     Ok(())
 }
 
-fn open(report: &Path, streams: &mut Streams<'_>) -> io::Result<()> {
+pub(super) fn open(report: &Path, streams: &mut Streams<'_>) -> io::Result<()> {
     let program = if cfg!(target_os = "macos") {
         "open"
     } else if cfg!(windows) {

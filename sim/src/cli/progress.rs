@@ -40,6 +40,11 @@ impl Shown {
             progress.simulated_ns / 1_000_000_000,
             progress.broken
         );
+        self.say(progress, message);
+    }
+
+    /// Shows how many runs have ended, with this message.
+    pub(super) fn say(&self, progress: Progress, message: String) {
         if let Some(bar) = &self.bar {
             bar.set_position(progress.done as u64);
             bar.set_message(message);
@@ -47,14 +52,7 @@ impl Shown {
         }
         let tenth = progress.done * 10 / progress.total.max(1);
         if self.tenth.fetch_max(tenth, Ordering::Relaxed) < tenth {
-            // Progress that nobody reads is no reason to stop.
-            let _ = writeln!(
-                Printable(std::io::stderr()),
-                "{}: {} of {} runs, {message}",
-                self.name,
-                progress.done,
-                progress.total
-            );
+            log(&format!("{}: {} of {} runs, {message}", self.name, progress.done, progress.total));
         }
     }
 
@@ -64,6 +62,11 @@ impl Shown {
             bar.finish_and_clear();
         }
     }
+}
+
+/// Writes a line of progress. Progress that nobody reads is no reason to stop.
+pub(super) fn log(line: &str) {
+    let _ = writeln!(Printable(std::io::stderr()), "{line}");
 }
 
 /// Shows that something is tried, to a person only: nobody knows how many runs it takes.

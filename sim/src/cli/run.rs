@@ -10,6 +10,7 @@ use super::cost::Cost;
 use super::outcome::{self, Output, Places};
 use super::progress::Shown;
 use super::scheduler::Asked;
+use super::shard_file::Head;
 use super::{Loaded, Streams, files, junit, new, select, shard};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, Campaign, CampaignOptions};
@@ -108,7 +109,7 @@ fn share(arguments: &Arguments, asked: Asked, out: &Path, streams: &mut Streams<
             "--shard splits the runs of one scenario, so it accepts only one file",
         );
     };
-    let resumed = arguments.resume.then(|| shard::count_in(out)).flatten();
+    let resumed = arguments.resume.then(|| shard::count_in::<Head>(out)).flatten();
     let shard = match asked.shard(resumed, &|name| std::env::var(name).ok()) {
         Ok(shard) => shard,
         Err(problem) => return super::refuse(streams, &problem),

@@ -11,13 +11,13 @@ use tribunal_reports::format;
 
 use super::cost::Cost;
 use super::progress::Shown;
-use super::shard_file::{Head, Writer, name_of, shard_of};
+use super::shard_file::{Head, Header, Writer};
 use super::{Loaded, Streams, files};
 use crate::campaign::verdict::Exit;
 use crate::campaign::{self, CampaignOptions, End, Ended, Pending, Shard};
 use crate::report::quoted;
+use crate::scenario;
 use crate::scenario::seeds::SeedSet;
-use crate::scenario::{self, Scenario};
 
 /// Does the runs of a shard that its file in `folder` does not have.
 pub(super) fn execute(
@@ -34,17 +34,7 @@ pub(super) fn execute(
         write!(streams.err, "{}", streams.err_style.diagnostics(&problems))?;
         return Ok(Exit::Usage);
     }
-    files::check_writable(folder)?;
-    if let Some(other) = shards_in(folder)?.into_iter().find(|other| other.of() != shard.of()) {
-        return super::refuse(
-            streams,
-            &format!(
-                "{} contains shard {other}, which has a different shard count than {shard}; correct --shard, or choose \
-                 another --out",
-                folder.display()
-            ),
-        );
-    }
+    check_folder::<Head>(folder, shard)?;
     let (mut writer, known) = Writer::open(folder, &Head::new(scenario, options, shard), resume)?;
     let runs = Pending::of(shard, options, &known);
     let asked = runs.count;
@@ -77,39 +67,52 @@ pub(super) fn execute(
         writeln!(streams.err, "tribunal: a bug in tribunal ended {failed}; `tribunal merge` shows which")?;
     }
     let exit = if ended < asked { Exit::Interrupted } else { Exit::Met };
-    print(folder, shard, (known.len(), ended, asked), scenario, exit, streams)?;
+    print::<Head>(folder, shard, (known.len(), ended, asked), &scenario.name, exit, streams)?;
     Ok(exit)
 }
 
+/// Sees whether the file of a shard can go into the folder.
+pub(super) fn check_folder<H: Header>(folder: &Path, shard: Shard) -> io::Result<()> {
+    files::check_writable(folder)?;
+    match shards_in::<H>(folder)?.into_iter().find(|other| other.of() != shard.of()) {
+        None => Ok(()),
+        Some(other) => Err(io::Error::other(format!(
+            "{} contains shard {other}, which has a different shard count than {shard}; correct --shard, or choose \
+             another --out",
+            folder.display()
+        ))),
+    }
+}
+
 /// The shards that have a file in the folder.
-fn shards_in(folder: &Path) -> io::Result<Vec<Shard>> {
+fn shards_in<H: Header>(folder: &Path) -> io::Result<Vec<Shard>> {
     let mut shards = Vec::new();
     for entry in fs::read_dir(folder).map_err(|error| files::named(folder, &error))? {
         let name = entry.map_err(|error| files::named(folder, &error))?.file_name();
-        shards.extend(shard_of(&name.to_string_lossy()));
+        shards.extend(H::shard_of(&name.to_string_lossy()));
     }
     shards.sort_unstable();
     Ok(shards)
 }
 
 /// The number of shards of the campaign that has begun in the folder, if one has.
-pub(super) fn count_in(folder: &Path) -> Option<usize> {
-    shards_in(folder).ok()?.first().map(|shard| shard.of())
+pub(super) fn count_in<H: Header>(folder: &Path) -> Option<usize> {
+    shards_in::<H>(folder).ok()?.first().map(|shard| shard.of())
 }
 
 /// Says what was done, and what to do next.
-fn print(
+pub(super) fn print<H: Header>(
     folder: &Path,
     shard: Shard,
     (known, ended, asked): (usize, usize, usize),
-    scenario: &Scenario,
+    title: &str,
     exit: Exit,
     streams: &mut Streams<'_>,
 ) -> io::Result<()> {
-    writeln!(streams.out, "{}  shard {shard}", streams.style.bold(&scenario.name))?;
+    writeln!(streams.out, "{}  shard {shard}", streams.style.bold(title))?;
     let before = if known > 0 { format!(", {known} of them earlier") } else { String::new() };
     writeln!(streams.out, "runs     {} of {} finished{before}", known + ended, known + asked)?;
-    writeln!(streams.out, "file     {}", folder.join(name_of(shard)).display())?;
+    writeln!(streams.out, "file     {}", folder.join(H::name_of(shard)).display())?;
     let (next, meaning) = match exit {
         Exit::Met => (
             format!(

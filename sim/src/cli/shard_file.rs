@@ -7,6 +7,7 @@
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Cursor, Seek as _, SeekFrom, Write as _};
+use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
@@ -24,7 +25,34 @@ use crate::scenario::limits::VARIANTS_MAX;
 use crate::scenario::seeds::{SEEDS_MAX, SeedSet};
 
 /// The version of the format. What a line has may change with every build; a build reads only its own.
-const FORMAT: u64 = 1;
+pub(super) const FORMAT: u64 = 1;
+
+/// The first line of a kind of shard file. It has the fields `format` and `tribunal`.
+pub(super) trait Header: Serialize + DeserializeOwned {
+    /// How the name of the file begins.
+    const KIND: &'static str;
+    /// Each other line.
+    type Line: Serialize + DeserializeOwned;
+
+    fn shard(&self) -> Shard;
+    fn is_within_limits(&self) -> bool;
+    /// Why two shards are not of one campaign; `None` if they are.
+    fn difference(&self, other: &Self) -> Option<String>;
+    /// The number of a line's run.
+    fn number(line: &Self::Line) -> usize;
+
+    /// The name of a shard's file.
+    fn name_of(shard: Shard) -> String {
+        format!("{}-{}-of-{}.jsonl.gz", Self::KIND, shard.number(), shard.of())
+    }
+
+    /// The shard whose file has this name.
+    fn shard_of(name: &str) -> Option<Shard> {
+        let numbers = name.strip_prefix(Self::KIND)?.strip_prefix('-')?.strip_suffix(".jsonl.gz")?;
+        let (number, of) = numbers.split_once("-of-")?;
+        Shard::new(number.parse().ok()?, of.parse().ok()?).ok()
+    }
+}
 
 /// What is run, and which share of it.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -56,14 +84,26 @@ impl Head {
             network: scenario.run.network.to_string(),
         }
     }
+}
+
+impl Header for Head {
+    const KIND: &'static str = "shard";
+    type Line = Ended;
+
+    fn shard(&self) -> Shard {
+        self.shard
+    }
+
+    fn number(line: &Ended) -> usize {
+        line.run
+    }
 
     fn is_within_limits(&self) -> bool {
         (1..=SEEDS_MAX).contains(&(self.seeds.len() as u64))
             && (1..=VARIANTS_MAX).contains(&self.variants.len())
     }
 
-    /// Why two shards are not of one campaign; `None` if they are.
-    pub(super) fn difference(&self, other: &Head) -> Option<String> {
+    fn difference(&self, other: &Head) -> Option<String> {
         let (own, its) = (self.shard.of(), other.shard.of());
         if self.source != other.source {
             Some(format!(
@@ -82,19 +122,9 @@ impl Head {
     }
 }
 
-/// The name of a shard's file.
-pub(super) fn name_of(shard: Shard) -> String {
-    format!("shard-{}-of-{}.jsonl.gz", shard.number(), shard.of())
-}
-
-/// The shard whose file has this name.
-pub(super) fn shard_of(name: &str) -> Option<Shard> {
-    let (number, of) = name.strip_prefix("shard-")?.strip_suffix(".jsonl.gz")?.split_once("-of-")?;
-    Shard::new(number.parse().ok()?, of.parse().ok()?).ok()
-}
-
 /// Reads the file of a shard.
-pub(super) struct Reader {
+pub(super) struct Reader<H = Head> {
+    kind: PhantomData<H>,
     path: PathBuf,
     file: BufReader<File>,
     /// Where the lines end that are whole.
@@ -105,9 +135,9 @@ pub(super) struct Reader {
     pub(super) is_damaged: bool,
 }
 
-impl Reader {
+impl<H: Header> Reader<H> {
     /// Opens a file that another process has written.
-    pub(super) fn open(path: &Path) -> io::Result<(Head, Reader)> {
+    pub(super) fn open(path: &Path) -> io::Result<(H, Reader<H>)> {
         let file = SHARD.open(path).map_err(|error| named(path, &error))?;
         let mut reader = Reader::of(path, file);
         let head = reader.head()?;
@@ -117,8 +147,9 @@ impl Reader {
         Ok((head, reader))
     }
 
-    fn of(path: &Path, file: File) -> Reader {
+    fn of(path: &Path, file: File) -> Reader<H> {
         Reader {
+            kind: PhantomData,
             path: path.to_owned(),
             file: BufReader::new(file),
             whole: 0,
@@ -128,7 +159,7 @@ impl Reader {
     }
 
     /// The first line; `None` if it is not whole.
-    fn head(&mut self) -> io::Result<Option<Head>> {
+    fn head(&mut self) -> io::Result<Option<H>> {
         let Some(head) = self.line::<serde_json::Value>()? else { return Ok(None) };
         let tribunal = head["tribunal"].as_str().unwrap_or("another version").to_owned();
         if head["format"] != FORMAT || tribunal != ENGINE_VERSION {
@@ -138,11 +169,11 @@ impl Reader {
                 self.path.display()
             )));
         }
-        Ok(serde_json::from_value(head).ok().filter(Head::is_within_limits))
+        Ok(serde_json::from_value(head).ok().filter(H::is_within_limits))
     }
 
     /// The next run; `None` behind the last that can be read.
-    pub(super) fn run(&mut self) -> io::Result<Option<Ended>> {
+    pub(super) fn run(&mut self) -> io::Result<Option<H::Line>> {
         self.line()
     }
 
@@ -150,7 +181,7 @@ impl Reader {
     fn runs_of_whole_members(&mut self) -> io::Result<Vec<usize>> {
         let (mut runs, mut of_member) = (Vec::new(), Vec::new());
         while let Some(ended) = self.run()? {
-            of_member.push(ended.run);
+            of_member.push(H::number(&ended));
             if self.ahead.fill_buf()?.is_empty() {
                 runs.append(&mut of_member);
             }
@@ -185,15 +216,16 @@ impl Reader {
 }
 
 /// Writes the file of a shard.
-pub(super) struct Writer {
+pub(super) struct Writer<H = Head> {
+    kind: PhantomData<H>,
     path: PathBuf,
     file: File,
 }
 
-impl Writer {
+impl<H: Header> Writer<H> {
     /// Begins the file of a shard in `folder`, or goes on with it. Gives the numbers of the runs that it has.
-    pub(super) fn open(folder: &Path, head: &Head, resume: bool) -> io::Result<(Writer, Vec<usize>)> {
-        let path = folder.join(name_of(head.shard));
+    pub(super) fn open(folder: &Path, head: &H, resume: bool) -> io::Result<(Writer<H>, Vec<usize>)> {
+        let path = folder.join(H::name_of(head.shard()));
         let failed = |error: io::Error| named(&path, &error);
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
         let mut file = file.map_err(failed)?;
@@ -210,7 +242,7 @@ impl Writer {
                     path.display()
                 )));
             }
-            let mut reader = Reader::of(&path, file.try_clone().map_err(failed)?);
+            let mut reader = Reader::<H>::of(&path, file.try_clone().map_err(failed)?);
             if let Some(known) = reader.head()? {
                 if let Some(difference) = known.difference(head) {
                     return Err(io::Error::other(format!(
@@ -218,12 +250,12 @@ impl Writer {
                         path.display()
                     )));
                 }
-                if known.shard != head.shard {
+                if known.shard() != head.shard() {
                     return Err(io::Error::other(format!(
                         "{} contains the runs of shard {}; rename it to {}, or remove it",
                         path.display(),
-                        known.shard,
-                        name_of(known.shard)
+                        known.shard(),
+                        H::name_of(known.shard())
                     )));
                 }
                 (runs, whole) = (reader.runs_of_whole_members()?, reader.whole);
@@ -231,7 +263,7 @@ impl Writer {
         }
         file.set_len(whole).map_err(failed)?;
         file.seek(SeekFrom::Start(whole)).map_err(failed)?;
-        let mut writer = Writer { path, file };
+        let mut writer = Writer { kind: PhantomData, path, file };
         if whole == 0 {
             writer.line(head)?;
         }
@@ -239,7 +271,7 @@ impl Writer {
     }
 
     /// Adds a run.
-    pub(super) fn add(&mut self, ended: &Ended) -> io::Result<()> {
+    pub(super) fn add(&mut self, ended: &H::Line) -> io::Result<()> {
         self.line(ended)
     }
 
@@ -292,7 +324,7 @@ mod tests {
     }
 
     fn read(path: &Path) -> (Vec<usize>, bool) {
-        let (_, mut reader) = Reader::open(path).expect("a shard");
+        let (_, mut reader) = Reader::<Head>::open(path).expect("a shard");
         let mut runs = Vec::new();
         while let Some(ended) = reader.run().expect("readable") {
             runs.push(ended.run);
@@ -349,7 +381,7 @@ mod tests {
     fn a_file_that_is_another_shards_or_is_gone_is_an_error() {
         let (folder, head) = case("other");
         let third = Head { shard: Shard::new(3, 3).expect("a shard"), ..head.clone() };
-        fs::rename(written(&folder, &head, &[2]), folder.join(name_of(third.shard))).expect("renamed");
+        fs::rename(written(&folder, &head, &[2]), folder.join(Head::name_of(third.shard))).expect("renamed");
         let problem = Writer::open(&folder, &third, true).err().expect("refused").to_string();
         assert!(problem.contains("contains the runs of shard 2/3"), "{problem}");
         let (writer, _) = Writer::open(&folder, &head, false).expect("a new file");
@@ -367,7 +399,7 @@ mod tests {
             damaged[at] ^= 0x10;
             fs::write(&path, damaged).expect("written");
             // Some bytes of a gzip header say nothing.
-            if let Ok((read, mut reader)) = Reader::open(&path) {
+            if let Ok((read, mut reader)) = Reader::<Head>::open(&path) {
                 assert_eq!(read, head, "byte {at}");
                 for run in [2, 3, 8] {
                     let read = reader.run().expect("readable");
@@ -399,13 +431,13 @@ mod tests {
         for (name, change) in [("build", ("tribunal", "0.0.1+old".into())), ("format", ("format", 2.into()))]
         {
             let (folder, head) = case(name);
-            let path = folder.join(name_of(head.shard));
+            let path = folder.join(Head::name_of(head.shard));
             let mut line = serde_json::to_value(&head).expect("JSON");
             let (key, value): (&str, serde_json::Value) = change;
             line[key] = value;
             let mut writer = Writer { path: path.clone(), file: File::create(&path).expect("a file") };
             writer.line(&line).expect("written");
-            let problem = Reader::open(&path).err().expect("refused").to_string();
+            let problem = Reader::<Head>::open(&path).err().expect("refused").to_string();
             let written_by = line["tribunal"].as_str().expect("a version");
             assert!(problem.contains(written_by) && problem.contains(ENGINE_VERSION), "{problem}");
             assert!(Writer::open(&folder, &head, true).is_err(), "nor is it written over");

@@ -165,26 +165,9 @@ fn write(
     shrunk: &Shrunk,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let mut lines = vec![
-        format!("In seed {} of {}{with}, {}.", found.seed, report::file_of(&opened.loaded.0), found.symptom),
-        format!("Before: {}.", shrunk.before),
-        format!("After:  {}.", shrunk.after),
-    ];
-    lines.extend(shrunk.shows_in.map(|seeds| {
-        format!(
-            "This scenario reproduces it with seed {}, and with {seeds} of the seeds 1..{SEEDS_AT_THE_END}.",
-            shrunk.seed
-        )
-    }));
-    let runs = format::plural(shrunk.runs as u64, "run");
-    lines.push(match shrunk.is_finished {
-        true => format!("`tribunal shrink` could not reduce it further; it took {runs}."),
-        false => format!("`tribunal shrink` stopped after {runs}: shrink this file to continue."),
-    });
-    // A name may have a line break, which would end the comment.
-    let comments: String =
-        lines.iter().map(|line| format!("# {}\n", line.replace(char::is_control, " "))).collect();
-    let text = format!("{comments}{}", shrunk.text);
+    let origin =
+        format!("In seed {} of {}{with}, {}.", found.seed, report::file_of(&opened.loaded.0), found.symptom);
+    let (lines, text) = described(origin, shrunk);
     match arguments.out() {
         None => write!(streams.out, "{text}")?,
         Some(out) => {
@@ -211,4 +194,25 @@ fn write(
         )?;
     }
     Ok(Exit::Met)
+}
+
+/// What to say about a small scenario, beginning with where it comes from, and its file with that as a comment.
+pub(super) fn described(origin: String, shrunk: &Shrunk) -> (Vec<String>, String) {
+    let mut lines = vec![origin, format!("Before: {}.", shrunk.before), format!("After:  {}.", shrunk.after)];
+    lines.extend(shrunk.shows_in.map(|seeds| {
+        format!(
+            "This scenario reproduces it with seed {}, and with {seeds} of the seeds 1..{SEEDS_AT_THE_END}.",
+            shrunk.seed
+        )
+    }));
+    let runs = format::plural(shrunk.runs as u64, "run");
+    lines.push(match shrunk.is_finished {
+        true => format!("`tribunal shrink` could not reduce it further; it took {runs}."),
+        false => format!("`tribunal shrink` stopped after {runs}: shrink this file to continue."),
+    });
+    // A name may have a line break, which would end the comment.
+    let comments: String =
+        lines.iter().map(|line| format!("# {}\n", line.replace(char::is_control, " "))).collect();
+    let text = format!("{comments}{}", shrunk.text);
+    (lines, text)
 }

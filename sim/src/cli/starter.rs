@@ -54,6 +54,21 @@ pub(super) struct Files {
     racks: Vec<String>,
 }
 
+impl Files {
+    /// Only the files of brokers, a topic, producers and consumers, in this order.
+    pub(super) fn of([broker, topic, producer, consumer]: [Option<PathBuf>; 4]) -> Files {
+        Files { broker, topic, producer, consumer, ..Files::default() }
+    }
+
+    /// Whether they have settings of brokers, and of a topic. One file can have both.
+    pub(super) fn describe_broker_and_topic(&self) -> Result<(bool, bool), String> {
+        let open =
+            |path: &Option<PathBuf>| path.as_deref().map(|path| File::open(path, Path::new(""))).transpose();
+        let (broker, topic) = broker_and_topic(open(&self.broker)?, open(&self.topic)?);
+        Ok((broker.is_some(), topic.is_some()))
+    }
+}
+
 fn rack(name: &str) -> Result<String, &'static str> {
     let is_legal =
         !name.is_empty() && name.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one));

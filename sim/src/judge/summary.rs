@@ -13,9 +13,10 @@ use crate::evidence::view::{Phase, What};
 use crate::judge::chain::{loss_chains, signature};
 use crate::judge::measure::{FaultRecovery, Measured, Overload, RunFacts, by_firing, cause, decide, measure};
 use crate::judge::promise::{self, Judgement, Verdict};
+use crate::judge::watchdog::{self, Alarm};
 use crate::judge::{sites, stored};
 use crate::run::RunOutcome;
-use crate::scenario::expr::{Expr, Facts, Value};
+use crate::scenario::expr::{Expr, Facts, Quantity, Value};
 use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// Examples kept of one guarantee in one run.
@@ -179,6 +180,9 @@ pub struct RunSummary {
     pub simulated_ns: u64,
     /// Why the run ended early, if it did.
     pub abandoned: Option<String>,
+    /// What the watchdogs report, if an expectation asks for it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alarms: Vec<Alarm>,
 }
 
 impl RunSummary {
@@ -195,7 +199,12 @@ pub(crate) fn judge<'r>(
     plan: &'r Plan,
     run: &'r RunOutcome,
 ) -> (Measured, Vec<Judgement<'r>>, RunSummary) {
-    let (measured, judgements) = (measure(plan, run), promise::judge_all(plan, run));
+    let (mut measured, judgements) = (measure(plan, run), promise::judge_all(plan, run));
+    let conditions =
+        plan.expectations.iter().filter_map(|index| scenario.expectations.get(*index)?.claim.condition());
+    if conditions.flat_map(Expr::quantities).any(|(quantity, _)| *quantity == Quantity::Slow) {
+        measured.alarms = Some(watchdog::alarms(plan, run, &measured));
+    }
     let summary = summarise(scenario, plan, run, &measured, &judgements);
     (measured, judgements, summary)
 }
@@ -245,6 +254,7 @@ pub fn summarise(
         event_count: run.event_count,
         simulated_ns: measured.end.as_nanos(),
         abandoned: run.abandoned.clone(),
+        alarms: measured.alarms.clone().unwrap_or_default(),
     }
 }
 

@@ -7,6 +7,7 @@
 mod configuration;
 mod guarantee;
 mod identity;
+pub(crate) mod swarm;
 mod variant;
 
 use tribunal_reports::artifact::{

@@ -115,6 +115,12 @@ impl Draft {
     }
 }
 
+impl From<Table> for Draft {
+    fn from(tables: Table) -> Draft {
+        Draft(tables)
+    }
+}
+
 /// The settings that were given to a stream or a connector, those of its clients with their prefixes.
 fn of_program(plan: &Plan, table: &str) -> Properties {
     let given =

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use toml::{Table, Value};
 
 pub(crate) use case::Size;
-pub(crate) use symptom::{PANIC, Symptom};
+pub(crate) use symptom::{Kind, PANIC, Symptom};
 
 use super::{Runner, pool};
 use crate::judge::summary;
@@ -29,7 +29,6 @@ use crate::scenario::{Guarantee, Scenario};
 use case::Case;
 use firings::Firing;
 use search::Search;
-use symptom::Kind;
 
 /// So many seeds a step gets: one until nothing more goes away, then more. Most steps work at once or never.
 const SEEDS_OF_A_STEP: [usize; 3] = [1, 4, 12];

@@ -113,7 +113,14 @@ fn shorter_load(case: &Case) -> Vec<Step<'_>> {
 
 fn fewer_tables(case: &Case) -> Vec<Step<'_>> {
     let of = |kind| case.draft.keys(&[kind]).into_iter().map(move |name| without(case, &[kind, name]));
-    ["fault", "stream", "consumer", "producer", "topic"].into_iter().flat_map(of).collect()
+    // These exist only together.
+    let together = |kinds: &'static [&'static str]| {
+        let remove = move |draft: &mut Draft| kinds.iter().for_each(|kind| draft.remove(&[kind]));
+        case.draft.get(&kinds[..1]).map(|_| step(case, format!("without {kinds:?}"), remove))
+    };
+    let programs =
+        [together(&["connector", "database"]), together(&["site", "mirror", "wan"])].into_iter().flatten();
+    programs.chain(["fault", "stream", "consumer", "producer", "topic"].into_iter().flat_map(of)).collect()
 }
 
 /// Every key of the cluster, the topics, the clients and the faults, each before the keys in it.

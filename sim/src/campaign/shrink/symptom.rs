@@ -3,25 +3,30 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::RunSummary;
 use crate::judge::promise::Verdict;
+use crate::judge::watchdog::Watchdog;
 use crate::scenario::expect::{Claim, Seeds};
 use crate::scenario::{Guarantee, Plan, Scenario};
 
 /// The name of a run that a bug of ours ends.
 pub(crate) const PANIC: &str = "panic";
+/// The expectation that no watchdog reports anything. Its bounds follow from the settings, so these may change while it is shrunk.
+const NOT_SLOW: &str = "slow == 0";
 
 /// One thing that goes wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Symptom {
-    pub(super) kind: Kind,
+    pub(crate) kind: Kind,
     /// Whether the scenario fails because of it.
     pub(crate) is_unexpected: bool,
 }
 
-/// What it is.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
+/// What it is. The graver kinds come first.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) enum Kind {
     /// A bug of ours ends the run with this message. It has no numbers: they differ from run to run.
     Panic(String),
     /// A promise is broken.
@@ -32,19 +37,21 @@ pub(super) enum Kind {
         /// As in `acks=1`. No other setting may be the reason instead.
         settings: BTreeSet<String>,
     },
+    /// A watchdog reports something.
+    Slow(Watchdog),
     /// An expectation that is a condition is false.
     False(String),
 }
 
 impl Symptom {
-    pub(super) fn of_panic(message: &str) -> Symptom {
+    pub(in crate::campaign) fn of_panic(message: &str) -> Symptom {
         let words: Vec<&str> =
             message.split(|c: char| c.is_ascii_digit()).filter(|it| !it.is_empty()).collect();
         Symptom { kind: Kind::Panic(words.join("N")), is_unexpected: true }
     }
 
     /// All that a run has, the gravest first: what the scenario does not expect, and of that broken promises.
-    pub(super) fn all_of(scenario: &Scenario, plan: &Plan, run: &RunSummary) -> Vec<Symptom> {
+    pub(in crate::campaign) fn all_of(scenario: &Scenario, plan: &Plan, run: &RunSummary) -> Vec<Symptom> {
         let violated = run.judged.iter().filter_map(|judged| {
             let guarantee = judged.guarantee;
             let claims = plan.expectations.iter().map(|index| &scenario.expectations[*index].claim);
@@ -65,7 +72,11 @@ impl Symptom {
         let unmet = run.answers.iter().filter(|answer| answer.holds == Some(false));
         let unmet = unmet.map(|answer| &scenario.expectations[answer.expectation]);
         let unmet = unmet.filter(|it| matches!(it.claim, Claim::Condition(_)));
-        let unmet = unmet.map(|it| Symptom { kind: Kind::False(it.text.clone()), is_unexpected: true });
+        let unmet = unmet.flat_map(|it| match it.text.as_str() {
+            NOT_SLOW => run.alarms.iter().map(|alarm| Kind::Slow(alarm.watchdog)).collect(),
+            text => vec![Kind::False(text.to_owned())],
+        });
+        let unmet = unmet.map(|kind| Symptom { kind, is_unexpected: true });
         let mut all: Vec<Symptom> = violated.chain(unmet).collect();
         all.sort_by_key(|it| (!it.is_unexpected, !matches!(it.kind, Kind::Broken(_))));
         all
@@ -86,6 +97,7 @@ impl Symptom {
         match &self.kind {
             Kind::Panic(_) => PANIC,
             Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => guarantee.name(),
+            Kind::Slow(_) => NOT_SLOW,
             Kind::False(text) => text,
         }
     }
@@ -94,6 +106,7 @@ impl Symptom {
     pub(super) fn expectation(&self) -> Option<String> {
         let guarantee = match &self.kind {
             Kind::Panic(_) => return None,
+            Kind::Slow(_) => return Some(NOT_SLOW.to_owned()),
             Kind::False(text) => return Some(text.clone()),
             Kind::Broken(guarantee) | Kind::Allowed { guarantee, .. } => *guarantee,
         };
@@ -113,6 +126,7 @@ impl fmt::Display for Symptom {
                 let settings: Vec<&str> = settings.iter().map(String::as_str).collect();
                 write!(formatter, "{guarantee} does not hold (allowed by {})", settings.join(", "))
             }
+            Kind::Slow(watchdog) => write!(formatter, "the watchdog {} reports something", watchdog.name()),
             Kind::False(text) => write!(formatter, "`{text}` is not met"),
         }
     }

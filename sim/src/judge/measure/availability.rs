@@ -31,7 +31,7 @@ use super::lingering::{LINGER_COUNTED, Lingering};
 use super::outage_setting::below_minimum;
 use super::pauses::Pauses;
 use super::{Span, Started};
-use crate::evidence::history::{History, Progress, RecordId, Send, TransactionEnd};
+use crate::evidence::history::{History, Progress, Reader, RecordId, Send, TransactionEnd};
 use crate::run::RunOutcome;
 use crate::scenario::Plan;
 
@@ -256,9 +256,15 @@ pub(super) fn readers(plan: &Plan, run: &RunOutcome, load: Span) -> BTreeMap<Str
     let committed = committed(&run.history);
     let mut found: BTreeMap<String, Availability> = BTreeMap::new();
     let steps = LazyCell::new(|| steps(&run.view, |partition| readable.contains_key(partition)));
+    // A consumer that starts again is another reader, but nobody waits for the one that has ended.
+    let mut consumers: BTreeMap<&str, Vec<&Reader>> = BTreeMap::new();
     for reader in run.history.readers.iter().filter(|reader| reader.name != "final") {
+        consumers.entry(&reader.name).or_default().push(reader);
+    }
+    for lives in consumers.values() {
+        let reader = lives[0];
         let mut reads: BTreeMap<u32, Vec<(Instant, Offset)>> = BTreeMap::new();
-        for read in &reader.reads {
+        for read in lives.iter().flat_map(|life| &life.reads) {
             let polls = reads.entry(read.partition).or_default();
             // Of the records that come together the last says it all.
             polls.pop_if(|(at, offset)| *at == read.at && *offset < read.offset);

@@ -19,6 +19,11 @@ use crate::scenario::plan::ConsumerPlan;
 
 /// A sentence about the first latency of a condition that is above its bound; `None` if there is none, or nothing to say.
 pub fn cause(plan: &Plan, facts: RunFacts<'_>, condition: &Expr) -> Option<String> {
+    let is_watched = condition.quantities().iter().any(|(quantity, _)| **quantity == Quantity::Slow);
+    if let Some(alarms) = facts.measured.alarms.as_ref().filter(|alarms| is_watched && !alarms.is_empty()) {
+        let told = alarms.iter().map(|alarm| format!("Watchdog {}: {}", alarm.watchdog.name(), alarm.text));
+        return Some(told.collect::<Vec<_>>().join(" "));
+    }
     let (quantity, window) = too_large(facts, condition, None)?;
     let Value::Duration(figure) = facts.value(quantity, window)? else { return None };
     match quantity.metric()? {

@@ -211,6 +211,7 @@ impl Facts for RunFacts<'_> {
             Quantity::Lost => self.measured.lost.map(Value::Count),
             Quantity::CrossRackBytes => self.run.between_racks.map(|traffic| Value::Count(traffic.total())),
             Quantity::LostBy(fault) => self.measured.lost_by_fault.get(fault).copied().map(Value::Count),
+            Quantity::Slow => self.measured.alarms.as_ref().map(|alarms| Value::Count(alarms.len() as u64)),
             Quantity::LostWindow => self.measured.lost_window.map(Value::Duration),
             Quantity::Percentile(_, metric) | Quantity::Max(MaxOf::Metric(metric)) => {
                 self.latency(quantity, *metric, window)

@@ -76,6 +76,7 @@ use pauses::Pauses;
 use crate::checker::Finding;
 use crate::evidence::history::{ProducerInfo, Send, SendOutcome};
 use crate::evidence::view::Phase;
+use crate::judge::watchdog::Alarm;
 use crate::run::{FaultRecord, RunOutcome};
 use crate::scenario::expr::Window;
 use crate::scenario::{Guarantee, Plan};
@@ -235,6 +236,8 @@ pub struct Measured {
     pub across: Across,
     /// With sites, the figures of each one alone.
     pub sites: Vec<Measured>,
+    /// What the watchdogs report; `None` unless an expectation asks for it.
+    pub alarms: Option<Vec<Alarm>>,
 }
 
 impl Measured {
@@ -371,6 +374,7 @@ fn measure_site(plan: &Plan, run: &RunOutcome) -> Measured {
         connectors: connectors::of(plan, run),
         across: Across::default(),
         sites: Vec::new(),
+        alarms: None,
         lost_by_fault: losses.map(|_| loss::by_fault(plan, run)).unwrap_or_default(),
         outage_by_firing: BTreeMap::new(),
     };

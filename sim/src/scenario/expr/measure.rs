@@ -92,6 +92,8 @@ pub enum Quantity {
     Rpo(String),
     /// The age of the oldest of them at that moment.
     RpoTime(String),
+    /// How many watchdogs report something.
+    Slow,
 }
 
 /// What a measure is about: it stands in the parentheses.
@@ -411,6 +413,14 @@ pub(super) const TABLE: &[Row] = &[
         "time from the first to the last acknowledgement of a lost record"
     ),
     row!("count", Violations, Guarantee, Count, false, "number of violations of the guarantee"),
+    row!(
+        "slow",
+        Slow,
+        Nothing,
+        Count,
+        false,
+        "number of watchdogs that report a stall or needless work. See Watchdogs in docs/swarm.md"
+    ),
     sampled!(RecordSendRate, "metric: records per second in produce requests, including retries"),
     sampled!(RecordErrorRate, "metric: records per second that failed and were not retried"),
     sampled!(

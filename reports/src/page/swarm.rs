@@ -1,0 +1,74 @@
+//! The page of `tribunal swarm`.
+
+use maud::{Markup, html};
+
+use super::parts::{class, command, numbers, table, words};
+use super::{document, favicon};
+use crate::format;
+use crate::swarm::{Finding, Swarm};
+
+fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
+    let outcome = finding.verdict.outcome();
+    html! {
+        h3 {
+            (number) ". " span class=(format!("outcome {}", class(outcome))) { (outcome.glyph()) " " (finding.verdict.word()) }
+            " " code { (finding.name) }
+        }
+        p { "In world " (finding.world) ": " (finding.example) }
+        p.muted { (finding.worlds.in_words()) "." @if !finding.also.is_empty() { " Also in these: " (finding.also.join("; ")) "." } }
+        @if let Some(small) = &finding.small {
+            p { "Shrunk to " (small.size) ": " a href=(format!("{}/report.html", small.directory)) { "the report of finding " (number) } "." }
+            details { summary { (small.directory) "/scenario.toml" } div.scroll tabindex="0" { pre { (small.scenario) } } }
+        } @else {
+            (command(&swarm.print_command(finding.world)))
+        }
+    }
+}
+
+fn coverage(swarm: &Swarm) -> Markup {
+    let columns: Vec<_> =
+        [words("Fault")].into_iter().chain(swarm.states.iter().map(|state| numbers(state))).collect();
+    let rows = html! { tbody { @for (action, cells) in &swarm.coverage {
+        tr {
+            th scope="row" { code.nowrap { (action) } }
+            @for worlds in cells {
+                td.number { @if *worlds == 0 { strong.warning { "never" } } @else { (format::count(*worlds)) } }
+            }
+        }
+    } } };
+    table("many", "Worlds in which a fault began in a state of the cluster", &columns, &rows)
+}
+
+/// The whole page. It has no script.
+#[must_use]
+pub fn render_swarm(swarm: &Swarm) -> String {
+    let (outcome, word, sentence) = swarm.headline();
+    let body = html! {
+        header.masthead { h1 { (swarm.title()) } p.product { "Tribunal" span.muted { " swarm " code { (swarm.hash) } } } }
+        main {
+            section id="verdict" class=(format!("verdict {}", class(outcome))) {
+                div.answer { h2 { (word) } p.lead { (sentence) } p { "Worlds: " (swarm.extent()) "." } }
+            }
+            @if !swarm.findings.is_empty() {
+                section id="findings" {
+                    h2 { "Findings" }
+                    p.shows { "Worlds are grouped by their most severe finding. The one with the fewest faults is the example." }
+                    @for (index, one) in swarm.findings.iter().enumerate() { (finding(swarm, index + 1, one)) }
+                }
+            }
+            @if !swarm.open.is_empty() {
+                section {
+                    h2 { "Worlds without a result" }
+                    ul.plain { @for (why, worlds) in &swarm.open { li { (format::sentence(why)) " " (worlds.in_words()) } } }
+                }
+            }
+            section id="coverage" {
+                h2 { "Faults by state of the cluster" }
+                p.shows { "These worlds reached " (swarm.reach()) ". They say nothing about the others. Several states can hold at once." }
+                (coverage(swarm))
+            }
+        }
+        footer { p { "Drawn by tribunal " (swarm.engine_version) ". Another version may draw other worlds from the same numbers." } }
+    };
+    document(&format!("{word}: {}", swarm.title()), &favicon(outcome), &body)
+}

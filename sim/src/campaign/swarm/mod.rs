@@ -1,0 +1,79 @@
+//! A swarm runs worlds that are drawn from their numbers, each once, and groups what it finds.
+//!
+//! A [`Visit`] is a function of the binary, the number and what is [`Fixed`]. A [`Tally`] does not depend on the order of its visits.
+//! So the result is the same with any number of threads and shards.
+
+mod tally;
+#[cfg(test)]
+mod tests;
+mod visit;
+
+use std::sync::atomic::AtomicBool;
+
+use tribunal_engine::variant::ProtocolVariant;
+use tribunal_worlds::World;
+
+pub(crate) use tally::{Group, Tally, Worlds};
+pub(crate) use tribunal_worlds::Fixed;
+pub(crate) use visit::Visit;
+
+use super::pool;
+use super::shrink::{Kind, Shrinker, Shrunk};
+use crate::scenario::draft::Draft;
+use crate::scenario::{self, Diagnostic, Diagnostics, Scenario};
+
+/// The scenario file of a world.
+pub(crate) fn text_of(world: &World) -> String {
+    Draft::from(world.scenario.clone()).to_string()
+}
+
+/// A world is read like any other file, so it runs just as that file does.
+pub(crate) fn scenario_of(world: &World) -> Result<(Scenario, Vec<Diagnostic>), Diagnostics> {
+    scenario::parse("world.toml", &text_of(world))
+}
+
+/// Visits these worlds, and gives each visit to `take` when it ends. An interrupted run gives none.
+pub(crate) fn visit_all(
+    fixed: &Fixed,
+    jobs: usize,
+    numbers: &mut (dyn Iterator<Item = u64> + Send),
+    take: &mut (dyn FnMut(Visit) + Send),
+) {
+    pool::for_each(jobs, numbers, &|number| Visit::of(number, fixed), take);
+}
+
+/// A small scenario with what was found in a world; `None` if it was interrupted.
+pub(crate) fn shrink(shrinker: &Shrinker<'_>, fixed: &Fixed, number: u64, kind: &Kind) -> Option<Shrunk> {
+    let (scenario, _) = scenario_of(&World::draw(number, fixed)).ok()?;
+    let mut found = shrinker.find((&scenario, 0), &[number], &|symptom| symptom.kind == *kind)?;
+    // The small scenario has to fail, even if a setting allows the violation.
+    found.symptom.is_unexpected = true;
+    shrinker.shrink((&scenario, 0), &found)
+}
+
+/// The values of `cluster.protocol` that inject a bug.
+pub(crate) fn known_bugs() -> impl Iterator<Item = &'static str> {
+    let bugs = ProtocolVariant::NAMED.iter().filter(|(_, protocol, meaning)| {
+        *protocol != ProtocolVariant::SAFE && !meaning.starts_with("not a bug")
+    });
+    bugs.map(|(name, ..)| *name)
+}
+
+/// The first of these worlds that has a finding with the bug and not without it, and that finding.
+pub(crate) fn first_to_find(
+    bug: &str,
+    numbers: &[u64],
+    jobs: usize,
+    stop: &AtomicBool,
+) -> Option<(u64, Kind)> {
+    let visit = |number: u64, protocol: &str| {
+        Visit::of(number, &Fixed { protocol: Some(protocol.to_owned()), own: None })
+    };
+    let finds = |place: usize| {
+        let with_bug = visit(numbers[place], bug).filter(|visit| !visit.findings.is_empty())?;
+        let without = visit(numbers[place], "safe")?;
+        let mut kinds = with_bug.findings.into_iter().map(|(kind, _)| kind);
+        kinds.find(|kind| without.findings.iter().all(|(other, _)| other != kind))
+    };
+    pool::first(jobs, numbers.len(), stop, &finds).map(|(place, kind)| (numbers[place], kind))
+}

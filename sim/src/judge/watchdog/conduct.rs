@@ -1,0 +1,166 @@
+//! The watchdogs for what should not happen.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tribunal_engine::config::GroupProtocol;
+use tribunal_engine::event::{ElectionReason, Event, QuorumRole};
+use tribunal_engine::id::{NodeId, TopicPartition};
+use tribunal_engine::record::{batches, sequence_after};
+use tribunal_engine::time::Instant;
+use tribunal_reports::format;
+
+use super::Watched;
+use super::quiet::{recovery, recovery_of_clients};
+use crate::evidence::view::{Happening, What};
+use crate::judge::state::State;
+use crate::scenario::plan::Action;
+
+/// A follower usually finds the end of what it shares with its leader in one truncation, or in two after quick elections.
+const TRUNCATIONS_MAX: u32 = 2;
+
+impl Watched<'_> {
+    fn happenings(&self) -> &[Happening] {
+        let all = &self.run.view.happenings;
+        &all[..all.partition_point(|it| self.until.is_none_or(|until| it.at < until))]
+    }
+
+    /// Whether a moment of the load is so long after the last fault.
+    fn has_settled(&self, at: Instant, patience: Duration) -> bool {
+        at < self.run.load().1
+            && self.quiet.iter().any(|quiet| quiet.is_whole && quiet.has_settled(at, patience))
+    }
+}
+
+fn moment(at: Instant) -> String {
+    format::moment(at.as_nanos())
+}
+
+pub(super) fn needless_election(site: &Watched<'_>) -> Option<String> {
+    let (patience, mut state) = (recovery(site.plan), State::default());
+    site.happenings().iter().find_map(|happening| {
+        let what = match &happening.what {
+            What::Event(_) if !site.has_settled(happening.at, patience) => None,
+            What::Event(Event::BrokerFenced { broker }) => Some(format!("Broker {broker} was fenced")),
+            What::Event(Event::QuorumRoleChanged { role: QuorumRole::Leader, .. }) => {
+                Some("The controllers elected a new leader".to_owned())
+            }
+            What::Event(Event::LeaderElected { partition, reason, .. })
+                if !matches!(reason, ElectionReason::Created | ElectionReason::Preferred) =>
+            {
+                Some(format!("The leader of {partition} changed"))
+            }
+            What::Event(Event::IsrChanged { partition, isr, .. })
+                if state.partitions.get(partition).is_some_and(|before| isr.len() < before.isr.len()) =>
+            {
+                Some(format!("The ISR of {partition} shrank"))
+            }
+            _ => None,
+        };
+        state.take(happening);
+        Some(format!("{} at {}, although no fault was the cause.", what?, moment(happening.at)))
+    })
+}
+
+pub(super) fn needless_rebalance(site: &Watched<'_>) -> Option<String> {
+    let (plan, broker) = (site.plan, &site.plan.cluster.config.group);
+    let mut strikes = plan.faults.iter().flat_map(|fault| &fault.strikes);
+    let grows = strikes.any(|strike| matches!(strike.action, Action::AddPartitions { .. }));
+    let consumers = plan.consumers.iter().map(|table| (&table.name, &table.config));
+    consumers.chain(plan.streams.iter().map(|table| (&table.name, &table.consumer))).find_map(
+        |(name, config)| {
+            let member = config.membership.as_ref()?;
+            let session = match member.group_protocol {
+                GroupProtocol::Classic => member.session_timeout,
+                GroupProtocol::Consumer => broker.consumer_session_timeout,
+            };
+            let refresh = if grows { config.metadata_max_age } else { Duration::ZERO };
+            let patience = recovery_of_clients(plan)
+                + session
+                + member.max_poll_interval
+                + broker.initial_rebalance_delay
+                + refresh;
+            // A group may still be forming when the load begins.
+            let formed = site.run.load().0.after(patience);
+            let mut rebalances = site.run.view.group_of(name)?.rebalances.iter();
+            let needless = rebalances.find(|it| it.began > formed && site.has_settled(it.began, patience))?;
+            Some(format!(
+                "Group {name} began to rebalance at {} ({}), after more than {} without a fault.",
+                moment(needless.began),
+                needless.why,
+                format::time(patience)
+            ))
+        },
+    )
+}
+
+pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {
+    let mut counts: BTreeMap<(NodeId, &TopicPartition), u32> = BTreeMap::new();
+    site.happenings().iter().find_map(|happening| {
+        let (What::Event(event), Some(node)) = (&happening.what, happening.node) else { return None };
+        match event {
+            Event::BecameFollower { partition, .. } => _ = counts.remove(&(node, partition)),
+            Event::Truncated { partition, .. } => {
+                let count = counts.entry((node, partition)).or_default();
+                *count += 1;
+                return (*count > TRUNCATIONS_MAX).then(|| {
+                    format!(
+                        "Broker {node} had truncated {partition} {count} times in one leader epoch by {}.",
+                        moment(happening.at)
+                    )
+                });
+            }
+            _ => {}
+        }
+        None
+    })
+}
+
+pub(super) fn fenced_leader(site: &Watched<'_>) -> Option<String> {
+    let mut state = State::default();
+    // One decision of the controller unfences a broker and elects it, in any order of events.
+    site.happenings().chunk_by(|one, next| one.at == next.at).find_map(|instant| {
+        let before = state.fenced.clone();
+        instant.iter().for_each(|happening| state.take(happening));
+        instant.iter().find_map(|happening| match &happening.what {
+            What::Event(Event::LeaderElected { partition, leader: Some(leader), .. })
+                if before.contains(leader) && state.fenced.contains(leader) =>
+            {
+                Some(format!(
+                    "Broker {leader} was elected leader of {partition} at {} while it was fenced.",
+                    moment(happening.at)
+                ))
+            }
+            _ => None,
+        })
+    })
+}
+
+pub(super) fn sequence_gap(site: &Watched<'_>) -> Option<String> {
+    // A broker that has forgotten a producer accepts any sequence number.
+    let remembers = site.run.end().since(Instant::START) + site.plan.leeway.clock
+        < site.plan.cluster.config.producer_id_expiration;
+    let is_whole = |partition: &TopicPartition| {
+        site.run
+            .view
+            .partitions
+            .get(partition)
+            .is_some_and(|view| !view.is_compacted() && view.deletions.is_empty())
+    };
+    let mut logs = site
+        .run
+        .replica_logs
+        .iter()
+        .filter(|((partition, _), _)| remembers && site.until.is_none() && is_whole(partition));
+    logs.find_map(|((partition, _), log)| {
+        let mut next = BTreeMap::new();
+        let mut numbered = batches(log.clone()).map_while(Result::ok).filter(|it| !it.is_control() && it.base_sequence() >= 0);
+        numbered.find_map(|batch| {
+            let found = batch.base_sequence();
+            let expected = next.insert((batch.producer_id(), batch.producer_epoch()), sequence_after(batch.last_sequence(), 1))?;
+            (found != expected).then(|| {
+                format!("At offset {} of {partition}, a producer continues with sequence number {found} instead of {expected}.", batch.base_offset())
+            })
+        })
+    })
+}

@@ -1,0 +1,106 @@
+//! Watchdogs report harm that breaks no guarantee: a stall, needless work, or a decision that a correct cluster does not make.
+//!
+//! Their bounds follow from the settings, and are sums of every timeout that may have to pass. Time counts only while no fault is at
+//! work ([`quiet`]). They run only if an expectation asks for the measure `slow`.
+
+mod conduct;
+mod quiet;
+mod stalls;
+#[cfg(test)]
+mod tests;
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::time::Instant;
+
+use super::measure::Measured;
+use crate::run::RunOutcome;
+use crate::scenario::Plan;
+
+/// What is watched.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Watchdog {
+    /// A partition or a producer gets no acknowledgement.
+    WriteStall,
+    /// A consumer gets no record.
+    ReadStall,
+    /// A replica does not rejoin the ISR.
+    ReplicaStall,
+    /// A send has an unknown outcome, long after any fault.
+    UnknownOutcome,
+    /// A leader or an ISR changes, long after any fault.
+    NeedlessElection,
+    /// A group rebalances, long after any fault.
+    NeedlessRebalance,
+    /// A follower truncates its log again and again in one leader epoch.
+    RepeatedTruncation,
+    /// The controller elects a broker that it has fenced.
+    FencedLeader,
+    /// The sequence numbers of a producer have a gap.
+    SequenceGap,
+}
+
+impl Watchdog {
+    /// Its name in results.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Watchdog::WriteStall => "write-stall",
+            Watchdog::ReadStall => "read-stall",
+            Watchdog::ReplicaStall => "replica-stall",
+            Watchdog::UnknownOutcome => "unknown-outcome",
+            Watchdog::NeedlessElection => "needless-election",
+            Watchdog::NeedlessRebalance => "needless-rebalance",
+            Watchdog::RepeatedTruncation => "repeated-truncation",
+            Watchdog::FencedLeader => "fenced-leader",
+            Watchdog::SequenceGap => "sequence-gap",
+        }
+    }
+}
+
+/// The first thing that one watchdog has seen in a run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Alarm {
+    /// Which one.
+    pub watchdog: Watchdog,
+    /// What it has seen, in a sentence.
+    pub text: String,
+}
+
+/// One site of a run, as the watchdogs see it.
+struct Watched<'r> {
+    plan: &'r Plan,
+    run: &'r RunOutcome,
+    measured: &'r Measured,
+    /// When the settings permitted harm that may last. Nothing after it counts.
+    until: Option<Instant>,
+    quiet: Vec<quiet::Quiet>,
+}
+
+/// Gives the sentence of an alarm.
+type Watch = fn(&Watched<'_>) -> Option<String>;
+
+const ALL: [(Watchdog, Watch); 9] = [
+    (Watchdog::WriteStall, stalls::of_writes),
+    (Watchdog::ReadStall, stalls::of_reads),
+    (Watchdog::ReplicaStall, stalls::of_replicas),
+    (Watchdog::UnknownOutcome, stalls::unknown_outcome),
+    (Watchdog::NeedlessElection, conduct::needless_election),
+    (Watchdog::NeedlessRebalance, conduct::needless_rebalance),
+    (Watchdog::RepeatedTruncation, conduct::repeated_truncation),
+    (Watchdog::FencedLeader, conduct::fenced_leader),
+    (Watchdog::SequenceGap, conduct::sequence_gap),
+];
+
+/// At most one alarm of each watchdog.
+pub(crate) fn alarms(plan: &Plan, run: &RunOutcome, measured: &Measured) -> Vec<Alarm> {
+    let figures = if measured.sites.is_empty() { std::slice::from_ref(measured) } else { &measured.sites };
+    let sites = plan.each_site().zip(run.each_site()).zip(figures).map(|((plan, run), measured)| {
+        let plan = run.altered.as_deref().unwrap_or(plan);
+        let until = quiet::permitted_harm(plan, run);
+        Watched { plan, run, measured, until, quiet: quiet::of(plan, run, until) }
+    });
+    let sites: Vec<Watched<'_>> = sites.collect();
+    let alarm =
+        |(watchdog, watch): (Watchdog, Watch)| Some(Alarm { watchdog, text: sites.iter().find_map(watch)? });
+    ALL.into_iter().filter_map(alarm).collect()
+}

@@ -1,0 +1,118 @@
+//! The times in which a cluster has to work, and how long it may take to get there.
+
+use std::time::Duration;
+
+use tribunal_engine::time::Instant;
+
+use crate::judge::measure::Span;
+use crate::ledger::{Harm, Why};
+use crate::run::{FaultRecord, RunOutcome};
+use crate::scenario::Plan;
+use crate::scenario::action::Hardware;
+use crate::scenario::plan::{Action, Reached};
+
+/// Steps of a recovery that each take a round trip: elections, metadata, connections, fetches.
+const ROUND_TRIPS: u32 = 30;
+/// Time for work and disks.
+const SLACK: Duration = Duration::from_secs(1);
+
+/// A time in which no fault begins or ends, and none is at work but those that keep brokers or controllers down.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Quiet {
+    pub(super) span: Span,
+    /// Whether no fault keeps anybody down.
+    pub(super) is_whole: bool,
+    /// Whether no fault has fired yet, so there is nothing to recover from.
+    pub(super) is_first: bool,
+}
+
+impl Quiet {
+    /// Whether a moment is in it, and at least `patience` after the last fault.
+    pub(super) fn has_settled(&self, at: Instant, patience: Duration) -> bool {
+        let from = if self.is_first { self.span.start } else { self.span.start.after(patience) };
+        from < at && at < self.span.end
+    }
+}
+
+/// From when on a stall may follow from what the settings or the hardware permit.
+pub(super) fn permitted_harm(plan: &Plan, run: &RunOutcome) -> Option<Instant> {
+    let lasting = run.ledger.entries().filter(|entry| {
+        !matches!(entry.harm, Harm::Dropped(_))
+            && entry.permit.as_ref().is_some_and(|permit| permit.why != Why::Passes)
+    });
+    let of_disks = run.faults.iter().filter(|fault| {
+        let action = fault.planned(plan).map(|(_, strike)| &strike.action);
+        action.is_some_and(|action| matches!(action, Action::Disk(_)) && action.hardware() != Hardware::Legal)
+    });
+    let is_tight = plan.tight_limits().iter().any(|limit| limit.reached == Reached::Always);
+    let from_the_start = (is_tight || run.abandoned.is_some()).then_some(Instant::START);
+    lasting.map(|entry| entry.at).chain(of_disks.filter_map(|fault| fault.began)).chain(from_the_start).min()
+}
+
+/// The quiet times from the start of the load to `until`, or to the end of the run.
+pub(super) fn of(plan: &Plan, run: &RunOutcome, until: Option<Instant>) -> Vec<Quiet> {
+    let (start, end) = (run.load().0, until.unwrap_or_else(|| run.end()));
+    let only_keeps_down = |fault: &FaultRecord| {
+        let is_node = |target: &String| target.starts_with("broker ") || target.starts_with("controller ");
+        fault.targets.iter().all(is_node)
+            && fault.planned(plan).is_some_and(|(_, strike)| {
+                matches!(strike.action, Action::Crash | Action::PowerLoss) && strike.stagger.is_none()
+            })
+    };
+    // When the numbers of the two kinds of faults change, and by how much.
+    let mut changes: Vec<(Instant, [i64; 2])> = vec![(end, [0, 0])];
+    for fault in &run.faults {
+        let Some(began) = fault.began else { continue };
+        let by = |change: i64| if only_keeps_down(fault) { [change, 0] } else { [0, change] };
+        changes.extend([(began, by(1)), (fault.ended.unwrap_or(end), by(-1))]);
+    }
+    changes.sort_unstable();
+    let (mut quiet, mut since, mut down, mut others) = (Vec::new(), start, 0, 0);
+    for (index, (at, [more_down, more_others])) in changes.into_iter().enumerate() {
+        let span = Span { start: since, end: at.min(end) };
+        if others == 0 && span.start < span.end {
+            quiet.push(Quiet { span, is_whole: down == 0, is_first: index == 0 });
+        }
+        (since, down, others) = (at, down + more_down, others + more_others);
+    }
+    quiet
+}
+
+/// How long it may take until every partition is served again: the quorum elects a leader, a session ends, a follower leaves the ISR,
+/// and a request that nobody will respond to times out.
+pub(super) fn recovery(plan: &Plan) -> Duration {
+    let broker = &plan.cluster.config;
+    let election =
+        broker.quorum.fetch_timeout + (broker.quorum.election_timeout + broker.quorum.backoff_max) * 2;
+    let writers = plan.writers().map(|it| it.config).map(|it| {
+        it.request_timeout.max(it.socket_connection_setup_timeout_max)
+            + it.reconnect_backoff_max
+            + it.retry_backoff_max
+            + it.linger
+    });
+    let readers = plan.consumers.iter().map(|it| &it.config).map(|it| {
+        it.request_timeout.max(it.socket_connection_setup_timeout_max)
+            + it.reconnect_backoff_max
+            + it.retry_backoff_max
+            + it.fetch_max_wait
+    });
+    let brokers =
+        broker.controller_socket_timeout.max(broker.replica_socket_timeout) + broker.replica_fetch_backoff;
+    let request = writers.chain(readers).fold(brokers, Duration::max);
+    election
+        + broker.broker_session_timeout
+        + broker.replica_lag_time_max * 3 / 2
+        + request
+        + plan.round_trip() * ROUND_TRIPS
+        + plan.leeway.wait
+        + SLACK
+}
+
+/// The same, and until a transaction that nobody ends is aborted.
+pub(super) fn recovery_of_clients(plan: &Plan) -> Duration {
+    let transactional = plan.writers().filter(|writer| plan.first_transactional_id(writer.name).is_some());
+    let timeout = transactional.map(|writer| writer.config.transaction_timeout).max();
+    let aborted =
+        |timeout| timeout + plan.cluster.config.transaction.abort_timed_out_interval + plan.leeway.clock;
+    recovery(plan) + timeout.map_or(Duration::ZERO, aborted)
+}

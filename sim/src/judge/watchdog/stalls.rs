@@ -1,0 +1,151 @@
+//! The watchdogs for what does not happen in time.
+
+use std::time::Duration;
+
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::time::Instant;
+use tribunal_reports::format;
+
+use super::Watched;
+use super::quiet::{Quiet, recovery, recovery_of_clients};
+use crate::evidence::history::SendOutcome;
+use crate::judge::measure::{Availability, Span};
+use crate::judge::state::State;
+use crate::scenario::plan::Action;
+
+impl Watched<'_> {
+    /// The parts of outages that lie in one quiet time, and are longer than `patience`.
+    fn overdue<'w>(
+        &'w self,
+        of: &'w Availability,
+        patience: Duration,
+    ) -> impl Iterator<Item = (&'w Quiet, Span)> {
+        let shared = |quiet: &'w Quiet, outage: &Span| {
+            (quiet, Span { start: quiet.span.start.max(outage.start), end: quiet.span.end.min(outage.end) })
+        };
+        let long = self.quiet.iter().filter(move |quiet| quiet.span.length() > patience);
+        let parts = long.flat_map(move |quiet| of.outages.iter().map(move |outage| shared(quiet, outage)));
+        parts.filter(move |(_, part)| part.start < part.end && part.length() > patience)
+    }
+
+    /// Whether a client shares its `transactional.id` with others.
+    fn is_fenced_on_purpose(&self, client: &str) -> bool {
+        let table =
+            self.run.history.producers.iter().find(|it| it.name == client).and_then(|it| it.table.as_ref());
+        let plan = self.plan.producers.iter().find(|it| Some(&it.name) == table);
+        plan.and_then(|it| it.transaction.as_ref()).is_some_and(|transaction| transaction.shares_id)
+    }
+
+    /// Whether the machines that run are enough for a partition. A transaction would need its coordinator, too.
+    fn can_serve(&self, partition: &TopicPartition, at: Instant) -> bool {
+        let (plan, state) = (self.plan, State::at(&self.run.view, at));
+        let voters = plan.cluster.controller_ids().filter(|voter| !state.down.contains(voter)).count();
+        let Some((decided, view)) =
+            state.partitions.get(partition).zip(self.run.view.partitions.get(partition))
+        else {
+            return false;
+        };
+        let Some(topic) = plan.topics.iter().find(|topic| topic.name == partition.topic) else {
+            return false;
+        };
+        let down = view.replicas.keys().filter(|replica| state.down.contains(replica)).count();
+        2 * voters > usize::from(plan.cluster.controllers)
+            && usize::from(topic.replication.unsigned_abs()) >= down + view.highest_min_insync_replicas
+            && decided.isr.iter().chain(decided.eligible).any(|replica| !state.down.contains(replica))
+            && plan
+                .producers
+                .iter()
+                .any(|it| it.topic == topic.name && plan.first_transactional_id(&it.name).is_none())
+    }
+}
+
+fn stalled(what: &str, part: Span, patience: Duration) -> String {
+    format!(
+        "{what} for {} from {}, although no fault prevented it; the timeouts add up to {}.",
+        format::time(part.length()),
+        format::moment(part.start.as_nanos()),
+        format::time(patience)
+    )
+}
+
+pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
+    let patience = recovery_of_clients(site.plan);
+    let of_partition = site.measured.partitions.iter().find_map(|(partition, availability)| {
+        let is_due = |(quiet, part): &(&Quiet, Span)| {
+            quiet.is_whole || site.can_serve(partition, part.start.after(patience))
+        };
+        let (_, part) = site.overdue(availability, patience).find(is_due)?;
+        Some(stalled(&format!("{partition} acknowledged no write"), part, patience))
+    });
+    of_partition.or_else(|| {
+        site.measured.clients.iter().filter(|(client, _)| !site.is_fenced_on_purpose(client)).find_map(
+            |(client, availability)| {
+                let (_, part) = site.overdue(availability, patience).find(|(quiet, _)| quiet.is_whole)?;
+                Some(stalled(&format!("Client {client} could not write"), part, patience))
+            },
+        )
+    })
+}
+
+pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
+    let patience = recovery_of_clients(site.plan);
+    site.measured.readers.iter().find_map(|(reader, availability)| {
+        let (_, part) = site.overdue(availability, patience).find(|(quiet, _)| quiet.is_whole)?;
+        Some(stalled(&format!("Consumer {reader} received no record"), part, patience))
+    })
+}
+
+pub(super) fn of_replicas(site: &Watched<'_>) -> Option<String> {
+    let (plan, patience) = (site.plan, recovery(site.plan));
+    let strikes = || plan.faults.iter().flat_map(|fault| &fault.strikes);
+    let wanted = |partition: &TopicPartition| {
+        let topic = plan.topics.iter().find(|topic| topic.name == partition.topic)?;
+        let reassigned = strikes().filter_map(|strike| match &strike.action {
+            Action::Reassign { partition: its, replicas } if its == partition => Some(replicas.len()),
+            _ => None,
+        });
+        reassigned.chain([usize::from(topic.replication.unsigned_abs())]).min()
+    };
+    let mut long = site.quiet.iter().filter(|quiet| {
+        quiet.is_whole
+            && quiet.span.length() > patience
+            && !plan.topics.iter().any(|topic| topic.is_throttled())
+    });
+    long.find_map(|quiet| {
+        let due = Span { start: quiet.span.start, end: quiet.span.start.after(patience) };
+        let state = State::at(&site.run.view, due.end);
+        let (partition, _) = state.partitions.iter().find(|(name, it)| Some(it.isr.len()) < wanted(name))?;
+        Some(format!(
+            "A replica of {partition} was out of sync at {}, after {} without a fault.",
+            format::moment(due.end.as_nanos()),
+            format::time(patience)
+        ))
+    })
+}
+
+pub(super) fn unknown_outcome(site: &Watched<'_>) -> Option<String> {
+    let history = &site.run.history;
+    let delivery = site.plan.writers().map(|writer| writer.config.delivery_timeout).max().unwrap_or_default();
+    let patience = recovery_of_clients(site.plan) + delivery;
+    let mut producers = history
+        .producers
+        .iter()
+        .zip(&history.sends)
+        .filter(|(producer, _)| !site.is_fenced_on_purpose(&producer.name));
+    producers.find_map(|(producer, sends)| {
+        sends.iter().find_map(|send| {
+            let SendOutcome::Unknown(why) = &send.outcome else { return None };
+            let completed = send.completed.filter(|_| send.abandoned().is_none())?;
+            let is_in = |quiet: &Quiet| {
+                quiet.is_whole && quiet.has_settled(send.invoked, patience) && completed < quiet.span.end
+            };
+            site.quiet.iter().any(is_in).then(|| {
+                let at = format::moment(send.invoked.as_nanos());
+                format!(
+                    "The send of {} at {at} has an unknown outcome ({why}), although no fault affected it.",
+                    producer.name
+                )
+            })
+        })
+    })
+}

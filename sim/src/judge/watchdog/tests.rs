@@ -1,0 +1,1 @@
+//! Each watchdog, on a run that is changed to have what it looks for.

@@ -1,0 +1,68 @@
+//! The data of a swarm's page.
+
+use tribunal_reports::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
+
+use super::ENGINE_VERSION;
+use crate::campaign::shrink::Kind;
+use crate::campaign::swarm::{self, Group, Tally};
+use crate::judge::situation::Situation;
+use crate::scenario::action;
+
+/// The verdict and the name of a finding.
+pub(crate) fn named(kind: &Kind) -> (Verdict, String) {
+    match kind {
+        Kind::Panic(message) => (Verdict::Panic, message.clone()),
+        Kind::Broken(guarantee) => (Verdict::Broken, guarantee.to_string()),
+        Kind::False(expectation) => (Verdict::Broken, expectation.clone()),
+        Kind::Allowed { guarantee, settings } => (
+            Verdict::Allowed,
+            format!("{guarantee} by {}", settings.iter().cloned().collect::<Vec<_>>().join(", ")),
+        ),
+        Kind::Slow(watchdog) => (Verdict::Slow, watchdog.name().to_owned()),
+    }
+}
+
+/// The same in one text: `broken no-duplicates`.
+pub(crate) fn in_words(kind: &Kind) -> String {
+    let (verdict, name) = named(kind);
+    format!("{} {name}", verdict.word())
+}
+
+fn worlds(worlds: &swarm::Worlds) -> Worlds {
+    Worlds { count: worlds.count, first: worlds.first.iter().copied().collect() }
+}
+
+fn finding((kind, group): (&Kind, &Group)) -> Finding {
+    let ((verdict, name), (_, world, example)) = (named(kind), group.simplest.clone());
+    let also = group.also.iter().map(in_words).collect();
+    Finding { verdict, name, worlds: worlds(&group.worlds), world, example, also, small: None }
+}
+
+/// A swarm from world `first` on, before its findings are shrunk. They are in the order of [`Tally::groups`].
+pub(crate) fn of(tally: &Tally, first: u64, options: &[String], partial: bool) -> Swarm {
+    let mut classes: Vec<(String, u64)> = tally.classes.clone().into_iter().collect();
+    classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let untested = tally.untested.iter().map(|(why, some)| (format!("not tested: {why}"), worlds(some)));
+    let undecided = ("a guarantee is undecided".to_owned(), worlds(&tally.undecided));
+    let row = |action: &str| {
+        let worlds = |(state, _)| tally.situations.get(&(action.to_owned(), state)).copied().unwrap_or(0);
+        (action.to_owned(), Situation::NAMED.map(worlds).to_vec())
+    };
+    Swarm {
+        format: FORMAT,
+        engine_version: ENGINE_VERSION.to_owned(),
+        first,
+        last: tally.last.unwrap_or(first),
+        options: options.to_vec(),
+        partial,
+        worlds: tally.worlds,
+        classes,
+        faults: tally.faults,
+        simulated_ns: tally.simulated_ns,
+        hash: format!("{:016x}", tally.hash),
+        findings: tally.groups.iter().map(finding).collect(),
+        open: untested.chain([undecided]).filter(|(_, worlds)| worlds.count > 0).collect(),
+        states: Situation::NAMED.map(|(_, name)| name.to_owned()).to_vec(),
+        coverage: action::TABLE.iter().map(|it| row(it.name)).collect(),
+    }
+}

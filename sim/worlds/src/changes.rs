@@ -1,0 +1,94 @@
+//! What an operator does during a run, and the machines that stay down.
+
+use toml::Table;
+
+use crate::class::{Class, Durability};
+use crate::draw::{Draw, millis, range};
+use crate::scene::{PARTITION, Scene, TOPIC};
+
+/// Adds their faults.
+pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
+    let storm = scene.timing.storm();
+    let once = || table! { "at" => range(storm / 10, storm) };
+    let often = || table! { "every" => range(storm / 10, storm / 3), "until" => millis(storm) };
+    if scene.has_late_broker {
+        let add = table! { "action" => "add", "target" => format!("broker {}", scene.brokers + 1) };
+        scene.fault("add-broker", table! { "at" => range(storm / 10, storm / 2) }, add);
+        let trigger = table! { "after" => format!("add-broker + {}", millis(scene.timing.broker_session)) };
+        scene.fault("expand", trigger, reassignment(draw, scene, scene.brokers + 1));
+    } else if draw.percent(20) {
+        scene.fault("reassign", once(), reassignment(draw, scene, scene.brokers));
+    }
+    if draw.percent(25) {
+        scene.fault("preferred", often(), table! { "action" => "move-leader", "partition" => PARTITION });
+    }
+    for group in scene.cast.groups.clone() {
+        if draw.percent(35) {
+            scene.fault("join", often(), table! { "action" => "add", "target" => group.as_str() });
+            if draw.percent(50) {
+                let after = table! { "after" => format!("join + {}", range(scene.timing.unit, scene.timing.member_session)) };
+                scene.fault(
+                    "leave",
+                    after,
+                    table! { "action" => "remove", "target" => format!("any({group})") },
+                );
+            }
+        }
+    }
+    if scene.own.is_none() {
+        of_settings(draw, scene, &once());
+    }
+    if scene.class == Class::Safe && scene.durability != Durability::FewLosses && draw.percent(15) {
+        stay_down(scene);
+    }
+}
+
+fn reassignment(draw: &mut Draw, scene: &Scene<'_>, brokers: u32) -> Table {
+    let mut replicas: Vec<u32> = (1..=brokers).collect();
+    draw.shuffle(&mut replicas);
+    replicas.truncate(scene.replicas as usize);
+    table! { "action" => "reassign", "partition" => PARTITION, "replicas" => replicas }
+}
+
+fn of_settings(draw: &mut Draw, scene: &mut Scene<'_>, once: &Table) {
+    let topic = format!("topic {TOPIC}");
+    if scene.program.is_none() && scene.timing.is_short && !scene.is_compacted && draw.percent(10) {
+        let grow = table! { "action" => "add-partitions", "target" => topic.as_str(), "partitions" => scene.partitions + 1 };
+        scene.fault("grow", once.clone(), grow);
+    }
+    if draw.percent(15) {
+        let (target, config) = draw.one(&[
+            (topic.as_str(), table! { "segment.ms" => 1500 }),
+            (topic.as_str(), table! { "compression.type" => "gzip" }),
+            ("all-brokers", table! { "log.index.interval.bytes" => 200 }),
+        ]);
+        scene.fault(
+            "alter",
+            once.clone(),
+            table! { "action" => "alter-config", "target" => target, "config" => config },
+        );
+    }
+    if scene.cast.apis.contains(&"JoinGroup") && scene.program.is_none() && draw.percent(12) {
+        scene.unpromised.push(("groups-progress", "group.instance.id"));
+        let migrate = table! {
+            "action" => "restart",
+            "target" => "consumer billing",
+            "stagger" => millis(scene.timing.member_session / 2),
+            "config" => table! { "group.protocol" => "consumer" },
+        };
+        scene.fault("migrate", table! { "at" => range(1000, scene.timing.storm() / 2) }, migrate);
+    }
+}
+
+/// A broker and a controller do not come back before the load ends. The others must serve without them.
+fn stay_down(scene: &mut Scene<'_>) {
+    let at = table! { "at" => millis(scene.timing.storm()) };
+    scene.fault(
+        "broker-stays-down",
+        at.clone(),
+        table! { "action" => "crash", "target" => "any(all-brokers)" },
+    );
+    if !scene.is_combined && scene.controllers > 1 {
+        scene.fault("controller-stays-down", at, table! { "action" => "crash", "target" => "controller" });
+    }
+}

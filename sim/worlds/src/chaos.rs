@@ -1,0 +1,143 @@
+//! Faults at random times. Each kind is absent from half of the worlds, because one fault can hide what another would show.
+
+use toml::Table;
+
+use crate::action::{self, ISOLATIONS, Kind, action, stop};
+use crate::class::{Class, Durability};
+use crate::draw::{Draw, millis, range};
+use crate::scene::Scene;
+
+/// The faults of rare hardware that need no `for`, and those that do.
+const RARE_AT_ONCE: [&str; 1] = ["disk-corrupt"];
+const RARE_OF_DISKS: [&str; 3] = ["fsync-error", "disk-read-error", "fsync-lies"];
+const RARE_OF_FILES: [&str; 2] = ["delete-files", "cut-file"];
+
+/// Adds a fault that picks one of these actions again and again: about `times` times.
+fn repeat(scene: &mut Scene<'_>, name: &str, times: u32, actions: Vec<Table>) {
+    let storm = scene.timing.storm();
+    let gap = storm / times / 10 * 10;
+    let trigger = table! { "every" => range(gap / 5, gap * 9 / 5), "until" => millis(storm) };
+    if !actions.is_empty() {
+        scene.fault(name, trigger, table! { "pick" => actions });
+    }
+}
+
+fn up_to(span: u32) -> String {
+    range(span / 2, span)
+}
+
+/// The faults of brokers and controllers.
+pub(crate) fn of_cluster(draw: &mut Draw, scene: &mut Scene<'_>) {
+    let kinds = [action::stops(scene), ISOLATIONS.to_vec(), vec![Kind::SlowCpu]].concat();
+    let mut actions = Vec::new();
+    for kind in draw.some(45, &kinds) {
+        let (target, lasts) = (action::role(draw, scene), up_to(scene.timing.span(draw)));
+        actions.push(action(draw, scene, kind, &target, &lasts));
+    }
+    if scene.has_racks {
+        let lasts = up_to(scene.timing.span(draw));
+        actions.push(action::of_rack(draw, scene, &lasts));
+    }
+    repeat(scene, "brokers", draw.one(&[6, 12, 20]), actions);
+    if draw.percent(40) {
+        of_controllers(draw, scene);
+    }
+}
+
+fn of_controllers(draw: &mut Draw, scene: &mut Scene<'_>) {
+    // A controller flushes whatever it commits. In combined mode, its broker stops with it.
+    let stops = match scene.is_combined {
+        true => action::stops(scene),
+        false => ["crash", "power-loss", "restart"].map(Kind::Stop).to_vec(),
+    };
+    let kinds = [stops, vec![Kind::Stop("pause"), Kind::Cut, Kind::OneWayCut, Kind::SlowLink]].concat();
+    let mut actions = Vec::new();
+    for kind in draw.some(50, &kinds) {
+        let target =
+            if draw.percent(15) { "all-controllers".to_owned() } else { action::one_controller(draw) };
+        let lasts = up_to(scene.timing.span(draw));
+        actions.push(action(draw, scene, kind, &target, &lasts));
+    }
+    repeat(scene, "controllers", draw.one(&[5, 15]), actions);
+}
+
+/// The faults of clients, of their requests, and of clocks.
+pub(crate) fn of_clients(draw: &mut Draw, scene: &mut Scene<'_>) {
+    for client in scene.cast.clients.clone() {
+        let is_group = scene.cast.groups.contains(&client);
+        if draw.percent(if is_group { 75 } else { 35 }) {
+            let actions = of_client(draw, scene, &client, is_group);
+            repeat(scene, client.split(' ').next_back().unwrap_or_default(), draw.one(&[4, 10]), actions);
+        }
+    }
+    if draw.percent(35) {
+        let mut actions = Vec::new();
+        for _ in 0..draw.between(1, 4) {
+            let lasts = up_to(scene.timing.span_of_client(draw));
+            actions.push(action::of_requests(draw, scene, &lasts));
+        }
+        repeat(scene, "requests", draw.one(&[4, 10]), actions);
+    }
+    if draw.percent(12) {
+        let target =
+            if draw.percent(70) { action::one_broker(draw, scene) } else { draw.one(&scene.cast.clients) };
+        let (action, by) = draw.one(&[
+            ("clock-jump", "3s"),
+            ("clock-jump", "-3s"),
+            ("clock-drift", "20%"),
+            ("clock-drift", "-20%"),
+        ]);
+        let mut table = stop(action, &target, &up_to(2 * scene.timing.broker_session));
+        table.extend(table! { "by" => by });
+        repeat(scene, "clocks", 3, vec![table]);
+    }
+}
+
+fn of_client(draw: &mut Draw, scene: &mut Scene<'_>, client: &str, is_group: bool) -> Vec<Table> {
+    let one = format!("any({client})");
+    let mut kinds = vec!["crash", "power-loss", "restart", "pause", "partition", "stall-connections"];
+    if is_group && client.starts_with("consumer") {
+        kinds.push("slow-work");
+    }
+    let mut actions = Vec::new();
+    for kind in draw.some(45, &kinds) {
+        let (broker, lasts) = (action::one_broker(draw, scene), up_to(scene.timing.span_of_client(draw)));
+        let brokers = if draw.percent(50) { "all-brokers" } else { &broker };
+        let mut table = match kind {
+            "partition" => {
+                table! { "action" => kind, "side-a" => one.as_str(), "side-b" => brokers, "for" => lasts }
+            }
+            "stall-connections" => stop(kind, &format!("link({one}, {brokers})"), &lasts),
+            _ => stop(kind, &one, &lasts),
+        };
+        if kind == "slow-work" {
+            table.extend(table! { "factor" => 100 });
+            scene.unpromised.push(("groups-progress", "max.poll.interval.ms"));
+        }
+        actions.push(table);
+    }
+    actions
+}
+
+/// What is left of the losses that a world survives happens to the same brokers again and again.
+pub(crate) fn of_one_disk(draw: &mut Draw, scene: &mut Scene<'_>) {
+    if scene.durability != Durability::FewLosses || scene.losses_left == 0 {
+        return;
+    }
+    let broker = format!("broker {}", draw.between(1, scene.brokers));
+    let lasts = up_to(scene.timing.span(draw));
+    let mut actions: Vec<Table> =
+        draw.some(50, action::losses(scene)).into_iter().map(|loss| stop(loss, &broker, &lasts)).collect();
+    if scene.class == Class::RareHardware {
+        let disk = format!("disk({broker})");
+        for kind in draw.some(25, &[RARE_AT_ONCE.as_slice(), &RARE_OF_DISKS, &RARE_OF_FILES].concat()) {
+            scene.accepted.push(kind);
+            actions.push(match kind {
+                _ if RARE_AT_ONCE.contains(&kind) => table! { "action" => kind, "target" => disk.as_str() },
+                _ if RARE_OF_DISKS.contains(&kind) => stop(kind, &disk, &lasts),
+                _ => stop(kind, &broker, &lasts),
+            });
+        }
+    }
+    repeat(scene, "one-disk", 5, actions);
+}

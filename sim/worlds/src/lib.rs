@@ -1,0 +1,102 @@
+//! Draws a world from a number: a cluster, its settings, a load and faults, as the tables of an ordinary scenario.
+//!
+//! What must hold in a world follows from how it was drawn ([`Class`]), not from the engine's reading of its settings. So a setting
+//! that is misread cannot explain its own violation. Nothing here knows a single bug.
+
+#[macro_use]
+mod draw;
+
+mod action;
+mod changes;
+mod chaos;
+mod class;
+mod clients;
+mod cluster;
+mod own;
+mod programs;
+mod scene;
+mod story;
+mod timing;
+
+use serde::{Deserialize, Serialize};
+use toml::Table;
+
+pub use class::{Class, Weakness};
+pub use own::Own;
+
+use draw::{Draw, millis};
+use scene::Scene;
+
+/// The highest number of a world. The number is also its seed, which must fit into a number of TOML and of JavaScript.
+pub const NUMBER_MAX: u64 = 999_999_999_999_999;
+
+/// What all worlds of a swarm have in common.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct Fixed {
+    /// The value of `cluster.protocol`. It changes nothing else in a world.
+    pub protocol: Option<String>,
+    /// The user's settings.
+    pub own: Option<Own>,
+}
+
+/// A scenario that was drawn.
+#[derive(Clone, PartialEq, Debug)]
+pub struct World {
+    /// What it promises.
+    pub class: Class,
+    /// The tables of its file.
+    pub scenario: Table,
+    /// How the settings begin that may allow a violation.
+    accepted: Vec<&'static str>,
+    /// The same for single guarantees.
+    unpromised: Vec<(&'static str, &'static str)>,
+}
+
+impl World {
+    /// The world with this number, which is at most [`NUMBER_MAX`].
+    #[must_use]
+    pub fn draw(number: u64, fixed: &Fixed) -> World {
+        let root = Draw::of(number);
+        let mut scene = Scene::draw(&root, fixed.own.as_ref());
+        cluster::draw(&mut root.part("cluster"), &mut scene, fixed.protocol.as_deref());
+        clients::draw(&root, &mut scene);
+        programs::draw(&root, &mut scene);
+        faults(&root, &mut scene);
+        let seed = i64::try_from(number).unwrap_or(i64::MAX);
+        let mut scenario = table! {
+            "format" => 1,
+            "name" => format!("World {number}"),
+            "hypothesis" => scene.class.hypothesis(),
+            "expect" => vec![table! { "that" => "slow == 0" }],
+            "run" => table! { "duration" => millis(scene.timing.load()), "seeds" => vec![seed], "network" => "direct" },
+        };
+        scenario.extend(scene.tables);
+        World { class: scene.class, scenario, accepted: scene.accepted, unpromised: scene.unpromised }
+    }
+
+    /// Whether the world was drawn with this reason for a violation of a guarantee, such as `acks=1`. Any other reason is a finding.
+    #[must_use]
+    pub fn accepts(&self, guarantee: &str, setting: &str) -> bool {
+        let is_drawn = self.accepted.iter().any(|accepted| setting.starts_with(accepted));
+        is_drawn
+            || self.unpromised.iter().any(|(its, reason)| *its == guarantee && setting.starts_with(reason))
+    }
+}
+
+/// Random faults find more than stories do, but not the same: some worlds have only one of the two.
+fn faults(root: &Draw, scene: &mut Scene<'_>) {
+    if scene.class == Class::Calm {
+        return;
+    }
+    let (has_chaos, has_stories) =
+        root.part("style").weighted(&[(2, (true, false)), (1, (false, true)), (1, (true, true))]);
+    if has_stories {
+        story::draw(&mut root.part("story"), scene);
+    }
+    if has_chaos {
+        chaos::of_cluster(&mut root.part("chaos"), scene);
+    }
+    chaos::of_clients(&mut root.part("client faults"), scene);
+    chaos::of_one_disk(&mut root.part("disk"), scene);
+    changes::draw(&mut root.part("changes"), scene);
+}
