@@ -130,6 +130,14 @@ part_known-bugs() {
     done
 }
 
+part_swarm() {
+    build "$1"
+    local worlds=1..1500
+    [ "$1" != sample ] || worlds=1..100
+    "$tribunal" swarm --worlds "$worlds" --out target/ci/swarm
+    [ "$1" = sample ] || "$tribunal" known-bugs
+}
+
 part_determinism() {
     build "$1"
     local seeds=1..5
@@ -237,6 +245,9 @@ part_browser() {
         in_browser offset-flush --seeds 1..2
         in_browser site-lost --seeds 1..2 --no-advice
     fi
+    local swarm=target/ci/browser/swarm
+    "$tribunal" swarm --worlds 1..3 --protocol committed-read-to-high-watermark --shrink-runs 4 --out "$swarm" || [ $? = 1 ]
+    reports/tests/browser/run.sh "$swarm/report.html" "$swarm/screenshots"
 }
 
 minutes() {

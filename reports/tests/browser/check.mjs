@@ -109,7 +109,8 @@ await open({ ...wide, colorScheme: "light" }, async (page) => {
 await open({ ...wide, javaScriptEnabled: false }, async (page) => {
   const text = await page.textContent("#verdict");
   check("the verdict is there without JavaScript", text.trim().length > 2);
-  check("and so are the drawings", (await page.$$("svg")).length > 0);
+  // The page of a swarm has a table instead.
+  check("and so are the drawings", (await page.$$("svg, #coverage table")).length > 0);
 });
 
 await open({ viewport: { width: 360, height: 740 } }, async (page) => {

@@ -42,6 +42,7 @@ pub fn all() -> Vec<Limit> {
         limit("Instances of an application under `try`", &crate::served::INSTANCES_MAX),
         limit("Unpacked size of one run in a shard file, or of a recompressed file", &SHARD_MEMBER.size()),
         limit("Shards of a campaign", &Shard::MAX),
+        limit("Worlds of a swarm", &scenario::seeds::SEEDS_MAX),
         limit("Levels of subdirectories that `merge` searches", &SHARD_DEPTH_MAX),
         limit("Brokers that one `serve` process runs", &ClusterPlan::BROKERS_MAX),
         limit(

@@ -435,7 +435,11 @@ mod tests {
             let mut line = serde_json::to_value(&head).expect("JSON");
             let (key, value): (&str, serde_json::Value) = change;
             line[key] = value;
-            let mut writer = Writer { path: path.clone(), file: File::create(&path).expect("a file") };
+            let mut writer = Writer::<Head> {
+                kind: PhantomData,
+                path: path.clone(),
+                file: File::create(&path).expect("a file"),
+            };
             writer.line(&line).expect("written");
             let problem = Reader::<Head>::open(&path).err().expect("refused").to_string();
             let written_by = line["tribunal"].as_str().expect("a version");

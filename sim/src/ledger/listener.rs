@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::event::Event;
 use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
@@ -48,6 +49,9 @@ pub struct Listener {
     ends: BTreeMap<NodeId, Vec<(Instant, bool)>>,
     /// The nodes with a disk that has changed what it had reported as durable.
     damaged: BTreeSet<NodeId>,
+    /// The nodes that have started, and were not unfenced since. Such a broker may not know its epoch yet. Then the controller takes its
+    /// graceful shutdown for an unclean one, as in Kafka.
+    starting: BTreeSet<NodeId>,
 }
 
 impl Listener {
@@ -62,12 +66,18 @@ impl Listener {
             halted: Halted::new(),
             ends: BTreeMap::new(),
             damaged: BTreeSet::new(),
+            starting: BTreeSet::new(),
         }
     }
 
     /// Takes what a machine said, or what happened to its process.
     pub fn hear(&mut self, happening: &Happening) {
         let (at, Some(node)) = (happening.at, happening.node) else { return };
+        match &happening.what {
+            What::Started => _ = self.starting.insert(node),
+            What::Event(Event::BrokerUnfenced { broker }) => _ = self.starting.remove(broker),
+            _ => {}
+        }
         match &happening.what {
             What::Event(event) => match partition_of(event)
                 .filter(|log| log.topic.as_str() != TopicName::CLUSTER_METADATA)
@@ -89,7 +99,8 @@ impl Listener {
                 self.quorum.take_process(&mut self.book, at, node, what);
                 if matches!(what, What::Crashed | What::PowerLost | What::Stopped | What::DiskFailed) {
                     self.ends.entry(node).or_default().push((at, *what == What::DiskFailed));
-                    self.stop(at, node, *what == What::Stopped, self.damaged.contains(&node));
+                    let is_doubted = self.damaged.contains(&node) || self.starting.contains(&node);
+                    self.stop(at, node, *what == What::Stopped, is_doubted);
                 }
             }
         }
@@ -100,9 +111,9 @@ impl Listener {
         }
     }
 
-    fn stop(&mut self, at: Instant, node: NodeId, is_clean: bool, has_damage: bool) {
+    fn stop(&mut self, at: Instant, node: NodeId, is_clean: bool, is_doubted: bool) {
         for log in self.logs.values_mut() {
-            if log.stop(at, node, is_clean, has_damage) {
+            if log.stop(at, node, is_clean, is_doubted) {
                 log.note_obstacle(&mut self.book, at, &self.halted);
             }
         }

@@ -423,9 +423,11 @@ fn is_cluster_held_up(earlier: &Ledger, plan: &Plan, from: Instant, until: Insta
 /// reads the topic.
 fn expiry(plan: &Plan, table: &str, members: usize, empty_for: Option<Duration>) -> Option<Permit> {
     let membership = plan.consumers.iter().find(|one| one.name == table)?.config.membership.as_ref()?;
+    let migrates =
+        plan.faults.iter().flat_map(|fault| &fault.strikes).any(|it| it.changes_protocol_of(table));
     let retention = match membership.group_protocol {
-        GroupProtocol::Classic => plan.cluster.config.group.offsets_retention,
-        GroupProtocol::Consumer => Duration::ZERO,
+        GroupProtocol::Classic if !migrates => plan.cluster.config.group.offsets_retention,
+        _ => Duration::ZERO,
     };
     (members == 0 && empty_for.is_none_or(|time| time + plan.leeway.clock >= retention))
         .then(|| by(Setting::Name("offsets.retention.minutes"), Why::OffsetsExpired))

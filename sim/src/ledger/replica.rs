@@ -120,7 +120,7 @@ impl Replica {
         (self.start, self.end) = (self.start.max(start), self.end.max(start));
     }
 
-    /// A clean shutdown does not count as one if the broker finds damage in any of its logs.
+    /// A clean shutdown does not count as one if the broker finds damage in any of its logs, or had not registered.
     pub(super) fn stop(&mut self, at: Instant, is_clean: bool, has_damage: bool) {
         (self.leads, self.high_watermark) = (None, Offset::ZERO);
         self.stopped.get_or_insert((at, is_clean));

@@ -32,7 +32,7 @@ pub(crate) const ISOLATIONS: [Kind; 8] = [
     Kind::Disk("disk-slow"),
 ];
 
-/// The kinds that end a broker's process, as far as the world survives them on any number of brokers.
+/// The kinds that stop a broker's process, as far as the world survives them on any number of brokers.
 pub(crate) fn stops(scene: &Scene<'_>) -> Vec<Kind> {
     let [crash, power_loss, restart] = ["crash", "power-loss", "restart"].map(Kind::Stop);
     match scene.durability {
@@ -40,7 +40,8 @@ pub(crate) fn stops(scene: &Scene<'_>) -> Vec<Kind> {
             vec![crash, power_loss, power_loss, restart, Kind::Disk("disk-full")]
         }
         Durability::Powered => vec![crash, crash, restart, Kind::Disk("disk-full")],
-        Durability::FewLosses => vec![restart],
+        // The controller takes the restart of a broker that has not registered yet for an unclean shutdown.
+        Durability::FewLosses => vec![Kind::Stop("pause")],
     }
 }
 

@@ -15,9 +15,11 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
         let add = table! { "action" => "add", "target" => format!("broker {}", scene.brokers + 1) };
         scene.fault("add-broker", table! { "at" => range(storm / 10, storm / 2) }, add);
         let trigger = table! { "after" => format!("add-broker + {}", millis(scene.timing.broker_session)) };
-        scene.fault("expand", trigger, reassignment(draw, scene, scene.brokers + 1));
+        let expand = reassignment(draw, scene, scene.brokers + 1);
+        scene.fault("expand", trigger, expand);
     } else if draw.percent(20) {
-        scene.fault("reassign", once(), reassignment(draw, scene, scene.brokers));
+        let reassign = reassignment(draw, scene, scene.brokers);
+        scene.fault("reassign", once(), reassign);
     }
     if draw.percent(25) {
         scene.fault("preferred", often(), table! { "action" => "move-leader", "partition" => PARTITION });
@@ -43,7 +45,9 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>) {
     }
 }
 
-fn reassignment(draw: &mut Draw, scene: &Scene<'_>, brokers: u32) -> Table {
+fn reassignment(draw: &mut Draw, scene: &mut Scene<'_>, brokers: u32) -> Table {
+    // Kafka can complete a reassignment that removes the only eligible replicas.
+    scene.accepted.push("reassign");
     let mut replicas: Vec<u32> = (1..=brokers).collect();
     draw.shuffle(&mut replicas);
     replicas.truncate(scene.replicas as usize);
@@ -69,7 +73,6 @@ fn of_settings(draw: &mut Draw, scene: &mut Scene<'_>, once: &Table) {
         );
     }
     if scene.cast.apis.contains(&"JoinGroup") && scene.program.is_none() && draw.percent(12) {
-        scene.unpromised.push(("groups-progress", "group.instance.id"));
         let migrate = table! {
             "action" => "restart",
             "target" => "consumer billing",
@@ -88,7 +91,7 @@ fn stay_down(scene: &mut Scene<'_>) {
         at.clone(),
         table! { "action" => "crash", "target" => "any(all-brokers)" },
     );
-    if !scene.is_combined && scene.controllers > 1 {
+    if !scene.is_combined && scene.controllers > 1 && !scene.loses_a_voter {
         scene.fault("controller-stays-down", at, table! { "action" => "crash", "target" => "controller" });
     }
 }

@@ -11,6 +11,7 @@ use crate::scene::Scene;
 const RARE_AT_ONCE: [&str; 1] = ["disk-corrupt"];
 const RARE_OF_DISKS: [&str; 3] = ["fsync-error", "disk-read-error", "fsync-lies"];
 const RARE_OF_FILES: [&str; 2] = ["delete-files", "cut-file"];
+const FIRST_CONTROLLER: u32 = 100;
 
 /// Adds a fault that picks one of these actions again and again: about `times` times.
 fn repeat(scene: &mut Scene<'_>, name: &str, times: u32, actions: Vec<Table>) {
@@ -30,7 +31,9 @@ fn up_to(span: u32) -> String {
 pub(crate) fn of_cluster(draw: &mut Draw, scene: &mut Scene<'_>) {
     let kinds = [action::stops(scene), ISOLATIONS.to_vec(), vec![Kind::SlowCpu]].concat();
     let mut actions = Vec::new();
-    for kind in draw.some(45, &kinds) {
+    // With one or two kinds, the same fault comes again before the cluster has recovered from it.
+    let share = draw.one(&[10, 45, 45]);
+    for kind in draw.some(share, &kinds) {
         let (target, lasts) = (action::role(draw, scene), up_to(scene.timing.span(draw)));
         actions.push(action(draw, scene, kind, &target, &lasts));
     }
@@ -38,7 +41,7 @@ pub(crate) fn of_cluster(draw: &mut Draw, scene: &mut Scene<'_>) {
         let lasts = up_to(scene.timing.span(draw));
         actions.push(action::of_rack(draw, scene, &lasts));
     }
-    repeat(scene, "brokers", draw.one(&[6, 12, 20]), actions);
+    repeat(scene, "brokers", draw.one(&[6, 12, 20, 30]), actions);
     if draw.percent(40) {
         of_controllers(draw, scene);
     }
@@ -58,6 +61,12 @@ fn of_controllers(draw: &mut Draw, scene: &mut Scene<'_>) {
         let lasts = up_to(scene.timing.span(draw));
         actions.push(action(draw, scene, kind, &target, &lasts));
     }
+    if !scene.is_combined && scene.controllers > 1 && scene.own.is_none() && draw.percent(30) {
+        // A majority of the others keeps the metadata.
+        let target = format!("controller {}", FIRST_CONTROLLER + draw.between(0, scene.controllers - 1));
+        actions.push(stop("replace-disk", &target, &up_to(scene.timing.span(draw))));
+        scene.loses_a_voter = true;
+    }
     repeat(scene, "controllers", draw.one(&[5, 15]), actions);
 }
 
@@ -67,7 +76,7 @@ pub(crate) fn of_clients(draw: &mut Draw, scene: &mut Scene<'_>) {
         let is_group = scene.cast.groups.contains(&client);
         if draw.percent(if is_group { 75 } else { 35 }) {
             let actions = of_client(draw, scene, &client, is_group);
-            repeat(scene, client.split(' ').next_back().unwrap_or_default(), draw.one(&[4, 10]), actions);
+            repeat(scene, client.split(' ').next_back().unwrap_or_default(), draw.one(&[4, 10, 20]), actions);
         }
     }
     if draw.percent(35) {
@@ -93,26 +102,30 @@ pub(crate) fn of_clients(draw: &mut Draw, scene: &mut Scene<'_>) {
     }
 }
 
-fn of_client(draw: &mut Draw, scene: &mut Scene<'_>, client: &str, is_group: bool) -> Vec<Table> {
+fn of_client(draw: &mut Draw, scene: &Scene<'_>, client: &str, is_group: bool) -> Vec<Table> {
     let one = format!("any({client})");
-    let mut kinds = vec!["crash", "power-loss", "restart", "pause", "partition", "stall-connections"];
+    let mut kinds =
+        vec!["crash", "power-loss", "restart", "pause", "partition", "stall-connections", "slow-link"];
     if is_group && client.starts_with("consumer") {
         kinds.push("slow-work");
     }
     let mut actions = Vec::new();
-    for kind in draw.some(45, &kinds) {
+    let share = draw.one(&[15, 45]);
+    for kind in draw.some(share, &kinds) {
         let (broker, lasts) = (action::one_broker(draw, scene), up_to(scene.timing.span_of_client(draw)));
         let brokers = if draw.percent(50) { "all-brokers" } else { &broker };
         let mut table = match kind {
             "partition" => {
                 table! { "action" => kind, "side-a" => one.as_str(), "side-b" => brokers, "for" => lasts }
             }
-            "stall-connections" => stop(kind, &format!("link({one}, {brokers})"), &lasts),
+            "stall-connections" | "slow-link" => stop(kind, &format!("link({one}, {brokers})"), &lasts),
             _ => stop(kind, &one, &lasts),
         };
+        if kind == "slow-link" {
+            table.extend(table! { "latency" => range(scene.timing.unit / 2, scene.timing.unit) });
+        }
         if kind == "slow-work" {
             table.extend(table! { "factor" => 100 });
-            scene.unpromised.push(("groups-progress", "max.poll.interval.ms"));
         }
         actions.push(table);
     }

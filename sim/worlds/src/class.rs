@@ -3,13 +3,15 @@
 use crate::draw::Draw;
 
 /// What no setting of Kafka prevents: a guarantee, and how the reason for its violation begins.
-pub(crate) const NEVER_PROMISED: [(&str, &str); 4] = [
+pub(crate) const NEVER_PROMISED: [(&str, &str); 5] = [
     // A request can arrive after its client has given it up.
     ("order-per-partition", "a producer restart"),
     ("commits-never-regress", "request.timeout.ms"),
     // A group waits while every replica of its offsets is down.
     ("groups-progress", "offsets.topic.replication.factor=3"),
     ("groups-progress", "offsets.topic.replication.factor=5"),
+    // A fault can hold up a member's work, or its commit, for longer than `max.poll.interval.ms`.
+    ("groups-progress", "max.poll."),
 ];
 
 /// What a world promises.

@@ -60,6 +60,10 @@ fn topic(draw: &mut Draw, scene: &mut Scene<'_>) {
         }
         _ => Table::new(),
     };
+    if scene.is_compacted && draw.percent(40) {
+        config.extend(table! { "delete.retention.ms" => 4 * unit });
+        scene.accepted.push("delete.retention.ms");
+    }
     let unusual = [table! { "index.interval.bytes" => 100 }, table! { "compression.type" => "lz4" }];
     config.extend(draw.each(10, &unusual).into_iter().flatten());
     let config = scene.own.map_or(config, |own| own.topic.clone().unwrap_or_default());
@@ -131,7 +135,7 @@ fn producer(draw: &mut Draw, scene: &mut Scene<'_>, name: &str, is_transactional
     let count = draw.weighted(&[(3, 1), (2, 2), (1, 3)]);
     let mut table = table! { "topic" => TOPIC, "count" => count, "rate" => rate(draw, scene.timing, count) };
     if scene.is_compacted || scene.program.is_some() || scene.own.is_some() || draw.percent(60) {
-        table.extend(table! { "keys" => draw.one(&[12, 50]) });
+        table.extend(table! { "keys" => draw.one(if scene.program.is_none() { &[12, 50, 10_000] } else { &[12, 12, 50] }) });
         if scene.program.is_none() && scene.own.is_none() && draw.percent(25) {
             table.extend(table! { "tombstones" => "10%" });
         }
@@ -161,8 +165,11 @@ fn producer(draw: &mut Draw, scene: &mut Scene<'_>, name: &str, is_transactional
 
 /// The rate is low after the faults, where the load only has to show that writes succeed.
 fn rate(draw: &mut Draw, timing: Timing, clients: u32) -> Vec<Value> {
-    let per_minute =
-        if timing.is_short { draw.one(&[600, 1200, 2400]) } else { draw.one(&[6, 120, 360]) } / clients;
+    let per_minute = if timing.is_short {
+        draw.weighted(&[(3, 600), (3, 2400), (2, 9000)])
+    } else {
+        draw.one(&[6, 120, 360])
+    } / clients;
     let step = |from: u32, per_minute: u32| {
         table! { "from" => millis(from), "rate" => format!("{per_minute}/m") }.into()
     };
@@ -205,9 +212,13 @@ fn group(draw: &mut Draw, scene: &mut Scene<'_>, has_transactions: bool) {
     }
     if draw.percent(25) {
         config.extend(table! { "group.instance.id" => "till" });
-        if config.contains_key("group.protocol") && scene.own.is_none_or(|own| own.consumer.is_none()) {
-            // A static member of this protocol stops if it restarts before its session has expired.
-            scene.unpromised.push(("groups-progress", "group.instance.id"));
+        if scene.own.is_none_or(|own| own.consumer.is_none()) {
+            // Kafka fences static members after late requests, and keeps their assignments for too long.
+            scene.accepted.push("group.instance.id");
+            scene.unpromised.push(("single-owner-per-generation", "max.poll."));
+            scene.unpromised.extend(
+                ["groups-progress", "assignment-complete"].map(|it| (it, "partition.assignment.strategy")),
+            );
         }
     }
     let mut commit = match scene.class {

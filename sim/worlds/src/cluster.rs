@@ -2,7 +2,7 @@
 
 use toml::Table;
 
-use crate::class::{Durability, Weakness};
+use crate::class::{Class, Durability, Weakness};
 use crate::draw::Draw;
 use crate::scene::{RACKS, Scene};
 use crate::timing::Timing;
@@ -20,8 +20,12 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>, protocol: Option<&str
         (2, "longest-log-leads"),
         (2, "epochs-nearly-used-up"),
     ];
-    let drawn = Some(draw.weighted(&protocols)).filter(|name| *name != "safe" && scene.own.is_none());
-    cluster.extend(protocol.or(drawn).map(|name| ("protocol".to_owned(), name.into())));
+    let drawn = Some(draw.weighted(&protocols)).filter(|name| *name != "safe" && scene.class == Class::Safe);
+    if let Some(name) = protocol.or(drawn) {
+        cluster.extend(table! { "protocol" => name });
+        // Without an epoch for each transaction, a late request can count for the next one (KIP-890).
+        scene.accepted.push("transaction.version=1");
+    }
     cluster.extend(draw.weighted(&[
         (4, Table::new()),
         (1, table! { "profile" => "cloud-3az" }),
@@ -38,7 +42,7 @@ pub(crate) fn draw(draw: &mut Draw, scene: &mut Scene<'_>, protocol: Option<&str
     scene.tables.insert("cluster".to_owned(), cluster.into());
 }
 
-fn settings(draw: &mut Draw, scene: &Scene<'_>) -> Table {
+fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
     let mut config = table! {
         "default.replication.factor" => 3,
         "min.insync.replicas" => 2,
@@ -73,6 +77,12 @@ fn settings(draw: &mut Draw, scene: &Scene<'_>) -> Table {
     if scene.timing.is_short {
         config.extend(timeouts(draw, scene.timing));
         config.extend(draw.each(15, &unusual()).into_iter().flatten());
+    } else if scene.own.is_none() && draw.percent(60) {
+        // Only these worlds are long enough for the shortest retention of offsets.
+        config.extend(
+            table! { "offsets.retention.minutes" => 1, "offsets.retention.check.interval.ms" => 1000 },
+        );
+        scene.accepted.push("offsets.retention.minutes");
     }
     config
 }

@@ -129,6 +129,20 @@ fn mirror(draw: &mut Draw, scene: &mut Scene<'_>) {
     ];
     faults(draw, scene, "wan", &wan);
     faults(draw, scene, "west", &[stop("restart", "any(west:all-brokers)", &lasts)]);
+    if scene.class != Class::Calm && draw.percent(40) {
+        disaster(draw, scene);
+    }
+}
+
+/// The first site is lost after the other faults, and its clients move to the second.
+fn disaster(draw: &mut Draw, scene: &mut Scene<'_>) {
+    let at = table! { "at" => millis(scene.timing.storm() + scene.timing.broker_session) };
+    scene.fault("disaster", at, table! { "action" => "crash", "target" => "site east" });
+    let after = table! { "after" => format!("disaster + {}", millis(draw.one(&[100, 3000]))) };
+    let mut clients = scene.cast.clients.clone();
+    clients.retain(|client| client.starts_with("producer") || scene.cast.groups.contains(client));
+    scene.accepted.push("the loss of site east");
+    scene.fault("switch", after, table! { "action" => "fail-over", "target" => clients, "to" => "west" });
 }
 
 fn stops_of(target: &str, scene: &Scene<'_>) -> [Table; 4] {

@@ -46,6 +46,8 @@ pub(crate) struct Scene<'o> {
     pub(crate) has_late_broker: bool,
     pub(crate) controllers: u32,
     pub(crate) is_combined: bool,
+    /// Whether a controller may get an empty disk, with which it cannot vote.
+    pub(crate) loses_a_voter: bool,
     pub(crate) has_racks: bool,
     pub(crate) partitions: u32,
     pub(crate) replicas: u32,
@@ -87,6 +89,7 @@ impl<'o> Scene<'o> {
             has_late_broker: class == Class::Safe && program.is_none() && draw.percent(8),
             controllers,
             is_combined: controllers <= brokers && draw.percent(25),
+            loses_a_voter: false,
             has_racks: program.is_none() && draw.percent(15),
             partitions: own.and_then(|own| own.partitions).unwrap_or(partitions),
             replicas,

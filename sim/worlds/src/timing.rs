@@ -58,7 +58,7 @@ impl Timing {
     /// Faults begin only before this time.
     pub(crate) fn storm(self) -> u32 {
         let longest = self.broker_session.max(self.replica_lag).max(self.member_session * 2 / 3);
-        (longest * 5).max(20_000).next_multiple_of(1000)
+        (longest * 5).max(30_000).next_multiple_of(1000)
     }
 
     /// The load continues after the faults, so that the watchdogs can see what does not recover.

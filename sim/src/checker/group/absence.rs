@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::event::Event;
-use tribunal_engine::id::NodeId;
+use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
-use crate::evidence::view::{ClusterView, GroupView, Phase, What};
+use crate::checker::FinishedRun;
+use crate::evidence::fault::Sides;
+use crate::evidence::view::{ClusterView, GroupView, Happening, Phase, What};
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +18,7 @@ pub(crate) struct Absence {
 }
 
 /// When the group had no coordinator, by time: from the end of its process, or the time it stood still or gave the group up
-/// to shut down, until a broker had read the group's log, the process went on, or everything was healed. After a power loss, at least until its
+/// to shut down or when its log had no leader, until a broker had read the group's log, the process went on, or everything was healed. After a power loss, at least until its
 /// members have given up their requests.
 pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Duration) -> Vec<Absence> {
     let mut absences = Vec::new();
@@ -46,13 +48,13 @@ pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
                 stopping.remove(&happening.node);
                 false
             }
-            // Its process may wait long for a controller afterwards.
             What::Event(Event::GroupsResigned { partition, .. })
-                if is_coordinator
-                    && Some(partition.partition) == view.home
-                    && stopping.contains(&coordinator) =>
+                if is_coordinator && Some(partition.partition) == view.home =>
             {
-                down.get_or_insert(happening.at);
+                // A process that shuts down may wait long for a controller afterwards.
+                let is_stopping = stopping.contains(&coordinator);
+                let from = is_stopping.then_some(happening.at);
+                down = down.or(from).or_else(|| without_successor(cluster, partition, happening.at));
                 false
             }
             What::Resumed => is_coordinator,
@@ -61,6 +63,56 @@ pub(crate) fn absences(view: &GroupView, cluster: &ClusterView, join_timeout: Du
         };
         if back && let Some(from) = down.take() {
             absences.push(Absence { from, until: happening.at.max(given_up) });
+        }
+    }
+    absences
+}
+
+/// The time of a resignation, if the log was without a leader then, or lost its next one before that had loaded it.
+fn without_successor(cluster: &ClusterView, log: &TopicPartition, resigned: Instant) -> Option<Instant> {
+    let mut gaps = cluster.leaderless.iter().filter(|gap| gap.partition == *log);
+    let gap = gaps.find(|gap| gap.until.is_none_or(|until| resigned < until))?;
+    let later = &cluster.happenings[cluster.happenings.partition_point(|it| it.at < resigned)..];
+    let is_loaded = |happening: &Happening| matches!(&happening.what, What::Event(Event::GroupsLoaded { partition, .. }) if partition == log);
+    (!later.iter().take_while(|it| it.at < gap.from).any(is_loaded)).then_some(resigned)
+}
+
+/// When a fault of the brokers was at work on a replica that the group's log needs. The coordinator cannot commit a decision then, and
+/// the controllers may be unable to shrink the ISR.
+pub(crate) fn while_log_is_hindered(view: &GroupView, run: &FinishedRun<'_>) -> Vec<Absence> {
+    let isrs = run.view.internal_moves.iter().filter_map(|happening| match &happening.what {
+        What::Event(
+            Event::LeaderElected { partition, isr, .. } | Event::IsrChanged { partition, isr, .. },
+        ) if partition.topic.as_str() == TopicName::CONSUMER_OFFSETS
+            && Some(partition.partition) == view.home =>
+        {
+            Some((happening.at, isr))
+        }
+        _ => None,
+    });
+    let isrs: Vec<(Instant, &Vec<NodeId>)> = isrs.collect();
+    let replicas: BTreeSet<NodeId> = isrs.iter().flat_map(|(_, isr)| *isr).copied().collect();
+    let replicas = Vec::from_iter(replicas);
+    let minimum = run.plan.cluster.config.topic_defaults.min_insync_replicas;
+    let hits = &run.view.hits;
+    let of_brokers = run.faults.iter().filter(|fault| {
+        let others = hits.sides.get(&fault.label()).map(Sides::hit_on_b).unwrap_or_default();
+        let is_clients =
+            |side: &[String]| !side.is_empty() && side.iter().all(|name| name.starts_with("client "));
+        !is_clients(&fault.targets) && !is_clients(others)
+    });
+    let mut absences = Vec::new();
+    for fault in of_brokers {
+        for (index, (since, isr)) in isrs.iter().enumerate() {
+            let next = isrs.get(index + 1).map_or(run.end, |(at, _)| *at);
+            // Below the minimum, the log waits for the replicas that it has lost.
+            let needed = if isr.len() < minimum { &replicas } else { *isr };
+            let times = needed.iter().filter_map(|broker| hits.time_of(fault, &format!("broker {broker}")));
+            let shared = times.map(|(from, until)| Absence {
+                from: from.max(*since),
+                until: until.unwrap_or(next).min(next),
+            });
+            absences.extend(shared.filter(|it| it.from < it.until));
         }
     }
     absences

@@ -6,14 +6,14 @@
 //! Why not stricter: everybody who joins, leaves or is expelled starts the clock again, and so does a coordinator that
 //! moves, because the next one gives every session its full time. A group that has become empty owes nothing. While the
 //! coordinator is down and faults last, nothing is owed either: whether the controllers can replace it is not up to the
-//! group. After the last fault the clock runs, whoever is down. A coordinator that lost its power says nothing to those
+//! group. The same holds while a fault affects a replica that the group's log needs. After the last fault the clock runs, whoever is down. A coordinator that lost its power says nothing to those
 //! who wait for its answer: they ask again when their request times out.
 
 use tribunal_engine::time::{Duration, Instant};
 
 use super::super::found::Found;
 use super::super::{Case, Checker, Finding, FinishedRun, Violation};
-use super::absence::Absence;
+use super::absence::{Absence, while_log_is_hindered};
 use crate::checker::Allowance;
 use crate::evidence::view::{ClusterView, GroupView};
 use crate::scenario::Guarantee;
@@ -33,6 +33,7 @@ impl Checker for RebalanceEnds {
         for group in run.groups() {
             let Some(view) = group.view else { continue };
             let mut absences = group.absences().to_vec();
+            absences.extend(while_log_is_hindered(view, run));
             absences.extend(
                 view.empty.iter().map(|&(from, until)| Absence { from, until: until.unwrap_or(run.end) }),
             );

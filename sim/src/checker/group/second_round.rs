@@ -39,7 +39,8 @@ impl FinishedRun<'_> {
     }
 }
 
-/// Whether the last assignment by then holds the partition back for an owner that was replaced in that generation.
+/// Whether the last assignment by then holds the partition back for an owner that was replaced in that generation, or is older than
+/// the partition and was only repeated for a member that replaced another.
 fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -> Option<Excuse> {
     let instance = group.table.config.membership.as_ref()?.group_instance_id.as_ref()?;
 
@@ -52,6 +53,14 @@ fn never_asked_for(group: &Group<'_>, partition: &TopicPartition, at: Instant) -
     let first = by_then().rev().take_while(holds_back).last()?;
 
     let names = |one: &Assigned, id: &str| one.assignments.iter().any(|(named, _)| named == id);
+    let is_new = group.cluster.added_partitions.get(partition).is_some_and(|added| *added < last.at)
+        && group.knows_of(partition).is_some_and(|known| first.at < known);
+    if is_new && first.assignments.iter().any(|(member, _)| !names(last, member)) {
+        return Some(Excuse::new(
+            format!("group.instance.id={instance}"),
+            "The group's leader is a static member, and rejoined with a new member id after partitions were added. Kafka lets it skip the assignment (KIP-814), so the new partitions stay unassigned until the group changes again.",
+        ));
+    }
     let was_replaced = group.ownerships_of(partition).any(|(_, owner)| {
         owner.until.is_none_or(|until| first.at <= until)
             && names(first, &owner.member)

@@ -100,7 +100,8 @@ pub(super) fn repeated_truncation(site: &Watched<'_>) -> Option<String> {
         let (What::Event(event), Some(node)) = (&happening.what, happening.node) else { return None };
         match event {
             Event::BecameFollower { partition, .. } => _ = counts.remove(&(node, partition)),
-            Event::Truncated { partition, .. } => {
+            // No event says when a broker follows a new leader of the metadata log.
+            Event::Truncated { partition, .. } if *partition != TopicPartition::cluster_metadata() => {
                 let count = counts.entry((node, partition)).or_default();
                 *count += 1;
                 return (*count > TRUNCATIONS_MAX).then(|| {
@@ -120,11 +121,16 @@ pub(super) fn fenced_leader(site: &Watched<'_>) -> Option<String> {
     let mut state = State::default();
     // One decision of the controller unfences a broker and elects it, in any order of events.
     site.happenings().chunk_by(|one, next| one.at == next.at).find_map(|instant| {
-        let before = state.fenced.clone();
+        let mut before = state.fenced.clone();
+        for happening in instant {
+            if let What::Event(Event::BrokerUnfenced { broker }) = &happening.what {
+                before.remove(broker);
+            }
+        }
         instant.iter().for_each(|happening| state.take(happening));
         instant.iter().find_map(|happening| match &happening.what {
             What::Event(Event::LeaderElected { partition, leader: Some(leader), .. })
-                if before.contains(leader) && state.fenced.contains(leader) =>
+                if before.contains(leader) =>
             {
                 Some(format!(
                     "Broker {leader} was elected leader of {partition} at {} while it was fenced.",

@@ -85,13 +85,13 @@ pub(super) fn recovery(plan: &Plan) -> Duration {
     let election =
         broker.quorum.fetch_timeout + (broker.quorum.election_timeout + broker.quorum.backoff_max) * 2;
     let writers = plan.writers().map(|it| it.config).map(|it| {
-        it.request_timeout.max(it.socket_connection_setup_timeout_max)
+        it.request_timeout.max(it.socket_connection_setup_timeout).max(it.socket_connection_setup_timeout_max)
             + it.reconnect_backoff_max
             + it.retry_backoff_max
             + it.linger
     });
     let readers = plan.consumers.iter().map(|it| &it.config).map(|it| {
-        it.request_timeout.max(it.socket_connection_setup_timeout_max)
+        it.request_timeout.max(it.socket_connection_setup_timeout).max(it.socket_connection_setup_timeout_max)
             + it.reconnect_backoff_max
             + it.retry_backoff_max
             + it.fetch_max_wait

@@ -8,7 +8,7 @@ use tribunal_reports::format;
 
 use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
-use crate::evidence::history::SendOutcome;
+use crate::evidence::history::{Send, SendOutcome};
 use crate::judge::measure::{Availability, Span};
 use crate::judge::state::State;
 use crate::scenario::plan::Action;
@@ -34,6 +34,37 @@ impl Watched<'_> {
             self.run.history.producers.iter().find(|it| it.name == client).and_then(|it| it.table.as_ref());
         let plan = self.plan.producers.iter().find(|it| Some(&it.name) == table);
         plan.and_then(|it| it.transaction.as_ref()).is_some_and(|transaction| transaction.shares_id)
+    }
+
+    /// Whether a partition was without a leader at the end of `patience`, or a send to it failed later or waited as long. An outage
+    /// also lasts while producers without keys write elsewhere.
+    fn is_missed(&self, partition: &TopicPartition, outage: Span, patience: Duration) -> bool {
+        let due = outage.start.after(patience);
+        let topic = |table: &Option<String>| {
+            self.plan.producers.iter().find(|it| Some(&it.name) == table.as_ref()).map(|it| &it.topic)
+        };
+        let is_late = |send: &Send| {
+            let end = send.completed.map_or(outage.end, |completed| completed.min(outage.end));
+            let has_failed = send.completed == Some(end) && send.acknowledged().is_none();
+            due < end && (has_failed || end.since(send.invoked) > patience)
+        };
+        let state = State::at(&self.run.view, due);
+        state.partitions.get(partition).is_none_or(|decided| decided.leader.is_none())
+            || self.run.history.load_sends().any(|(producer, send)| {
+                is_late(send)
+                    && send.abandoned().is_none()
+                    && send.placed.is_none_or(|placed| placed == partition.partition)
+                    && topic(&producer.table) == Some(&partition.topic)
+            })
+    }
+
+    /// Whether a send is part of a transaction that its producer kept open for too long.
+    fn is_in_expired_transaction(&self, table: Option<&String>, send: &Send) -> bool {
+        let Some(plan) = self.plan.producers.iter().find(|it| Some(&it.name) == table) else { return false };
+        let mut transactions = self.run.history.transactions.iter();
+        let its = transactions.rfind(|it| it.producer == send.record.producer && it.began <= send.invoked);
+        its.zip(send.completed)
+            .is_some_and(|(its, end)| end.since(its.began) >= plan.config.transaction_timeout)
     }
 
     /// Whether the machines that run are enough for a partition. A transaction would need its coordinator, too.
@@ -72,7 +103,8 @@ pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
     let patience = recovery_of_clients(site.plan);
     let of_partition = site.measured.partitions.iter().find_map(|(partition, availability)| {
         let is_due = |(quiet, part): &(&Quiet, Span)| {
-            quiet.is_whole || site.can_serve(partition, part.start.after(patience))
+            (quiet.is_whole || site.can_serve(partition, part.start.after(patience)))
+                && site.is_missed(partition, *part, patience)
         };
         let (_, part) = site.overdue(availability, patience).find(is_due)?;
         Some(stalled(&format!("{partition} acknowledged no write"), part, patience))
@@ -139,7 +171,9 @@ pub(super) fn unknown_outcome(site: &Watched<'_>) -> Option<String> {
             let is_in = |quiet: &Quiet| {
                 quiet.is_whole && quiet.has_settled(send.invoked, patience) && completed < quiet.span.end
             };
-            site.quiet.iter().any(is_in).then(|| {
+            let is_needless = site.quiet.iter().any(is_in)
+                && !site.is_in_expired_transaction(producer.table.as_ref(), send);
+            is_needless.then(|| {
                 let at = format::moment(send.invoked.as_nanos());
                 format!(
                     "The send of {} at {at} has an unknown outcome ({why}), although no fault affected it.",

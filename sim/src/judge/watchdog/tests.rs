@@ -1,1 +1,218 @@
-//! Each watchdog, on a run that is changed to have what it looks for.
+//! Each watchdog is silent on a correct run, and reports the harm that is put into the evidence of that run.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use tribunal_engine::epoch::LeaderEpoch;
+use tribunal_engine::event::{ElectionReason, Event, TruncationReason};
+use tribunal_engine::id::NodeId;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::record::batches;
+
+use super::*;
+use crate::evidence::history::{Send, SendOutcome};
+use crate::evidence::view::{Happening, Rebalance, What};
+use crate::judge::measure::{Span, measure};
+use crate::sample::orders;
+
+/// The timeouts add up to about 13 s.
+const SCENARIO: &str = r#"format = 1
+name = "Watched"
+run = { duration = "50s", network = "direct" }
+topic.orders = { replication = 3, config = { "min.insync.replicas" = 2 } }
+fault.crash = { at = "2s", action = "crash", target = "leader(orders/0)", for = "3s" }
+fault.restart = { at = "3s", action = "restart", target = "consumer audit", for = "1s" }
+
+[cluster.config]
+"broker.session.timeout.ms" = 1000
+"broker.heartbeat.interval.ms" = 200
+"replica.lag.time.max.ms" = 1000
+"replica.socket.timeout.ms" = 1000
+"controller.socket.timeout.ms" = 1000
+"offsets.topic.num.partitions" = 1
+
+[producer.shop]
+topic = "orders"
+rate = "4/s"
+config = { "delivery.timeout.ms" = 3000, CLIENT }
+
+[consumer.audit]
+topics = ["orders"]
+config = { CLIENT }
+
+[consumer.billing]
+topics = ["orders"]
+members = 1
+config = { "session.timeout.ms" = 6000, "heartbeat.interval.ms" = 1000, "max.poll.interval.ms" = 6000, CLIENT }
+"#;
+const CLIENT: &str = r#""request.timeout.ms" = 1000, "socket.connection.setup.timeout.ms" = 1000, "socket.connection.setup.timeout.max.ms" = 1000"#;
+
+struct Case {
+    plan: Plan,
+    run: RunOutcome,
+}
+
+impl Case {
+    fn new() -> Case {
+        let text = SCENARIO.replace("CLIENT", CLIENT);
+        let (mut scenario, _) =
+            crate::scenario::parse("watched.toml", &text).unwrap_or_else(|problems| panic!("{problems}"));
+        let plan = scenario.variants.remove(0);
+        let run = crate::run::run_for_campaign(&plan, 1);
+        Case { plan, run }
+    }
+
+    /// So many seconds into the load.
+    fn at(&self, seconds: u64) -> Instant {
+        self.run.load().0.after(Duration::from_secs(seconds))
+    }
+
+    fn happens(&mut self, seconds: u64, event: Event) {
+        let at = self.at(seconds);
+        let place = self.run.view.happenings.partition_point(|it| it.at <= at);
+        self.run
+            .view
+            .happenings
+            .insert(place, Happening { at, node: Some(NodeId(1)), what: What::Event(event) });
+    }
+
+    fn sends(&mut self, from: u64, to: u64) -> impl Iterator<Item = &mut Send> {
+        let span = self.at(from)..self.at(to);
+        self.run.history.sends.iter_mut().flatten().filter(move |send| span.contains(&send.invoked))
+    }
+
+    fn fail_sends(&mut self, from: u64, to: u64) {
+        self.sends(from, to)
+            .for_each(|send| send.outcome = SendOutcome::Failed("NOT_ENOUGH_REPLICAS".to_owned()));
+    }
+
+    fn reported_with(&self, measured: &Measured) -> Vec<&'static str> {
+        alarms(&self.plan, &self.run, measured).iter().map(|alarm| alarm.watchdog.name()).collect()
+    }
+
+    fn reported(&self) -> Vec<&'static str> {
+        self.reported_with(&measure(&self.plan, &self.run))
+    }
+}
+
+const NOTHING: [&str; 0] = [];
+
+#[test]
+fn a_cluster_that_recovers_is_not_slow_and_a_restarted_consumer_reads_again() {
+    let case = Case::new();
+    assert_eq!(case.reported(), NOTHING);
+    let measured = measure(&case.plan, &case.run);
+    let (_, outage) = measured.longest_read_outage().expect("the consumer was away");
+    assert!(outage.length() < Duration::from_secs(3), "{outage:?}");
+}
+
+#[test]
+fn writes_that_fail_for_longer_than_all_timeouts_are_a_stall() {
+    let mut case = Case::new();
+    case.fail_sends(20, 28);
+    assert_eq!(case.reported(), NOTHING);
+    case.fail_sends(28, 45);
+    assert_eq!(case.reported(), ["write-stall"]);
+    // Time does not count while a fault is active.
+    case.run.faults[1].ended = Some(case.at(40));
+    assert_eq!(case.reported(), NOTHING);
+}
+
+#[test]
+fn a_partition_to_which_nobody_writes_does_not_stall() {
+    let case = Case::new();
+    let mut measured = measure(&case.plan, &case.run);
+    let outage = Span { start: case.at(20), end: case.at(45) };
+    measured.partitions.get_mut(&orders()).expect("measured").outages.push(outage);
+    assert_eq!(case.reported_with(&measured), NOTHING);
+}
+
+#[test]
+fn a_consumer_that_gets_nothing_stalls() {
+    let case = Case::new();
+    let mut measured = measure(&case.plan, &case.run);
+    let outage = Span { start: case.at(20), end: case.at(45) };
+    measured.readers.values_mut().next().expect("a consumer").outages.push(outage);
+    assert_eq!(case.reported_with(&measured), ["read-stall"]);
+}
+
+#[test]
+fn a_replica_that_does_not_rejoin_stalls() {
+    let mut case = Case::new();
+    let restarted = case.at(5);
+    case.run
+        .view
+        .happenings
+        .retain(|it| it.at < restarted || !matches!(it.what, What::Event(Event::IsrChanged { .. })));
+    assert_eq!(case.reported(), ["replica-stall"]);
+}
+
+#[test]
+fn an_unknown_outcome_needs_a_fault() {
+    let mut case = Case::new();
+    for (from, reported) in [(6, NOTHING.as_slice()), (40, &["unknown-outcome"])] {
+        case.sends(from, 50).next().expect("a send").outcome = SendOutcome::Unknown("timed out".to_owned());
+        assert_eq!(case.reported(), reported);
+    }
+}
+
+#[test]
+fn a_broker_is_fenced_only_after_a_fault() {
+    let mut case = Case::new();
+    for (seconds, reported) in [(10, NOTHING.as_slice()), (40, &["needless-election"])] {
+        case.happens(seconds, Event::BrokerFenced { broker: NodeId(2) });
+        assert_eq!(case.reported(), reported);
+    }
+}
+
+#[test]
+fn a_group_rebalances_only_after_a_fault() {
+    let mut case = Case::new();
+    for (seconds, reported) in [(10, NOTHING.as_slice()), (45, &["needless-rebalance"])] {
+        let began = case.at(seconds);
+        let group = case.run.view.groups.get_mut("billing").expect("the group");
+        group.rebalances.push(Rebalance {
+            began,
+            epoch: 9,
+            why: "member-joined".to_owned(),
+            ended: Some(began),
+        });
+        assert_eq!(case.reported(), reported);
+    }
+}
+
+#[test]
+fn a_third_truncation_in_one_epoch_is_reported() {
+    let mut case = Case::new();
+    let reason = TruncationReason::ToHighWatermark;
+    let truncated = Event::Truncated { partition: orders(), from: Offset(9), to: Offset(8), reason };
+    case.happens(30, truncated.clone());
+    assert_eq!(case.reported(), NOTHING);
+    case.happens(31, truncated.clone());
+    case.happens(32, truncated);
+    assert_eq!(case.reported(), ["repeated-truncation"]);
+}
+
+#[test]
+fn a_fenced_broker_must_not_be_elected() {
+    let mut case = Case::new();
+    let (leader, isr) = (Some(NodeId(2)), [1, 2, 3].map(NodeId).to_vec());
+    let reason = ElectionReason::Preferred;
+    case.happens(
+        11,
+        Event::LeaderElected { partition: orders(), leader, epoch: LeaderEpoch(9), isr, reason },
+    );
+    assert_eq!(case.reported(), NOTHING);
+    case.happens(10, Event::BrokerFenced { broker: NodeId(2) });
+    assert_eq!(case.reported(), ["fenced-leader"]);
+}
+
+#[test]
+fn a_missing_batch_is_a_gap_in_the_sequence_numbers() {
+    let mut case = Case::new();
+    let log = case.run.replica_logs.get_mut(&(orders(), NodeId(1))).expect("a log");
+    let mut all: Vec<Bytes> = batches(log.clone()).map(|batch| batch.expect("intact").to_bytes()).collect();
+    all.remove(all.len() - 5);
+    *log = all.concat().into();
+    assert_eq!(case.reported(), ["sequence-gap"]);
+}

@@ -55,6 +55,12 @@ impl Strike {
         self.action == Action::Add && self.targets.0.iter().any(is)
     }
 
+    /// Whether it may restart a member of `[consumer.NAME]` with another `group.protocol`.
+    pub(crate) fn changes_protocol_of(&self, consumer: &str) -> bool {
+        let is = |target: &Target| matches!(target.base(), Target::Consumer(name) if name == consumer);
+        self.config.contains_key("group.protocol") && self.targets.0.iter().any(is)
+    }
+
     /// Whether it ends by itself, at the latest when what it began is done; otherwise it ends with the load.
     #[must_use]
     pub fn ends_before_load(&self) -> bool {

@@ -21,5 +21,6 @@ mod settings_files;
 mod shards;
 mod shrink;
 mod streams;
+mod swarm;
 mod terminal;
 mod varying_load;

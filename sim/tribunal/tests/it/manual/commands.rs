@@ -107,6 +107,7 @@ tested! {
     settings_files: "docs/settings-files.md",
     shrink: "docs/shrink.md",
     stream_scenarios: "docs/stream-scenarios.md",
+    swarm: "docs/swarm.md",
     test_a_change: "docs/test-a-change.md",
     write_a_scenario: "docs/write-a-scenario.md",
 }
