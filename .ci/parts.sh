@@ -246,7 +246,7 @@ part_browser() {
         in_browser site-lost --seeds 1..2 --no-advice
     fi
     local swarm=target/ci/browser/swarm
-    "$tribunal" swarm --worlds 1..3 --protocol committed-read-to-high-watermark --shrink-runs 4 --out "$swarm" || [ $? = 1 ]
+    "$tribunal" swarm --worlds 1..3 --protocol truncate-to-high-watermark --shrink-runs 4 --out "$swarm" || [ $? = 1 ]
     reports/tests/browser/run.sh "$swarm/report.html" "$swarm/screenshots"
 }
 

@@ -640,6 +640,13 @@ pub const WORDS: &[Word] = &[
         kafka: "Streams: time",
     },
     Word {
+        word: "swarm",
+        also: &["world", "worlds", "finding"],
+        meaning: "A search with random scenarios, called worlds. `tribunal swarm` draws each from its number, \
+                  runs it once, and groups what it finds.",
+        kafka: "",
+    },
+    Word {
         word: "takeover",
         also: &["takeover max", "takeover p50"],
         meaning: "The time from the failure of a group member until another member owns its partition. Most \
@@ -771,6 +778,13 @@ pub const WORDS: &[Word] = &[
                   had been acknowledged (and committed, if it uses read_committed). With acks=0 or acks=1 \
                   this includes waiting for replication, because consumers read only below the high \
                   watermark. It is measured until the load ends.",
+        kafka: "",
+    },
+    Word {
+        word: "watchdog",
+        also: &["watchdogs"],
+        meaning: "A check for harm that violates no guarantee, such as a stall that is longer than all \
+                  timeouts together. The measure `slow` counts the watchdogs that report something.",
         kafka: "",
     },
     Word {

@@ -21,6 +21,8 @@ pub struct Swarm {
     pub last: u64,
     /// The options that all worlds were drawn with, as a command line has them.
     pub options: Vec<String>,
+    /// What the reader should know about these options, in sentences.
+    pub notes: Vec<String>,
     /// Whether it was interrupted.
     pub partial: bool,
     /// The worlds that ran.

@@ -455,7 +455,8 @@ impl<'a> ChangeBuilder<'a> {
             return differs(&[], &self.partition.last_known_elr);
         }
         let empty = self.keeps_elr && change.isr.as_ref().is_some_and(Vec::is_empty);
-        let last = self.partition.leader.filter(|_| empty)?;
+        // A leader that was elected while it was shutting down can lose its leadership before it leaves the ISR.
+        let last = self.partition.leader.or(self.partition.isr.first().copied()).filter(|_| empty)?;
         differs(&[last], &self.partition.last_known_elr)
     }
 }

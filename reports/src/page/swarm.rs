@@ -15,7 +15,7 @@ fn finding(swarm: &Swarm, number: usize, finding: &Finding) -> Markup {
             " " code { (finding.name) }
         }
         p { "In world " (finding.world) ": " (finding.example) }
-        p.muted { (finding.worlds.in_words()) "." @if !finding.also.is_empty() { " Also in these: " (finding.also.join("; ")) "." } }
+        p.muted { (finding.worlds.in_words()) "." @if !finding.also.is_empty() { " Also in some of these: " (finding.also.join("; ")) "." } }
         @if let Some(small) = &finding.small {
             p { "Shrunk to " (small.size) ": " a href=(format!("{}/report.html", small.directory)) { "the report of finding " (number) } "." }
             details { summary { (small.directory) "/scenario.toml" } div.scroll tabindex="0" { pre { (small.scenario) } } }
@@ -47,7 +47,9 @@ pub fn render_swarm(swarm: &Swarm) -> String {
         header.masthead { h1 { (swarm.title()) } p.product { "Tribunal" span.muted { " swarm " code { (swarm.hash) } } } }
         main {
             section id="verdict" class=(format!("verdict {}", class(outcome))) {
-                div.answer { h2 { (word) } p.lead { (sentence) } p { "Worlds: " (swarm.extent()) "." } }
+                div.answer { h2 { (word) } p.lead { (sentence) } p { "Worlds: " (swarm.extent()) "." }
+                    @for note in &swarm.notes { p { (note) } }
+                }
             }
             @if !swarm.findings.is_empty() {
                 section id="findings" {

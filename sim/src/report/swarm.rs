@@ -1,10 +1,11 @@
 //! The data of a swarm's page.
 
 use tribunal_reports::swarm::{FORMAT, Finding, Swarm, Verdict, Worlds};
+use tribunal_worlds::Own;
 
 use super::ENGINE_VERSION;
 use crate::campaign::shrink::Kind;
-use crate::campaign::swarm::{self, Group, Tally};
+use crate::campaign::swarm::{self, Fixed, Group, Tally};
 use crate::judge::situation::Situation;
 use crate::scenario::action;
 
@@ -38,8 +39,19 @@ fn finding((kind, group): (&Kind, &Group)) -> Finding {
     Finding { verdict, name, worlds: worlds(&group.worlds), world, example, also, small: None }
 }
 
+/// What somebody who tests their own settings could misread.
+fn notes(own: &Own) -> Vec<String> {
+    let replicas = format!(
+        "The topic has a replication factor of {}: that of --topic or default.replication.factor, or else 3.",
+        own.replicas
+    );
+    let outages = "Outages and failed sends during a fault are not findings. `tribunal trial` measures them.";
+    let is_shaped = own.broker.is_some() || own.topic.is_some();
+    is_shaped.then_some(replicas).into_iter().chain([outages.to_owned()]).collect()
+}
+
 /// A swarm from world `first` on, before its findings are shrunk. They are in the order of [`Tally::groups`].
-pub(crate) fn of(tally: &Tally, first: u64, options: &[String], partial: bool) -> Swarm {
+pub(crate) fn of(tally: &Tally, first: u64, (fixed, options): (&Fixed, &[String]), partial: bool) -> Swarm {
     let mut classes: Vec<(String, u64)> = tally.classes.clone().into_iter().collect();
     classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let untested = tally.untested.iter().map(|(why, some)| (format!("not tested: {why}"), worlds(some)));
@@ -54,6 +66,7 @@ pub(crate) fn of(tally: &Tally, first: u64, options: &[String], partial: bool) -
         first,
         last: tally.last.unwrap_or(first),
         options: options.to_vec(),
+        notes: fixed.own.iter().flat_map(notes).collect(),
         partial,
         worlds: tally.worlds,
         classes,

@@ -80,9 +80,9 @@ impl Class {
         match self {
             Class::Safe => "safe",
             Class::Calm => "without faults",
-            Class::RareHardware => "rare hardware",
-            Class::Weakened(_) => "one weak setting",
-            Class::Own => "your settings",
+            Class::RareHardware => "with faulty hardware",
+            Class::Weakened(_) => "with one weak setting",
+            Class::Own => "with your settings",
         }
     }
 
@@ -145,9 +145,11 @@ impl Weakness {
             Weakness::NoIdempotence => &["enable.idempotence=false", "max.in.flight"],
             Weakness::OneInSync => &["min.insync.replicas=1"],
             Weakness::UncleanElection => &["unclean.leader.election.enable=true"],
-            Weakness::NoFlush => &["flush.messages", "log.flush.interval.messages"],
+            Weakness::NoFlush => &["flush.", "log.flush.interval."],
             Weakness::Retention => &["retention.ms"],
-            Weakness::EarlyCommit => &["commit=before-processing", "commit=auto-async"],
+            Weakness::EarlyCommit => {
+                &["commit=before-processing", "commit=auto-async", "enable.auto.commit=true"]
+            }
         }
     }
 }

@@ -133,7 +133,10 @@ fn producer(draw: &mut Draw, scene: &mut Scene<'_>, name: &str, is_transactional
         _ => Table::new(),
     });
     let count = draw.weighted(&[(3, 1), (2, 2), (1, 3)]);
-    let mut table = table! { "topic" => TOPIC, "count" => count, "rate" => rate(draw, scene.timing, count) };
+    // Without batches, a slow network carries few records.
+    let most = if config.contains_key("batch.size") { 1200 } else { u32::MAX };
+    let mut table =
+        table! { "topic" => TOPIC, "count" => count, "rate" => rate(draw, scene.timing, count, most) };
     if scene.is_compacted || scene.program.is_some() || scene.own.is_some() || draw.percent(60) {
         table.extend(table! { "keys" => draw.one(if scene.program.is_none() { &[12, 50, 10_000] } else { &[12, 12, 50] }) });
         if scene.program.is_none() && scene.own.is_none() && draw.percent(25) {
@@ -164,9 +167,9 @@ fn producer(draw: &mut Draw, scene: &mut Scene<'_>, name: &str, is_transactional
 }
 
 /// The rate is low after the faults, where the load only has to show that writes succeed.
-fn rate(draw: &mut Draw, timing: Timing, clients: u32) -> Vec<Value> {
+fn rate(draw: &mut Draw, timing: Timing, clients: u32, most: u32) -> Vec<Value> {
     let per_minute = if timing.is_short {
-        draw.weighted(&[(3, 600), (3, 2400), (2, 9000)])
+        draw.weighted(&[(3, 600), (3, 2400), (2, 9000)]).min(most)
     } else {
         draw.one(&[6, 120, 360])
     } / clients;

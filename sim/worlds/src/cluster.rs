@@ -82,7 +82,7 @@ fn settings(draw: &mut Draw, scene: &mut Scene<'_>) -> Table {
         config.extend(
             table! { "offsets.retention.minutes" => 1, "offsets.retention.check.interval.ms" => 1000 },
         );
-        scene.accepted.push("offsets.retention.minutes");
+        scene.accepted.push("offsets.retention.");
     }
     config
 }

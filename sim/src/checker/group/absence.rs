@@ -7,7 +7,6 @@ use tribunal_engine::id::{NodeId, TopicName, TopicPartition};
 use tribunal_engine::time::{Duration, Instant};
 
 use crate::checker::FinishedRun;
-use crate::evidence::fault::Sides;
 use crate::evidence::view::{ClusterView, GroupView, Happening, Phase, What};
 
 /// A time in which a group owes nothing: faults keep the coordinator down, and none has taken its place; or it is empty.
@@ -95,11 +94,9 @@ pub(crate) fn while_log_is_hindered(view: &GroupView, run: &FinishedRun<'_>) -> 
     let replicas = Vec::from_iter(replicas);
     let minimum = run.plan.cluster.config.topic_defaults.min_insync_replicas;
     let hits = &run.view.hits;
+    let is_clients = |side: &[String]| side.iter().all(|name| name.starts_with("client "));
     let of_brokers = run.faults.iter().filter(|fault| {
-        let others = hits.sides.get(&fault.label()).map(Sides::hit_on_b).unwrap_or_default();
-        let is_clients =
-            |side: &[String]| !side.is_empty() && side.iter().all(|name| name.starts_with("client "));
-        !is_clients(&fault.targets) && !is_clients(others)
+        hits.sides.get(&fault.label()).is_none_or(|sides| !is_clients(&sides.a) && !is_clients(&sides.b))
     });
     let mut absences = Vec::new();
     for fault in of_brokers {

@@ -21,6 +21,7 @@ use crate::evidence::history::{Commit, CommitOutcome, PositionReset};
 use crate::evidence::view::What;
 use crate::evidence::view::{AcceptedCommit, GroupView};
 use crate::scenario::Guarantee;
+use crate::scenario::plan::Commit as Commits;
 use tribunal_engine::{config::OffsetReset, event::Event, time::Instant};
 
 /// The checker.
@@ -101,9 +102,12 @@ fn came_late(run: &FinishedRun<'_>, higher: &Stored, lower: &Violation) -> Optio
         let answered = commit.answered.filter(|_| commit.outcome == CommitOutcome::Acknowledged);
         answered.is_none_or(|answered| answered.since(commit.sent) >= config.retry_backoff)
     };
-    let late = commits.any(|(_, commit)| {
-        Some(commit.offset) == lower.offset && commit.sent < higher.since && sent_again(commit)
-    });
+    // A transaction commits the position, which may be past markers that follow the last record.
+    let passes_markers = table.group.as_ref().is_some_and(|group| group.commit == Commits::InTransaction);
+    let offsets = commits.clone().map(|(_, commit)| Some(commit.offset));
+    let offset = if passes_markers { offsets.filter(|it| *it <= lower.offset).max()? } else { lower.offset };
+    let late = commits
+        .any(|(_, commit)| Some(commit.offset) == offset && commit.sent < higher.since && sent_again(commit));
     late.then(|| {
         Excuse::new(
             table.request_timeout_setting(),

@@ -119,9 +119,14 @@ impl Refusal<'_, '_> {
 
     fn name_was_taken(&self) -> Option<Excuse> {
         let is_another = |member: &str| self.life.ownerships.iter().all(|own| own.member != member);
-        self.under_its_name()
-            .iter()
-            .find(|(it, member)| is_join(it) && is_another(member) && self.was_still_there(member, it.at))?;
+        let named = self.under_its_name();
+        // A join that its coordinator could not commit appears only when the next one loads it.
+        let is_first = |it: &Happening, member: &str| {
+            is_join(it) || !named.iter().any(|(other, id)| is_join(other) && *id == member)
+        };
+        named.iter().find(|(it, member)| {
+            is_first(it, member) && is_another(member) && self.was_still_there(member, it.at)
+        })?;
         self.blame_its_name(
             "A static member with group.protocol=consumer (KIP-848) stops with a fatal error if it restarts before the session of its previous instance has expired (UNRELEASED_INSTANCE_ID).",
         )

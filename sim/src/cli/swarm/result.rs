@@ -34,8 +34,12 @@ pub(super) fn conclude(
     stop: &AtomicBool,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let mut swarm =
-        report::swarm::of(tally, *drawn.numbers.start(), &drawn.options, stop.load(Ordering::Relaxed));
+    let mut swarm = report::swarm::of(
+        tally,
+        *drawn.numbers.start(),
+        (&drawn.fixed, &drawn.options),
+        stop.load(Ordering::Relaxed),
+    );
     let default = || Path::new(files::FOLDER).join(format!("swarm-{}", &swarm.hash[..8]));
     let folder = (!output.no_report).then(|| output.out.clone().unwrap_or_else(default));
     // Shrinking can take longer than the swarm, so the verdict comes first. The files are written even if it cannot be shown.
@@ -147,6 +151,7 @@ fn verdict_text(swarm: &Swarm, style: Style) -> String {
         format!("{}\n\n{}\n\n", style.bold(&swarm.title()), style.outcome(outcome, headline.trim()));
     text += &row("worlds", &swarm.extent(), style);
     text += &row("reached", &swarm.reach(), style);
+    text.extend(swarm.notes.iter().map(|note| row("note", note, style)));
     for (why, worlds) in &swarm.open {
         text += &row("open", &format!("{why} ({})", worlds.in_words()), style);
     }
@@ -160,7 +165,9 @@ fn again(swarm: &Swarm, finding: &Finding, folder: Option<&Path>) -> String {
             let file: PathBuf = folder.join(&small.directory).join(SCENARIO);
             format!("tribunal replay {}", report::quoted(&file.to_string_lossy()))
         }
-        None => swarm.print_command(finding.world),
+        None => {
+            format!("{} && tribunal replay world-{}.toml", swarm.print_command(finding.world), finding.world)
+        }
     }
 }
 
@@ -170,6 +177,9 @@ fn conclusion_text(swarm: &Swarm, folder: Option<&Path>, exit: Exit, style: Styl
         let title = format!("{}. {} {}", index + 1, finding.verdict.word(), finding.name);
         text += &format!("\n{}\n", style.outcome(finding.verdict.outcome(), &title));
         text += &row("in", &finding.worlds.in_words(), style);
+        if !finding.also.is_empty() {
+            text += &row("also", &format!("in some of these: {}", finding.also.join("; ")), style);
+        }
         text += &row("example", &format!("world {}: {}", finding.world, finding.example), style);
         text.extend(finding.small.iter().map(|small| row("shrunk to", &small.size, style)));
         text += &format!("{:LABEL$}{}\n", "next", again(swarm, finding, folder));

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use tribunal_engine::id::TopicPartition;
+use tribunal_engine::message::Acks;
 use tribunal_engine::time::Instant;
 use tribunal_reports::format;
 
 use super::Watched;
 use super::quiet::{Quiet, recovery, recovery_of_clients};
-use crate::evidence::history::{Send, SendOutcome};
+use crate::evidence::history::{Send, SendOutcome, WAITED};
 use crate::judge::measure::{Availability, Span};
 use crate::judge::state::State;
 use crate::scenario::plan::Action;
@@ -120,6 +121,10 @@ pub(super) fn of_writes(site: &Watched<'_>) -> Option<String> {
 }
 
 pub(super) fn of_reads(site: &Watched<'_>) -> Option<String> {
+    // A consumer also waits for acknowledged records that were lost.
+    if site.plan.writers().any(|writer| writer.config.acks != Acks::All) {
+        return None;
+    }
     let patience = recovery_of_clients(site.plan);
     site.measured.readers.iter().find_map(|(reader, availability)| {
         let (_, part) = site.overdue(availability, patience).find(|(quiet, _)| quiet.is_whole)?;
@@ -167,7 +172,8 @@ pub(super) fn unknown_outcome(site: &Watched<'_>) -> Option<String> {
     producers.find_map(|(producer, sends)| {
         sends.iter().find_map(|send| {
             let SendOutcome::Unknown(why) = &send.outcome else { return None };
-            let completed = send.completed.filter(|_| send.abandoned().is_none())?;
+            // A send that waited for earlier ones shows only that its producer is overloaded.
+            let completed = send.completed.filter(|_| send.abandoned().is_none() && why != WAITED)?;
             let is_in = |quiet: &Quiet| {
                 quiet.is_whole && quiet.has_settled(send.invoked, patience) && completed < quiet.span.end
             };

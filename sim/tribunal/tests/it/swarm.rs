@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::command::{done, folder, refused, tribunal};
 
-const BUG: &str = "--protocol committed-read-to-high-watermark";
+const BUG: &str = "--protocol truncate-to-high-watermark";
 
 fn read(folder: &Path, file: &str) -> String {
     fs::read_to_string(folder.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
@@ -86,6 +86,7 @@ fn own_settings_are_in_every_world_and_their_secrets_in_no_output() {
     let own = "--producer producer.properties";
     let swarm = found(&folder, &format!("swarm --worlds 1..3 {own} --out out --shrink-runs 2 --json"));
     let findings = swarm["findings"].as_array().expect("a list");
+    assert!(swarm["notes"][0].as_str().is_some_and(|note| note.contains("Outages")), "{swarm}");
     assert!(findings.iter().all(|it| it["verdict"] == "allowed"), "{swarm}");
     assert!(findings.iter().any(|it| it["name"] == "no-acked-record-lost by acks=0"), "{swarm}");
     let mut texts: Vec<String> =
@@ -125,7 +126,7 @@ fn wrong_arguments_are_rejected() {
 #[test]
 fn known_bugs_names_the_first_world_in_which_a_swarm_finds_a_bug() {
     let folder = folder("known-bugs");
-    let table = done(&folder, "known-bugs committed-read-to-high-watermark --worlds 1..5 --json");
+    let table = done(&folder, "known-bugs truncate-to-high-watermark --worlds 1..5 --json");
     let world =
         serde_json::from_str::<Value>(&table).expect("JSON")["bugs"][0]["world"].as_u64().expect("found");
     let swarm = found(&folder, &format!("swarm --worlds 1..{world} {BUG} --no-report --json"));
