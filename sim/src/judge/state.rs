@@ -57,10 +57,10 @@ impl<'v> State<'v> {
                 (decided.leader, decided.isr) = (*leader, isr);
             }
             Event::IsrChanged { partition, isr, .. } => {
-                self.partitions.entry(partition).or_default().isr = isr
+                self.partitions.entry(partition).or_default().isr = isr;
             }
             Event::EligibleLeadersChanged { partition, elr } => {
-                self.partitions.entry(partition).or_default().eligible = elr
+                self.partitions.entry(partition).or_default().eligible = elr;
             }
             Event::BrokerFenced { broker } => _ = self.fenced.insert(*broker),
             Event::BrokerUnfenced { broker } => _ = self.fenced.remove(broker),

@@ -179,13 +179,13 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     let mut tally = Tally::default();
     let numbers: Vec<u64> = drawn.numbers.clone().collect();
     visit(&drawn.fixed, (&numbers, arguments.time), output.jobs(), &stop, streams, &mut |visit| {
-        tally.add(visit)
+        tally.add(visit);
     });
     result::conclude(&drawn, &tally, output, &stop, streams)
 }
 
 /// Visits worlds in their order until the time is over, and shows the progress. Those that have begun by then are finished.
-#[expect(clippy::disallowed_methods, reason = "the clock decides only how many worlds run")]
+#[expect(clippy::disallowed_types, reason = "the clock decides only how many worlds run")]
 fn visit(
     fixed: &Fixed,
     (numbers, time): (&[u64], Option<Duration>),
