@@ -105,6 +105,9 @@ impl SourceEvent {
 
 /// Reads an external system. Its records are written at least once, in the order of [`Source::poll`].
 pub trait Source {
+    /// Whether its users can set `errors.tolerance`, which messages about a refused record then offer.
+    const CAN_SKIP: bool = true;
+
     /// Called first, with the positions that the worker has stored for this connector.
     fn start(&mut self, stored: &Positions) -> impl Future<Output = Result<(), Error>>;
 

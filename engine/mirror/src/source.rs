@@ -212,6 +212,8 @@ impl<P: Platform> MirrorSource<P> {
 }
 
 impl<P: Platform> Source for MirrorSource<P> {
+    const CAN_SKIP: bool = false;
+
     async fn start(&mut self, stored: &Positions) -> Result<(), Error> {
         self.stored.clone_from(stored);
         Ok(())

@@ -244,6 +244,9 @@ pub type DiskOutcome = Result<DiskDone, DiskError>;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct DiskToken(pub u64);
 
+/// A lock from [`Disk::lock`].
+pub type Lock = Box<dyn std::any::Any>;
+
 /// A disk. The caller keeps the order within a directory: it starts an operation when the one before it ended. Only an append or a
 /// read may run beside one other operation: a sync, a read, or an operation on another file.
 pub trait Disk: Clone + 'static {
@@ -258,6 +261,15 @@ pub trait Disk: Clone + 'static {
     /// One file, by its directory and name: `data/lines`.
     fn file(&self, path: &str) -> DiskFile<Self> {
         DiskFile::new(self.clone(), path.into())
+    }
+
+    /// Keeps other processes from taking the same lock, until the result is dropped or this process ends. It is `None` if another
+    /// one has it. A disk that only one process can reach has nothing to do.
+    ///
+    /// # Errors
+    /// [`DiskError::Io`] if the lock file at `path` cannot be created.
+    fn lock(&self, _path: &str) -> Result<Option<Lock>, DiskError> {
+        Ok(Some(Box::new(())))
     }
 
     /// The names and lengths of the files of a directory, sorted by name; empty if it does not exist.

@@ -45,6 +45,7 @@ impl CaptureConfig {
     /// Takes them from a connector's settings.
     pub fn new(settings: &mut Settings) -> CaptureConfig {
         use SnapshotMode::{Initial, InitialOnly, NoData, WhenNeeded};
+        settings.renamed("database.server.name", "topic.prefix");
         let (topic_prefix, slot) =
             (settings.required("topic.prefix"), settings.text("slot.name", "debezium"));
         settings.topic("topic.prefix", &topic_prefix);
@@ -62,11 +63,8 @@ impl CaptureConfig {
         }
         settings.only("slot.drop.on.stop", &["false"], ": without its slot, a connector misses changes");
         settings.only("provide.transaction.metadata", &["false"], "");
-        settings.only(
-            "heartbeat.interval.ms",
-            &["0"],
-            ": the slot advances without heartbeats while the captured tables are idle",
-        );
+        // The slot advances without heartbeats while the captured tables are idle.
+        settings.without_effect(&["heartbeat.*", "topic.heartbeat.*"]);
         let modes = [
             ("initial", Initial),
             ("no_data", NoData),

@@ -40,6 +40,7 @@ impl ConnectorConfig {
     fn new(worker: &WorkerConfig, settings: &mut Settings) -> ConnectorConfig {
         // A maximum: each connector has one task.
         settings.number("tasks.max", 1, 1..=i32::MAX);
+        settings.without_effect(&["tasks.max.enforce", "config.action.reload"]);
         settings.only("transforms", &[""], ": there are no transformations");
         settings.only("predicates", &[""], ": there are no transformations");
         // They apply to converters that can fail temporarily, and ours cannot.

@@ -18,7 +18,13 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// [`Error::Config`] with what cannot be read, by line.
 pub fn parse(bytes: &[u8]) -> Result<Properties, Error> {
     let text = properties::decode(bytes);
-    if text.trim_start().starts_with('{') {
+    let is_comment = |line: &&str| line.is_empty() || line.starts_with(['/', '*', '#']);
+    if text
+        .lines()
+        .map(str::trim_start)
+        .find(|line| !is_comment(line))
+        .is_some_and(|line| line.starts_with(['{', '[']))
+    {
         return from_json(&text).map_err(|problem| Error::Config(vec![problem]));
     }
     let (mut settings, mut problems) = (Properties::new(), Vec::new());
@@ -35,7 +41,9 @@ fn from_json(text: &str) -> Result<Properties, String> {
     let json: Value = serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"))?;
     let mut settings = Properties::new();
     for object in [Some(&json), json.get("config")].into_iter().flatten() {
-        let Value::Struct(fields) = object else { return Err("`config` must be an object".to_owned()) };
+        let Value::Struct(fields) = object else {
+            return Err("the connector and its `config` must be JSON objects".to_owned());
+        };
         for (name, value) in fields {
             let value = match (&**name, value) {
                 ("config", _) | (_, Value::Null) => continue,

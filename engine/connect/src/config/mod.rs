@@ -1,4 +1,5 @@
-//! The settings of a worker and its connectors, under Kafka's names. A setting is supported, or refused by name.
+//! The settings of a worker and its connectors, under Kafka's names. A setting is supported, listed as having no effect, or
+//! refused by name.
 
 mod connector;
 mod files;
@@ -10,6 +11,6 @@ mod worker;
 
 pub use connector::{ConnectorConfig, ErrorHandling, SinkConfig, SourceConfig};
 pub use files::{Providers, parse};
-pub use settings::Settings;
+pub use settings::{Settings, log_without_effect};
 pub use unsupported::is_of_distributed_worker;
 pub use worker::{OffsetStorage, WorkerConfig, is_class};

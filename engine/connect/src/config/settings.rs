@@ -17,12 +17,13 @@ pub struct Settings {
     rest: Properties,
     asked: Vec<String>,
     problems: Vec<String>,
+    without_effect: Vec<String>,
 }
 
 impl<N: Into<String>, V: Into<String>> FromIterator<(N, V)> for Settings {
     fn from_iter<I: IntoIterator<Item = (N, V)>>(given: I) -> Settings {
         let rest = given.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
-        Settings { rest, asked: Vec::new(), problems: Vec::new() }
+        Settings { rest, asked: Vec::new(), problems: Vec::new(), without_effect: Vec::new() }
     }
 }
 
@@ -126,6 +127,28 @@ impl Settings {
         taken
     }
 
+    /// Takes settings that only tune another implementation: names, and prefixes that end with `*`. [`Settings::finish`] lists them.
+    pub fn without_effect(&mut self, names: &[&str]) {
+        self.asked.extend(names.iter().filter(|name| !name.ends_with('*')).map(|name| (*name).to_owned()));
+        let taken = self.rest.extract_if(.., |name, _| unsupported::is_among(name, names));
+        self.without_effect.extend(taken.map(|(name, _)| name));
+    }
+
+    /// Refuses a former name, unless it repeats the value of the new one. Call it before the new one is taken.
+    pub fn renamed(&mut self, old: &str, new: &str) {
+        let Some(value) = self.rest.remove(old) else { return };
+        match self.rest.get(new) {
+            Some(same) if same.trim() == value.trim() => self.without_effect.push(old.to_owned()),
+            Some(_) => self.problem(format!(
+                "`{old}` is now called `{new}`, which has another value here; keep the right value under the new name"
+            )),
+            None => {
+                self.problem(format!("`{old}` is now called `{new}`; rename it"));
+                self.rest.insert(new.to_owned(), value);
+            }
+        }
+    }
+
     /// Takes all that are left.
     pub fn take_rest(&mut self) -> Properties {
         std::mem::take(&mut self.rest)
@@ -154,11 +177,11 @@ impl Settings {
         Error::Config(self.problems)
     }
 
-    /// Ends the reading.
+    /// Ends the reading, and returns the names of the settings that have no effect.
     ///
     /// # Errors
     /// [`Error::Config`] with every problem, and every setting that nobody took.
-    pub fn finish(mut self) -> Result<(), Error> {
+    pub fn finish(mut self) -> Result<Vec<String>, Error> {
         for name in self.rest.keys() {
             let nearest = nearest::nearest(name, self.asked.iter().map(String::as_str));
             self.problems.push(match (unsupported::reason(name), nearest) {
@@ -169,6 +192,14 @@ impl Settings {
                 (None, None) => format!("`{name}` is not a supported setting here; remove it"),
             });
         }
-        if self.problems.is_empty() { Ok(()) } else { Err(self.abandon()) }
+        self.without_effect.sort();
+        if self.problems.is_empty() { Ok(self.without_effect) } else { Err(self.abandon()) }
+    }
+}
+
+/// Logs in one line what [`Settings::finish`] has returned for `owner`, such as "the worker".
+pub fn log_without_effect(owner: &str, names: &[String]) {
+    if !names.is_empty() {
+        tracing::warn!("these settings of {owner} have no effect here: {}", names.join(", "));
     }
 }

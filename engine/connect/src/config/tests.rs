@@ -39,7 +39,7 @@ fn the_worker_of_kafkas_quickstart_is_read_with_kafkas_defaults() {
 
 #[test]
 fn every_setting_that_is_not_supported_is_refused_by_name_and_no_password_is_shown() {
-    let more = "group.id=a\nlisteners=http://:8083\noffset.flush.intervall.ms=1\noffset.flush.timeout.ms=soon\nproducer.acks=2\n\
+    let more = "group.id=a\nssl.protocol=TLS\noffset.flush.intervall.ms=1\noffset.flush.timeout.ms=soon\nproducer.acks=2\n\
         producer.ssl.key.password=hunter2\nkey.converter=io.confluent.connect.avro.AvroConverter\nexactly.once.source.support=enabled";
     let Err(Error::Config(problems)) = worker(more) else { panic!("accepted") };
     let names = more.lines().map(|line| line.split('=').next().unwrap());
@@ -68,7 +68,7 @@ fn a_sink_cannot_commit_early_or_read_its_own_dead_letters() {
 fn debeziums_json_is_read_and_what_is_missing_or_unsupported_is_named() {
     let mut given = settings(
         r#"{"config": {"database.hostname": "db", "database.port": 5433, "database.password": "hunter2", "database.sslmode": "require",
-            "topic.prefix": "shop", "table.include.list": "public.(", "heartbeat.action.query": "x", "slot.name": "A", "tombstones.on.delete": false}}"#,
+            "topic.prefix": "shop", "table.include.list": "public.(", "message.key.columns": "x", "slot.name": "A", "tombstones.on.delete": false}}"#,
     );
     assert!(!CaptureConfig::new(&mut given).tombstones);
     PostgresConfig::new(&mut given);
@@ -83,9 +83,32 @@ fn debeziums_json_is_read_and_what_is_missing_or_unsupported_is_named() {
             "database.user",
             "database.dbname",
             "table.include.list",
-            "heartbeat.action.query"
+            "message.key.columns"
         ]
     );
+}
+
+#[test]
+fn tuning_is_listed_and_a_former_name_is_refused_with_the_new_one() {
+    let finish = |more: &str| {
+        let known = "database.hostname=db\ndatabase.user=u\ndatabase.dbname=d\ntopic.prefix=shop\nmax.batch.size=2048\n";
+        let mut given = settings(&format!("{known}{more}"));
+        CaptureConfig::new(&mut given);
+        PostgresConfig::new(&mut given);
+        given.finish().map_err(|error| error.to_string())
+    };
+    assert_eq!(
+        finish("database.server.name=shop\nheartbeat.interval.ms=10000").unwrap(),
+        ["database.server.name", "heartbeat.interval.ms", "max.batch.size"]
+    );
+    assert_eq!(
+        finish("schema.whitelist=sales").unwrap_err(),
+        "`schema.whitelist` is now called `schema.include.list`; rename it"
+    );
+    assert!(
+        finish("database.server.name=other").unwrap_err().contains("`topic.prefix`, which has another value")
+    );
+    assert!(worker("rest.port=8083\nconfig.storage.topic=configs\nmetrics.num.samples=2").is_ok());
 }
 
 #[test]
@@ -94,7 +117,8 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
         (r#"{"config": {"database.password": "hunter2" "a": 1}}"#, "line 1 column"),
         (r#"{"name": "a", "config": {"name": "b"}}"#, "`name` is given twice"),
         (r#"{"config": {"database.password": ["hunter2"]}}"#, "must be a string"),
-        ("a=1\ndatabase.password=hunter2\\uZZ", "line 2"),
+        ("// the orders\n{\"database.password\": \"hunter2\"}", "invalid JSON: expected value at line 1"),
+        ("name=a\ndatabase.password=hunter2\\uZZ", "line 2"),
     ] {
         let said = parse(text.as_bytes()).unwrap_err().to_string();
         assert!(said.contains(expected) && !said.contains("hunter2"), "{said}");

@@ -1,7 +1,7 @@
 //! Settings of Kafka Connect and Debezium that are refused, with the reason.
 
-const DISTRIBUTED: &[&str] = &[
-    "group.id",
+/// How distributed workers coordinate, apart from their `group.id`.
+pub(super) const DISTRIBUTED: &[&str] = &[
     "config.storage.*",
     "status.storage.*",
     "scheduled.rebalance.*",
@@ -11,24 +11,29 @@ const DISTRIBUTED: &[&str] = &[
     "connect.protocol",
     "worker.*",
 ];
-const REST: &[&str] = &["listeners", "admin.listeners", "rest.*", "access.control.*"];
+pub(super) const REST: &[&str] = &["listeners", "admin.listeners", "rest.*", "access.control.*"];
 
 /// Names, and prefixes that end with `*`.
 const REASONS: &[(&[&str], &str)] = &[
     (
-        &["heartbeat.*"],
-        "no heartbeats are needed, because the worker is standalone and a replication slot advances even while the captured \
-         tables are idle; remove it",
+        &["group.id"],
+        "the worker is standalone, and shares no connector with others; remove it, and run one worker",
     ),
-    (DISTRIBUTED, "the worker is standalone; remove it"),
-    (REST, "the worker has no REST API; remove it, and name the connectors' files on the command line"),
-    (&["transforms.*", "predicates.*"], "there are no transformations; remove it"),
+    (
+        &["transforms.*", "predicates.*"],
+        "there are no transformations. Without them, records and their topics can change",
+    ),
+    (
+        &["truncate.handling.mode"],
+        "it is now `skipped.operations`: `t` in place of `skip`, and `none` in place of `include`",
+    ),
+    (&["sanitize.field.names"], "it is now `field.name.adjustment.mode`, and only `none` is supported"),
     (&["topics.regex"], "list the topics in `topics`"),
     (&["transaction.boundary*", "offsets.storage.topic"], "sources write at least once; remove it"),
     (&["signal.*", "incremental.*"], "there are no signals and no incremental snapshots; remove it"),
     (
         &["message.key.columns"],
-        "the key is the table's primary key, or the index of its replica identity; remove it",
+        "the key is the index of the table's replica identity, or its primary key. Without this setting, keys and partitions can change",
     ),
     (
         &["security.*", "ssl.*", "sasl.*", "database.ssl*"],
@@ -36,7 +41,7 @@ const REASONS: &[(&[&str], &str)] = &[
     ),
 ];
 
-fn is_among(name: &str, names: &[&str]) -> bool {
+pub(super) fn is_among(name: &str, names: &[&str]) -> bool {
     names
         .iter()
         .any(|known| known.strip_suffix('*').map_or(name == *known, |prefix| name.starts_with(prefix)))
@@ -51,5 +56,5 @@ pub(super) fn reason(name: &str) -> Option<&'static str> {
 /// Whether a setting of a worker is about its group or its REST API, and so has no effect on a single worker's connectors.
 #[must_use]
 pub fn is_of_distributed_worker(name: &str) -> bool {
-    is_among(name, DISTRIBUTED) || is_among(name, REST)
+    name == "group.id" || is_among(name, DISTRIBUTED) || is_among(name, REST)
 }

@@ -4,7 +4,8 @@ use tribunal_engine::client::NewTopic;
 use tribunal_engine::config::{Properties, Scope};
 use tribunal_engine::time::Duration;
 
-use super::{Providers, Settings};
+use super::unsupported::{DISTRIBUTED, REST};
+use super::{Providers, Settings, log_without_effect};
 use crate::{Converter, Error};
 
 /// Where source offsets are stored.
@@ -53,6 +54,27 @@ const PRODUCER: [(&str, &str); 5] = [
     ("max.block.ms", "9223372036854775807"),
 ];
 const CONSUMER: [(&str, &str); 2] = [("enable.auto.commit", "false"), ("auto.offset.reset", "earliest")];
+/// Settings of Kafka's worker that only concern its own clients, caches and metrics.
+const WITHOUT_EFFECT: &[&str] = &[
+    "admin.client.id",
+    "admin.request.timeout.ms",
+    "admin.retries",
+    "admin.retry.*",
+    "client.dns.lookup",
+    "client.id",
+    "connections.max.idle.ms",
+    "internal.key.converter*",
+    "internal.value.converter*",
+    "metadata.*",
+    "metric.reporters",
+    "metrics.*",
+    "receive.buffer.bytes",
+    "reconnect.backoff.*",
+    "request.timeout.ms",
+    "retry.backoff.*",
+    "send.buffer.bytes",
+    "topic.tracking.*",
+];
 
 impl WorkerConfig {
     /// Reads a worker's settings.
@@ -94,7 +116,9 @@ impl WorkerConfig {
             creates_topics: settings.boolean("topic.creation.enable", true),
             providers: Providers::new(&mut settings),
         };
-        settings.finish().map(|()| config)
+        [WITHOUT_EFFECT, DISTRIBUTED, REST].into_iter().for_each(|names| settings.without_effect(names));
+        log_without_effect("the worker", &settings.finish()?);
+        Ok(config)
     }
 }
 
@@ -130,7 +154,8 @@ pub fn is_class(given: &str, class: &str, suffix: &str) -> bool {
 /// Takes `key.converter` or `value.converter`, with its own settings.
 pub(super) fn converter(settings: &mut Settings, name: &str) -> Option<Converter> {
     let schemas = settings.boolean(&format!("{name}.schemas.enable"), true);
-    // Schemas have no default values here, so both have the same effect.
+    settings.without_effect(&[&format!("{name}.schemas.cache.size")]);
+    // A null always stays null.
     settings.boolean(&format!("{name}.replace.null.with.default"), true);
     settings.only(&format!("{name}.decimal.format"), &["BASE64"], "");
     settings.only(&format!("{name}.converter.encoding"), &["UTF-8", "UTF8"], "");

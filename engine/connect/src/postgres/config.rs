@@ -6,6 +6,63 @@ use tribunal_engine::id::Endpoint;
 use super::types::{Decimals, TypeOptions};
 use crate::Settings;
 
+/// Debezium's settings for its queues, threads, timeouts and metrics, and those that its PostgreSQL connector ignores too.
+const WITHOUT_EFFECT: &[&str] = &[
+    "connection.validation.timeout.ms",
+    "custom.metric.tags",
+    "database.connectTimeout",
+    "database.history*",
+    "database.loginTimeout",
+    "database.query.timeout.ms",
+    "database.server.id",
+    "database.socketTimeout",
+    "database.tcpKeepAlive",
+    "errors.retry.delay.initial.ms",
+    "executor.shutdown.timeout.ms",
+    "extended.headers.enabled",
+    "include.schema.changes",
+    "incremental.snapshot.chunk.size",
+    "legacy.snapshot.max.threads",
+    "lsn.flush.timeout.*",
+    "max.batch.size",
+    "max.queue.size*",
+    "poll.interval.ms",
+    "query.fetch.size",
+    "schema.history.internal*",
+    "schema.refresh.mode",
+    "signal.poll.interval.ms",
+    "slot.max.retries",
+    "slot.retry.delay.ms",
+    "snapshot.delay.ms",
+    "snapshot.fetch.size",
+    "snapshot.isolation.mode",
+    "snapshot.lock.timeout.ms",
+    "snapshot.locking.mode",
+    "snapshot.max.threads*",
+    "snapshot.tables.order.by.row.count",
+    "statistics.metrics.enabled",
+    "streaming.delay.ms",
+    "topic.cache.size",
+];
+
+/// Settings that change the events or the slot, each with the one value that is supported.
+const FIXED: &[(&str, &str)] = &[
+    ("plugin.name", "pgoutput"),
+    ("binary.handling.mode", "bytes"),
+    ("interval.handling.mode", "numeric"),
+    ("hstore.handling.mode", "json"),
+    ("schema.name.adjustment.mode", "none"),
+    ("field.name.adjustment.mode", "none"),
+    ("event.processing.failure.handling.mode", "fail"),
+    ("include.schema.comments", "false"),
+    ("skip.messages.without.change", "false"),
+    ("table.ignore.builtin", "true"),
+    ("flush.lsn.source", "true"),
+    ("slot.failover", "false"),
+    ("topic.delimiter", "."),
+    ("xmin.fetch.interval.ms", "0"),
+];
+
 /// `publication.autocreate.mode`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Publishing {
@@ -22,6 +79,8 @@ pub(super) struct Filter {
 
 impl Filter {
     fn new(settings: &mut Settings, kind: &str) -> Filter {
+        settings.renamed(&format!("{kind}.whitelist"), &format!("{kind}.include.list"));
+        settings.renamed(&format!("{kind}.blacklist"), &format!("{kind}.exclude.list"));
         let mut list = |name: String| -> Vec<(String, Regex)> {
             let patterns = settings.list(&name, "");
             let compile = |pattern: String| match Regex::new(&format!("(?i)^(?:{pattern})$")) {
@@ -70,10 +129,10 @@ impl PostgresConfig {
 
     /// Takes them from a connector's settings.
     pub fn new(settings: &mut Settings) -> PostgresConfig {
-        settings.only("plugin.name", &["pgoutput"], "");
+        settings.without_effect(WITHOUT_EFFECT);
+        settings.renamed("toasted.value.placeholder", "unavailable.value.placeholder");
+        FIXED.iter().for_each(|(name, value)| settings.only(name, &[value], ""));
         settings.only("database.sslmode", &["disable", "allow", "prefer"], ": connections have no TLS");
-        settings.only("binary.handling.mode", &["bytes"], "");
-        settings.only("interval.handling.mode", &["numeric"], "");
         let (host, port) =
             (settings.required("database.hostname"), settings.number("database.port", 5432, 1..=u16::MAX));
         let publishing = [

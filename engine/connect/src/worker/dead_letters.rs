@@ -26,7 +26,7 @@ pub(super) struct DeadLetters<P: Platform> {
 impl<P: Platform> DeadLetters<P> {
     pub(super) async fn open(shared: &Shared<P>, config: &SinkConfig) -> Result<DeadLetters<P>, Error> {
         let Some(topic) = &config.dead_letters else { return Ok(DeadLetters { queue: None, skipped: 0 }) };
-        shared.ensure_topic(topic, true).await?;
+        shared.ensure_topic(topic).await?;
         let mut settings = config.connector.producer.clone();
         settings.insert("acks".to_owned(), "all".to_owned());
         let producer =

@@ -21,7 +21,7 @@ use tribunal_engine::time::{Duration, Instant};
 
 use self::offsets::OffsetStore;
 use crate::capture::{Capture, CaptureConfig};
-use crate::config::{SinkConfig, SourceConfig, is_class};
+use crate::config::{SinkConfig, SourceConfig, is_class, log_without_effect};
 use crate::{Error, FileSink, FileSource, Postgres, PostgresConfig, Settings, Sink, Source, WorkerConfig};
 
 /// The wait before a call is repeated after [`Error::Retriable`].
@@ -113,7 +113,9 @@ impl<P: Platform> Worker<P> {
         if self.tasks.iter().any(|(other, _)| *other == name) {
             settings.invalid("name", &name, "another connector has this name");
         }
-        settings.finish().map(|()| self.tasks.push((name, task)))
+        log_without_effect(&format!("connector {name}"), &settings.finish()?);
+        self.tasks.push((name, task));
+        Ok(())
     }
 
     /// Runs the connectors until `stop` ends, or all sources are exhausted. Then they store their offsets. The worker outlasts any

@@ -1,7 +1,8 @@
 //! Stores the positions of sources, in a file or in a compacted topic.
 //!
 //! The topic has Kafka's format: the key is `["CONNECTOR",PARTITION]` and the value is the position, both in JSON. The file has one
-//! line `[["CONNECTOR",PARTITION],POSITION]` for each, and is replaced as a whole.
+//! line `[["CONNECTOR",PARTITION],POSITION]` for each, and is replaced as a whole. So one worker at a time may use it, which
+//! holds the lock on `FILE.lock`.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -10,8 +11,10 @@ use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_engine::storage::{Disk as _, DiskFile};
+use tribunal_engine::message::{ConfigQuery, ConfigResource, ConfigResourceType};
+use tribunal_engine::storage::{Disk as _, DiskFile, Lock};
 use tribunal_engine::time::Duration;
 
 use super::Shared;
@@ -35,12 +38,13 @@ enum Place<P: Platform> {
 
 pub(super) struct OffsetStore<P: Platform> {
     place: OnceCell<Place<P>>,
+    lock: OnceCell<Lock>,
     connectors: RefCell<BTreeMap<String, Positions>>,
 }
 
 impl<P: Platform> Default for OffsetStore<P> {
     fn default() -> OffsetStore<P> {
-        OffsetStore { place: OnceCell::new(), connectors: RefCell::default() }
+        OffsetStore { place: OnceCell::new(), lock: OnceCell::new(), connectors: RefCell::default() }
     }
 }
 
@@ -52,19 +56,53 @@ fn key(connector: &str, partition: &SourcePartition) -> String {
     format!("[{},{}]", Value::from(connector).to_json(), partition.as_json())
 }
 
+/// Retention would delete the position of a quiet source, which would then start over.
+async fn check_compaction<P: Platform>(shared: &Shared<P>, topic: &str) -> Result<(), Error> {
+    const POLICY: &str = "cleanup.policy";
+    let resource = ConfigResource { kind: ConfigResourceType::Topic, name: topic.to_owned() };
+    let query = ConfigQuery { resource, keys: Some(vec![POLICY.to_owned()]) };
+    let described = loop {
+        let described =
+            shared.ask(async || shared.admin.describe_configs(vec![query.clone()], false).await).await;
+        // Not every broker knows a new topic yet.
+        match described.into_iter().find(|described| !described.error.is_retriable()) {
+            Some(described) => break described,
+            None => shared.clock().sleep(POLL).await,
+        }
+    };
+    if described.error != ErrorCode::None {
+        return Err(Error::Fatal(format!(
+            "cannot check that the offsets topic {topic} is compacted: {}. Allow DescribeConfigs on it",
+            described.error
+        )));
+    }
+    let policy =
+        described.configs.into_iter().find(|entry| entry.name == POLICY).and_then(|entry| entry.value);
+    match policy.as_deref().unwrap_or("delete") {
+        "compact" => Ok(()),
+        policy => Err(Error::Fatal(format!(
+            "the offsets topic {topic} has {POLICY}={policy}, so retention would delete stored positions. Set {POLICY}=compact on it"
+        ))),
+    }
+}
+
 impl<P: Platform> OffsetStore<P> {
     /// Waits for the cluster, and reads what is stored.
     pub(super) async fn open(&self, shared: &Shared<P>) -> Result<(), Error> {
-        shared.ask(async || shared.admin.describe_cluster().await).await;
         let place = match &shared.config.offsets {
             OffsetStorage::File(path) => {
-                let file = shared.kafka.platform().disk().file(path);
-                self.read_file(&file).await.map_err(|problem| {
+                let unusable = |problem| {
                     Error::Fatal(format!("cannot use offset.storage.file.filename={path}: {problem}"))
-                })?;
+                };
+                let disk = shared.kafka.platform().disk();
+                self.lock(disk, path).map_err(unusable)?;
+                shared.ask(async || shared.admin.describe_cluster().await).await;
+                let file = disk.file(path);
+                self.read_file(&file).await.map_err(unusable)?;
                 Place::File(file, path.clone(), Semaphore::new(1))
             }
             OffsetStorage::Topic(topic) => {
+                shared.ask(async || shared.admin.describe_cluster().await).await;
                 let settings = PRODUCER.map(|(name, value)| (name.to_owned(), value.to_owned()));
                 let producer = shared.producer("connect-offsets", &settings.into())?;
                 self.read_topic(shared, topic, &producer).await?;
@@ -72,6 +110,15 @@ impl<P: Platform> OffsetStore<P> {
             }
         };
         self.place.get_or_init(|| place);
+        Ok(())
+    }
+
+    fn lock(&self, disk: &P::Disk, path: &str) -> Result<(), String> {
+        let lock =
+            disk.lock(&format!("{path}.lock")).map_err(|error| format!("it cannot be locked: {error}"))?;
+        let lock = lock
+            .ok_or("it is in use by another worker. Stop that one, or give each worker a file of its own")?;
+        self.lock.get_or_init(|| lock);
         Ok(())
     }
 
@@ -118,7 +165,8 @@ impl<P: Platform> OffsetStore<P> {
         topic: &NewTopic,
         producer: &Producer<P>,
     ) -> Result<(), Error> {
-        let count = shared.ensure_topic(topic, true).await?;
+        let count = shared.ensure_topic(topic).await?;
+        check_compaction(shared, &topic.name).await?;
         let partition =
             |index| TopicPartition { topic: TopicName::new(&topic.name), partition: PartitionIndex(index) };
         let partitions: Vec<TopicPartition> = (0..).take(count).map(partition).collect();

@@ -1,6 +1,6 @@
 //! Runs a source: polls it, sends its records, and stores the positions of what Kafka has acknowledged.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::rc::Rc;
 
@@ -9,6 +9,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform, Spawner as _};
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::{Duration, Instant};
 
@@ -21,6 +22,8 @@ use crate::{Error, Source, SourceEvent, SourceRecord};
 const IN_FLIGHT_BYTES_MAX: usize = 8 << 20;
 /// What a record in flight takes besides its key and value.
 const RECORD_OVERHEAD: usize = 512;
+/// A topic is expected to accept a record of this size, which is the default `batch.size`.
+const SMALL_BYTES_MAX: usize = 16 << 10;
 const POLL: Duration = Duration::from_secs(1);
 /// After so long without an acknowledgment, the log says that the connector waits.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -29,6 +32,7 @@ struct Sent {
     ticket: Ticket,
     topic: TopicName,
     bytes: usize,
+    has_key: bool,
     outcome: Outcome<()>,
 }
 
@@ -37,7 +41,9 @@ struct Writer<P: Platform> {
     shared: Rc<Shared<P>>,
     config: SourceConfig,
     producer: Producer<P>,
-    topics: BTreeSet<TopicName>,
+    /// The topics that exist, each with the size of the largest record that it has accepted.
+    topics: BTreeMap<TopicName, usize>,
+    can_skip: bool,
     in_flight: FuturesUnordered<LocalBoxFuture<'static, Sent>>,
     in_flight_bytes: usize,
     waiting_since: Instant,
@@ -46,10 +52,10 @@ struct Writer<P: Platform> {
     skipped: u64,
 }
 
-pub(super) async fn run<P: Platform>(
+pub(super) async fn run<P: Platform, S: Source>(
     shared: Rc<Shared<P>>,
     config: SourceConfig,
-    mut source: impl Source,
+    mut source: S,
 ) -> Result<(), Error> {
     let name = config.connector.name.clone();
     let stored = shared.offsets.positions(&name);
@@ -64,7 +70,8 @@ pub(super) async fn run<P: Platform>(
         producer: shared.producer(&format!("connector-producer-{name}-0"), &config.connector.producer)?,
         shared: Rc::clone(&shared),
         config,
-        topics: BTreeSet::new(),
+        topics: BTreeMap::new(),
+        can_skip: S::CAN_SKIP,
         in_flight: FuturesUnordered::new(),
         in_flight_bytes: 0,
         waiting_since: shared.now(),
@@ -95,6 +102,26 @@ pub(super) async fn run<P: Platform>(
     let committed = writer.commit(&mut source).await;
     _ = shared.clock().timeout(shared.config.shutdown_timeout, source.stop()).await;
     ended.and(drained).and(committed)
+}
+
+/// What makes Kafka accept a record of about this size that was refused.
+fn advice(error: &ClientError, bytes: usize, has_key: bool) -> String {
+    let enough = (bytes + bytes / 10).next_multiple_of(1 << 20);
+    let of_topic = format!(
+        "max.message.bytes={enough} on the topic, or compress the record with producer.override.compression.type"
+    );
+    match error {
+        ClientError::RecordTooLarge { .. } => {
+            let buffer = if enough > 32 << 20 { format!(" and producer.override.buffer.memory={enough}") } else { String::new() };
+            format!(". Set producer.override.max.request.size={enough}{buffer}. Also set {of_topic}")
+        }
+        ClientError::Broker(ErrorCode::MessageTooLarge) => format!(": the record has about {bytes} bytes. Set {of_topic}"),
+        ClientError::Broker(ErrorCode::RecordListTooLarge) => format!(". Set segment.bytes of the topic to at least {enough}"),
+        ClientError::Broker(ErrorCode::InvalidRecord) if !has_key => ". The record has no key, as for a TRUNCATE or a table without \
+            one, and a compacted topic refuses that. Set cleanup.policy=delete on the topic until it is written"
+            .to_owned(),
+        _ => String::new(),
+    }
 }
 
 impl<P: Platform> Writer<P> {
@@ -151,42 +178,62 @@ impl<P: Platform> Writer<P> {
         Ok(())
     }
 
+    /// Creates the missing topics of these events, all at once.
+    async fn ensure_topics(&mut self, events: &[SourceEvent]) -> Result<(), Error> {
+        let topics = events.iter().flat_map(|event| &event.records).map(|record| &record.topic);
+        let unknown: BTreeSet<&TopicName> =
+            topics.filter(|topic| !self.topics.contains_key(*topic)).collect();
+        if !unknown.is_empty() {
+            let new =
+                |topic: &&TopicName| NewTopic { name: topic.to_string(), ..self.config.new_topic.clone() };
+            let (shared, topics) = (Rc::clone(&self.shared), unknown.iter().map(new).collect());
+            self.meanwhile(shared.ensure_topics(topics, shared.config.creates_topics)).await??;
+            self.topics.extend(unknown.into_iter().map(|topic| (topic.clone(), SMALL_BYTES_MAX)));
+        }
+        Ok(())
+    }
+
     async fn send_all(&mut self, events: Vec<SourceEvent>) -> Result<(), Error> {
+        self.ensure_topics(&events).await?;
         for event in events {
             let ticket = self.acknowledged.submit(event.partition, event.records.len(), event.position);
             for record in event.records {
-                if !self.topics.contains(&record.topic) {
-                    let topic = NewTopic { name: record.topic.to_string(), ..self.config.new_topic.clone() };
-                    let shared = Rc::clone(&self.shared);
-                    self.meanwhile(shared.ensure_topic(&topic, shared.config.creates_topics)).await??;
-                    self.topics.insert(record.topic.clone());
+                // No later record may overtake one that the topic refuses.
+                if self.send(record, ticket.clone())? && !self.config.connector.errors.tolerates {
+                    self.drain().await?;
                 }
-                self.send(record, ticket.clone())?;
             }
         }
         Ok(())
     }
 
-    fn send(&mut self, record: SourceRecord, ticket: Ticket) -> Result<(), Error> {
+    /// Returns whether the record is larger than any that its topic has accepted.
+    fn send(&mut self, record: SourceRecord, ticket: Ticket) -> Result<bool, Error> {
         let SourceRecord { topic, partition, key, value, timestamp, headers, on_acknowledged } = record;
         let connector = &self.config.connector;
         let (key, value) =
             match (connector.key_converter.write(&key), connector.value_converter.write(&value)) {
                 (Ok(key), Ok(value)) => (key, value),
                 (Err(problem), _) => {
-                    return self.skip(&ticket, &format!("cannot convert a key for {topic}: {problem}"));
+                    return self
+                        .skip(&ticket, &format!("cannot convert a key for {topic}: {problem}"))
+                        .map(|()| false);
                 }
                 (_, Err(problem)) => {
-                    return self.skip(&ticket, &format!("cannot convert a value for {topic}: {problem}"));
+                    return self
+                        .skip(&ticket, &format!("cannot convert a value for {topic}: {problem}"))
+                        .map(|()| false);
                 }
             };
         let bytes = RECORD_OVERHEAD + key.iter().chain(&value).map(|bytes| bytes.len()).sum::<usize>();
+        let (has_key, is_largest) =
+            (key.is_some(), bytes > SMALL_BYTES_MAX && Some(&bytes) > self.topics.get(&topic));
         let record = ProducerRecord { topic: topic.clone(), partition, key, value, timestamp };
         // Once tokio's budget is used up, every acknowledged record would be polled again in each turn.
         let sending = tokio::task::unconstrained(self.producer.send_with_headers(record, headers));
         let mut sending = Box::pin(sending.map(move |outcome| {
             let outcome = outcome.map(|written| on_acknowledged.into_iter().for_each(|call| call(&written)));
-            Sent { ticket, topic, bytes, outcome }
+            Sent { ticket, topic, bytes, has_key, outcome }
         }));
         if self.in_flight.is_empty() {
             self.waiting_since = self.shared.now();
@@ -194,24 +241,26 @@ impl<P: Platform> Writer<P> {
         self.in_flight_bytes += bytes;
         // If the producer refuses it at once, no later record overtakes it.
         match sending.as_mut().now_or_never() {
-            Some(sent) => return self.hear(sent),
+            Some(sent) => self.hear(sent)?,
             None => self.in_flight.push(sending),
         }
-        Ok(())
+        Ok(is_largest)
     }
 
-    fn hear(&mut self, Sent { ticket, topic, bytes, outcome }: Sent) -> Result<(), Error> {
+    fn hear(&mut self, Sent { ticket, topic, bytes, has_key, outcome }: Sent) -> Result<(), Error> {
         self.in_flight_bytes -= bytes;
         self.waiting_since = self.shared.now();
         match outcome {
-            Outcome::Ok(()) => self.acknowledged.acknowledge(&ticket),
-            Outcome::Failed(error @ ClientError::RecordTooLarge { .. }) => {
-                self.skip(
-                    &ticket,
-                    &format!("cannot write to {topic}: {error}. Increase producer.override.max.request.size"),
-                )?;
+            Outcome::Ok(()) => {
+                self.acknowledged.acknowledge(&ticket);
+                if bytes > SMALL_BYTES_MAX {
+                    self.topics.entry(topic).and_modify(|largest| *largest = bytes.max(*largest));
+                }
             }
-            Outcome::Failed(error) => self.skip(&ticket, &format!("cannot write to {topic}: {error}"))?,
+            Outcome::Failed(error) => {
+                let advice = advice(&error, bytes, has_key);
+                self.skip(&ticket, &format!("cannot write to {topic}: {error}{advice}"))?;
+            }
             Outcome::Unknown(error) => {
                 return Err(Error::Fatal(format!(
                     "cannot write to {topic}: {error}. Restart the worker to send the record again"
@@ -225,7 +274,9 @@ impl<P: Platform> Writer<P> {
     fn skip(&mut self, ticket: &Ticket, problem: &str) -> Result<(), Error> {
         let connector = &self.config.connector;
         if !connector.errors.tolerates {
-            return Err(Error::Fatal(format!("{problem}. To skip such records, set errors.tolerance=all")));
+            let offer =
+                if self.can_skip { ". To drop such records instead, set errors.tolerance=all" } else { "" };
+            return Err(Error::Fatal(format!("{problem}{offer}")));
         }
         if connector.errors.logs {
             tracing::error!("connector {}: {problem}", connector.name);

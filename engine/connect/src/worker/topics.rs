@@ -1,5 +1,7 @@
 //! Creates the topics that a worker writes to.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::client::{ClientError, NewTopic, Outcome};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
@@ -9,7 +11,10 @@ use tribunal_engine::time::Duration;
 use super::Shared;
 use crate::Error;
 
-const PAUSE: Duration = Duration::from_millis(100);
+/// The pause before the metadata is requested again doubles from the first to the second.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+/// A controller accepts 10 000 records for one request, and each partition is one.
+const PARTITIONS_AT_ONCE: usize = 2000;
 /// After so long without an answer, the log says that the worker waits.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -28,47 +33,66 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Waits until a topic exists, and returns its number of partitions.
-    pub(super) async fn ensure_topic(&self, topic: &NewTopic, may_create: bool) -> Result<usize, Error> {
-        let name = &topic.name;
-        TopicName::check(name)
-            .map_err(|problem| Error::Fatal(format!("cannot write to the topic {name}: {problem}")))?;
-        let mut has_warned = false;
+    pub(super) async fn ensure_topic(&self, topic: &NewTopic) -> Result<usize, Error> {
+        Ok(self.ensure_topics(vec![topic.clone()], true).await?.into_values().sum())
+    }
+
+    /// Waits until all these topics exist, and returns their numbers of partitions.
+    pub(super) async fn ensure_topics(
+        &self,
+        mut missing: Vec<NewTopic>,
+        may_create: bool,
+    ) -> Result<BTreeMap<TopicName, usize>, Error> {
+        for NewTopic { name, .. } in &missing {
+            TopicName::check(name)
+                .map_err(|problem| Error::Fatal(format!("cannot write to the topic {name}: {problem}")))?;
+        }
+        let (mut found, mut pause, mut has_warned) = (BTreeMap::new(), PAUSES.0, false);
         loop {
-            let described =
-                self.ask(async || self.admin.describe_topics(Some(vec![TopicName::new(name)])).await).await;
-            if let Some(found) = described.first().filter(|found| !found.partitions.is_empty()) {
-                return Ok(found.partitions.len());
-            }
+            let names: Vec<TopicName> = missing.iter().map(|topic| TopicName::new(&topic.name)).collect();
+            let described = self.ask(async || self.admin.describe_topics(Some(names.clone())).await).await;
+            let existing = described.into_iter().filter(|topic| !topic.partitions.is_empty());
+            found.extend(existing.filter_map(|topic| Some((topic.name?, topic.partitions.len()))));
+            missing.retain(|topic| !found.contains_key(&TopicName::new(&topic.name)));
+            let Some(first) = missing.first() else { return Ok(found) };
             if may_create {
-                self.create(topic).await?;
+                // The brokers' default number of partitions is not known.
+                let partitions = usize::try_from(first.partitions).unwrap_or(32).max(1);
+                for some in missing.chunks((PARTITIONS_AT_ONCE / partitions).max(1)) {
+                    self.create(some).await?;
+                }
             } else if !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(
-                    "the topic {name} does not exist, and topic.creation.enable is false; waiting for it"
+                    "the topic {} does not exist, and topic.creation.enable is false; waiting for it",
+                    first.name
                 );
             }
-            self.clock().sleep(PAUSE).await;
+            self.clock().sleep(pause).await;
+            pause = (pause * 2).min(PAUSES.1);
         }
     }
 
-    async fn create(&self, topic: &NewTopic) -> Result<(), Error> {
-        match self.admin.create_topic(topic.clone()).await {
-            Outcome::Ok(_) => tracing::info!("created the topic {}", topic.name),
-            Outcome::Failed(ClientError::Broker(code))
-                if !code.is_retriable() && code != ErrorCode::TopicAlreadyExists =>
-            {
-                let advice = match code {
-                    ErrorCode::InvalidReplicationFactor => {
-                        "Set a replication factor that the running brokers can provide"
-                    }
-                    _ => "Create it yourself",
-                };
-                return Err(Error::Fatal(format!(
-                    "cannot create the topic {}: {code}. {advice}",
-                    topic.name
-                )));
+    async fn create(&self, topics: &[NewTopic]) -> Result<(), Error> {
+        for (name, outcome) in self.admin.create_topics(topics.to_vec()).await {
+            match outcome {
+                Outcome::Ok(_) => tracing::info!("created the topic {name}"),
+                Outcome::Failed(ClientError::Broker(code))
+                    if !code.is_retriable() && code != ErrorCode::TopicAlreadyExists =>
+                {
+                    let advice = match code {
+                        ErrorCode::InvalidReplicationFactor => {
+                            "Set a replication factor that the running brokers can provide"
+                        }
+                        ErrorCode::InvalidTopicException => {
+                            "Kafka refuses a name that differs from another topic's only in `.` and `_`; rename one of them"
+                        }
+                        _ => "Create it yourself",
+                    };
+                    return Err(Error::Fatal(format!("cannot create the topic {name}: {code}. {advice}")));
+                }
+                // The metadata will tell.
+                Outcome::Failed(_) | Outcome::Unknown(_) => {}
             }
-            // The metadata will tell.
-            Outcome::Failed(_) | Outcome::Unknown(_) => {}
         }
         Ok(())
     }

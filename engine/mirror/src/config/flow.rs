@@ -221,7 +221,7 @@ impl FlowConfig {
             copied_back: None,
         };
         config.check(given);
-        settings.finish().map(|()| config)
+        settings.finish().map(|_| config)
     }
 
     fn check(&self, settings: &mut Settings) {

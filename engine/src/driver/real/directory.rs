@@ -337,19 +337,20 @@ pub(super) fn write_durably(directory: &Path, name: &str, aside: &str, content: 
     sync_directory(directory)
 }
 
+/// Creates and locks a file; `None` if another process has locked it.
+pub(super) fn lock_file(path: &Path) -> io::Result<Option<File>> {
+    let file = OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
+    match file.try_lock() {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(error),
+    }
+}
+
 fn lock(path: &Path) -> Result<File, OpenError> {
     let name = path.join(LOCK);
-    let file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(&name)
-        .map_err(|source| io_error(&name, source))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(OpenError::Locked { path: shown(path) }),
-        Err(TryLockError::Error(source)) => Err(io_error(&name, source)),
-    }
+    let file = lock_file(&name).map_err(|source| io_error(&name, source))?;
+    file.ok_or_else(|| OpenError::Locked { path: shown(path) })
 }
 
 fn check(path: &Path, found: Option<&Identity>, wanted: &Identity) -> Result<(), OpenError> {

@@ -33,9 +33,9 @@ use bytes::Bytes;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::{consume_budget, coop::has_budget_remaining, yield_now};
 
-use super::directory::{advice, sync_directory, write_durably};
+use super::directory::{advice, lock_file, sync_directory, write_durably};
 use super::limits::{file_limit, is_starved, relief};
-use crate::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName};
+use crate::storage::{Disk, DiskDone, DiskError, DiskOp, DiskOutcome, FileName, Lock};
 use calls::{
     ASIDE, create_directory, create_file, directories, files, open_file, read_range, sync_names, write_slices,
 };
@@ -474,6 +474,11 @@ impl Disk for FileDisk {
     async fn execute_in_background(&self, op: DiskOp) -> DiskOutcome {
         let _turn = self.0.background.acquire().await;
         self.execute(op).await
+    }
+
+    fn lock(&self, path: &str) -> Result<Option<Lock>, DiskError> {
+        let file = self.told("lock", &path.into(), lock_file(&self.0.root.join(path)))?;
+        Ok(file.map(|file| Box::new(file) as Lock))
     }
 
     async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>, DiskError> {
