@@ -5,12 +5,19 @@
 //! means that character: `\"` is a quote. Every setting keeps its line and its bytes, for messages that point at them,
 //! which no crate for the format offers.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use super::kafka::SETTINGS;
+use super::nearest::is_slip;
 use super::secrets::{self, HIDDEN};
+use super::{KEYS, librdkafka};
 
 /// Some editors begin a file with it.
 const BYTE_ORDER_MARK: char = '\u{feff}';
+/// The most of a name before its first dot.
+const WORD_BYTES_MAX: usize = 64;
+const NO_NAME: &str = "a value without a name";
 
 /// A setting of a text, or what is wrong with its line.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,8 +26,11 @@ pub struct Line {
     pub number: usize,
     /// The bytes of that line.
     pub at: Range<usize>,
-    /// Name and value.
+    /// Name and value. An error quotes nothing of the line.
     pub setting: Result<(String, String), String>,
+    /// Whether it looks like a setting. Java reads any line as one, also a password that was pasted on a line of its own or without
+    /// its `=`. So no message may show the name of another line.
+    pub is_setting: bool,
 }
 
 /// The text of a file, whatever saved it: UTF-8, UTF-16 if a byte-order mark says so, and anything else is ISO-8859-1, as
@@ -46,39 +56,84 @@ pub fn decode(bytes: &[u8]) -> String {
 pub fn lines(text: &str) -> Vec<Line> {
     logical_lines(text)
         .into_iter()
-        .map(|line| Line { number: line.number, at: line.at, setting: split(&line.text) })
+        .map(|line| {
+            let setting = split(&line.text);
+            let is_setting = setting.as_ref().is_ok_and(|(name, value)| is_setting(&line.text, name, value));
+            Line { number: line.number, at: line.at, setting, is_setting }
+        })
         .collect()
 }
 
+/// Whether a line has one of Kafka's names, or else the shape of a setting.
+fn is_setting(line: &str, name: &str, value: &str) -> bool {
+    let after_name =
+        line.trim_start_matches(|c| !is_blank(c) && c != '=' && c != ':').trim_start_matches(is_blank);
+    // Base64 ends with `=` or `==`.
+    let has_value = !value.trim_matches('=').is_empty();
+    let has_shape = match name.contains('.') {
+        true => has_value || after_name.starts_with(['=', ':']) && value.is_empty(),
+        false => after_name.starts_with('=') && has_value,
+    };
+    let simulated = || KEYS.iter().map(|key| key.name).filter(|known| known.len().abs_diff(name.len()) <= 3);
+    has_shape && is_name(name)
+        || SETTINGS.iter().map(|known| known.name).chain(librdkafka::names()).any(|known| known == name)
+        || simulated().any(|known| !secrets::is_secret(name) && is_slip(name, known))
+}
+
+/// Whether it is spelled like the name of a property or a variable. Passwords mix cases and digits, or have other signs.
+fn is_name(name: &str) -> bool {
+    let has = |word: &str, kind: fn(&u8) -> bool| word.as_bytes().iter().any(kind);
+    let (first, last) = (name.split('.').next().unwrap_or(name), name.rsplit('.').next().unwrap_or(name));
+    let is_mixed = has(first, u8::is_ascii_uppercase) && has(first, u8::is_ascii_lowercase);
+    let may_have_digits = name.contains(['.', '_']) && !is_mixed;
+    let signs = if name.contains('.') { "_-%,[" } else { "_-" };
+    let is_prefixed = |known: &str| name.strip_suffix(known).is_some_and(|prefix| prefix.ends_with('.'));
+    first.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
+        && first.len() <= WORD_BYTES_MAX
+        && (may_have_digits || !has(first, u8::is_ascii_digit))
+        && !(secrets::is_secret(last) && last.ends_with(|c: char| c.is_ascii_digit()))
+        || KEYS.iter().any(|key| is_prefixed(key.name))
+}
+
+/// The names that the placeholders in a text refer to: `${name}` or `${name:default}`.
+pub fn referenced(text: &str) -> impl Iterator<Item = &str> {
+    text.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next())
+}
+
 /// The text as people may see it, every line in its place: without the values of secrets, comments that speak of some, and
-/// keys in PEM format whose lines are not joined.
+/// keys in PEM format whose lines are not joined. A line that is not a setting becomes [`HIDDEN`], and an invalid one keeps only its
+/// mistake.
 #[must_use]
 pub fn without_secrets(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     let (mut end, mut in_pem) = (0, false);
+    let referenced: BTreeSet<&str> = referenced(text).collect();
     for line in logical_lines(text) {
         comments_without_secrets(&text[end..line.whole.start], &mut shown);
         end = line.whole.end;
         let written = &text[line.whole];
-        if line.text.contains("-----END") {
-            in_pem = false;
-        }
-        let hidden = if in_pem {
+        let hidden = if in_pem && line.text.contains("-----END") {
+            Some(format!("-----END={HIDDEN}"))
+        } else if in_pem {
             Some(format!("# {HIDDEN}"))
         } else {
             match split(&line.text) {
+                Ok((name, value))
+                    if !is_setting(&line.text, &name, &value) && !referenced.contains(name.as_str()) =>
+                {
+                    Some(HIDDEN.to_owned())
+                }
                 Ok((name, value)) => {
                     let seen = secrets::shown(&name, &value);
                     (seen != value).then(|| {
                         format!("{}={}", escape(&name, &[' ', '=', ':', '#', '!']), escape(&seen, &[]))
                     })
                 }
-                Err(_) => secrets::may_tell(&line.text).then(|| format!("# {HIDDEN}")),
+                Err(problem) if problem == NO_NAME => Some(format!("={HIDDEN}")),
+                Err(_) => Some(format!("{HIDDEN}\\u")),
             }
         };
-        if line.text.contains("-----BEGIN") && !line.text.contains("-----END") {
-            in_pem = true;
-        }
+        in_pem = (in_pem || line.text.contains("-----BEGIN")) && !line.text.contains("-----END");
         match hidden {
             Some(hidden) => {
                 shown.push_str(&hidden);
@@ -198,7 +253,7 @@ fn split(line: &str) -> Result<(String, String), String> {
     }
     let key = unescape(&key)?;
     if key.is_empty() {
-        return Err("a value without a name".to_owned());
+        return Err(NO_NAME.to_owned());
     }
     Ok((key, unescape(rest)?))
 }
@@ -220,9 +275,7 @@ fn unescape(text: &str) -> Result<String, String> {
                 let digits: String = chars.by_ref().take(4).collect();
                 let unit = u32::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
                 let Some(unit) = unit else {
-                    return Err(format!(
-                        "`\\u{digits}` is not a valid escape; `\\u` needs four hexadecimal digits"
-                    ));
+                    return Err("an invalid escape: `\\u` needs four hexadecimal digits".to_owned());
                 };
                 plain.push(char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER));
             }
@@ -270,13 +323,55 @@ mod tests {
             ("# Who reads this?\nacks=0", "# Who reads this?\nacks=0"),
             (
                 "a=-----BEGIN PRIVATE KEY-----\nMIIE+x/y==\n-----END PRIVATE KEY-----\nacks=0",
-                "a=-----BEGIN PRIVATE KEY-----\n# (hidden)\n-----END PRIVATE KEY-----\nacks=0",
+                "a=-----BEGIN PRIVATE KEY-----\n# (hidden)\n-----END=(hidden)\nacks=0",
             ),
+            ("ssl.key.password=\nhunter2\nacks=0", "ssl.key.password=(hidden)\n(hidden)\nacks=0"),
+            ("=hunter2\na.key=hunter\\u2\n", "=(hidden)\n(hidden)\\u\n"),
+            ("level: 0\nacks=${level}", "level: 0\nacks=${level}"),
             ("url = http\\://ann:pw@host\n", "url=http://(hidden)@host\n"),
         ] {
             let shown = without_secrets(text);
             assert_eq!(shown, expected);
             assert_eq!(without_secrets(&shown), shown, "once is enough");
+        }
+    }
+
+    #[test]
+    fn a_password_is_not_taken_for_a_setting() {
+        let is_setting = |text: &str| lines(text)[0].is_setting;
+        for text in [
+            "hunter2",
+            "swordfish",
+            "correct horse battery",
+            "ann:swordfish",
+            "hunter2=x",
+            "p@ss=word",
+            "dGVhbQ==",
+            "c3dvcmQ=",
+            "SG.swordfish.abc",
+            "Tr0ub.dor=3",
+            "ssl.key.passwordswordfish",
+            "ssl.key.password42",
+            "ssl.key.passwordhunter2=x",
+        ] {
+            assert!(!is_setting(text), "{text}");
+        }
+        for text in [
+            "acks",
+            "acks 1",
+            "ack: 1",
+            "linger.ms5",
+            "ssl.key.password swordfish",
+            "topic=orders",
+            "app.s3.bucket: a",
+            "app.description=",
+            "S3_BUCKET=a",
+            "app.s3Bucket=a",
+            "myApp2.acks=0",
+            "%prod.mp.messaging.outgoing.\"a.b\".waitForWriteCompletion=false",
+            "spring.kafka.properties[linger.ms]=5",
+        ] {
+            assert!(is_setting(text), "{text}");
         }
     }
 
