@@ -43,7 +43,7 @@ use tokio::sync::oneshot;
 use self::accumulator::Accumulator;
 use self::batch::{Batch, Content, Promise};
 use self::ownership::{Open, Ownership};
-use self::partitioner::{RoundRobin, Sticky, partition_for_key};
+use self::partitioner::{RoundRobin, Sticky, murmur2, partition_for_hash};
 pub use self::transaction::{BeginError, Transaction};
 use super::cluster::{Cluster, ClusterConfig};
 use super::outcome::{ClientError, Outcome};
@@ -114,6 +114,8 @@ struct Blocked {
     partition: Option<PartitionIndex>,
     /// The partition was given, and may not exist.
     given: bool,
+    /// The hash that chooses the partition in place of the partitioner.
+    hash: Option<u32>,
     timestamp: Option<Timestamp>,
     record: Content,
     number: u64,
@@ -256,7 +258,18 @@ impl<P: Platform> Producer<P> {
         record: ProducerRecord,
         headers: Headers,
     ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
-        self.hand_over(record, headers, None)
+        self.hand_over(record, headers, None, None)
+    }
+
+    /// Sends a record to the partition that the default partitioner chooses for `partition_key`, whatever its own key and
+    /// `partitioner.class` are.
+    pub fn send_partitioned_by(
+        &self,
+        record: ProducerRecord,
+        headers: Headers,
+        partition_key: &[u8],
+    ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
+        self.hand_over(record, headers, Some(murmur2(partition_key)), None)
     }
 
     /// Sends a record and tells the partition as soon as it is chosen, so also of a record that is never acknowledged.
@@ -265,17 +278,18 @@ impl<P: Platform> Producer<P> {
         record: ProducerRecord,
         placed: F,
     ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P, F> {
-        self.hand_over(record, Headers::new(), Some(Box::new(placed)))
+        self.hand_over(record, Headers::new(), None, Some(Box::new(placed)))
     }
 
     fn hand_over(
         &self,
         record: ProducerRecord,
         headers: Headers,
+        hash: Option<u32>,
         placed: Option<WhenPlaced>,
     ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
         let (promise, outcome) = oneshot::channel();
-        self.shared.accept(record, headers, placed, promise);
+        self.shared.accept(record, headers, hash, placed, promise);
         async move { outcome.await.unwrap_or(Outcome::Unknown(ClientError::Closed)) }
     }
 
@@ -320,7 +334,14 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Takes a record: into a batch if nothing is in its way, else in line.
-    fn accept(&self, record: ProducerRecord, headers: Headers, placed: Option<WhenPlaced>, promise: Promise) {
+    fn accept(
+        &self,
+        record: ProducerRecord,
+        headers: Headers,
+        hash: Option<u32>,
+        placed: Option<WhenPlaced>,
+        promise: Promise,
+    ) {
         let ProducerRecord { topic, partition, key, value, timestamp } = record;
         let record = Content { key, value, headers };
         // A batch takes `batch.size` bytes of the buffer, however small its records are.
@@ -357,7 +378,7 @@ impl<P: Platform> Shared<P> {
         let deadline = self.now().after(self.config.max_block);
         let given = partition.is_some();
         let blocked =
-            Blocked { topic, partition, given, timestamp, record, number, deadline, placed, promise };
+            Blocked { topic, partition, given, hash, timestamp, record, number, deadline, placed, promise };
         if !state.blocked.is_empty() {
             state.blocked.push_back(blocked);
             return;
@@ -381,8 +402,10 @@ impl<P: Platform> Shared<P> {
         let partition = TopicPartition { topic: blocked.topic.clone(), partition: chosen };
         let now = self.platform.clock().now();
         let timestamp = blocked.timestamp.unwrap_or(now.wall);
-        let is_spread =
-            self.config.partitioner == Partitioner::Default && !blocked.given && self.key(&blocked).is_none();
+        let is_spread = self.config.partitioner == Partitioner::Default
+            && !blocked.given
+            && blocked.hash.is_none()
+            && self.key(&blocked).is_none();
         let (record, number) = (&blocked.record, blocked.number);
         match state.accumulator.append(&partition, record, number, (now.mono, timestamp), blocked.promise) {
             Ok(appended) => {
@@ -415,6 +438,9 @@ impl<P: Platform> Shared<P> {
             return Err(Obstacle::Refused(ClientError::Broker(error)));
         }
         let Some(count) = metadata.partition_count(topic) else { return Err(Obstacle::Metadata) };
+        if let (None, Some(hash)) = (blocked.partition, blocked.hash) {
+            return Ok(partition_for_hash(hash, count));
+        }
         let available = metadata.available(topic);
         match (blocked.partition, self.config.partitioner, self.key(blocked)) {
             (Some(partition), _, _) => {
@@ -422,7 +448,7 @@ impl<P: Platform> Shared<P> {
                 if exists { Ok(partition) } else { Err(Obstacle::Metadata) }
             }
             (None, Partitioner::RoundRobin, _) => Ok(state.round_robin.next(topic, available, count)),
-            (None, Partitioner::Default, Some(key)) => Ok(partition_for_key(key, count)),
+            (None, Partitioner::Default, Some(key)) => Ok(partition_for_hash(murmur2(key), count)),
             (None, Partitioner::Default, None) => {
                 if let Some(partition) = state.sticky.current(topic, count) {
                     let partition = TopicPartition { topic: topic.clone(), partition };

@@ -32,9 +32,9 @@ pub(super) fn murmur2(bytes: &[u8]) -> u32 {
     hash ^ (hash >> 15)
 }
 
-/// The partition of a key among `count` partitions (`BuiltInPartitioner.partitionForKey`).
-pub(super) fn partition_for_key(key: &[u8], count: usize) -> PartitionIndex {
-    index(u64::from(murmur2(key) & 0x7fff_ffff) % (count.max(1) as u64))
+/// The partition of a key with this [`murmur2`] among `count` partitions (`BuiltInPartitioner.partitionForKey`).
+pub(super) fn partition_for_hash(hash: u32, count: usize) -> PartitionIndex {
+    index(u64::from(hash & 0x7fff_ffff) % (count.max(1) as u64))
 }
 
 fn index(number: u64) -> PartitionIndex {
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn a_key_goes_to_its_hash_without_sign_modulo_the_partitions() {
         // 0x7fffffff & -973932308 = 1173551340.
-        assert_eq!(partition_for_key(b"21", 7), PartitionIndex(1_173_551_340 % 7));
+        assert_eq!(partition_for_hash(murmur2(b"21"), 7), PartitionIndex(1_173_551_340 % 7));
     }
 
     #[test]

@@ -116,6 +116,16 @@ impl<P: Platform> Transaction<'_, P> {
         self.producer.send_with_headers(record, headers)
     }
 
+    /// Sends a record to the partition of `partition_key`: see [`Producer::send_partitioned_by`].
+    pub fn send_partitioned_by(
+        &self,
+        record: ProducerRecord,
+        headers: Headers,
+        partition_key: &[u8],
+    ) -> impl Future<Output = Outcome<RecordMetadata>> + use<P> {
+        self.producer.send_partitioned_by(record, headers, partition_key)
+    }
+
     /// Sends a record and tells the partition as soon as it is chosen.
     pub fn send_placed<F: FnOnce(PartitionIndex) + 'static>(
         &self,
