@@ -4,6 +4,8 @@
 //! The version is the package's version and a hash of everything that a run depends on, so two builds of the same sources agree, on
 //! whatever machine. Whoever packages the binary may set `TRIBUNAL_VERSION` instead.
 
+#![expect(clippy::disallowed_methods, reason = "a build reads its environment, and sorts what it lists")]
+
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};

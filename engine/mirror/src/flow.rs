@@ -7,10 +7,10 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{Either, select, try_join_all};
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 use tribunal_connect::{Error, Worker};
 use tribunal_engine::client::{ConsumedRecord, Kafka, Offsets};
-use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::id::{TopicName, TopicPartition};
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Instant;

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use tokio::sync::watch;
 use tribunal_connect::{Data, Error, Positions, Source, SourceEvent, SourcePartition, SourceRecord, Value};
 use tribunal_engine::client::{ConsumedRecord, Consumer, ConsumerEvent, Position, RecordMetadata};
-use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::epoch::LeaderEpoch;
 use tribunal_engine::id::{TopicId, TopicName, TopicPartition};
 use tribunal_engine::message::OffsetSpec;
@@ -229,7 +228,7 @@ impl<P: Platform> Source for MirrorSource<P> {
                 .timeout(limit, { found }.wait_for(|topics| !topics.is_empty()))
                 .await;
         }
-        if self.topics.has_changed().unwrap_or(false) {
+        if self.topics.has_changed() {
             self.assign().await?;
         }
         self.events.extend(self.consumer.take_events());

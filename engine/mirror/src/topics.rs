@@ -129,7 +129,7 @@ impl<P: Platform> Shared<P> {
     /// Gives each remote topic the settings of its source, again and again.
     pub(crate) async fn sync_settings(&self) -> Result<(), Error> {
         let Some(interval) = self.config.sync_settings else { return Ok(()) };
-        _ = self.topics.subscribe().wait_for(|topics| !topics.is_empty()).await;
+        self.topics.subscribe().wait_for(|topics| !topics.is_empty()).await;
         loop {
             let names: Vec<TopicName> = self.topics.borrow().keys().cloned().collect();
             for name in names {

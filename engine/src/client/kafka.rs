@@ -137,6 +137,7 @@ mod real {
         ///
         /// # Errors
         /// An address is not `host:port`.
+        #[expect(clippy::disallowed_methods, reason = "these clients are real")]
         pub fn connect(bootstrap_servers: &str) -> Result<Kafka<RealPlatform>, EndpointError> {
             let bootstrap: Result<Vec<Endpoint>, _> = bootstrap_servers.split(',').map(str::parse).collect();
             // Clients write no files.

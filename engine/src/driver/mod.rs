@@ -25,6 +25,7 @@ mod refusal;
 mod shutdown;
 #[cfg(test)]
 pub(crate) mod test_platform;
+pub mod watch;
 
 pub(crate) use alarm::Alarm;
 pub use boot::{BootError, start_broker, start_controller};

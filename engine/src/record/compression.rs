@@ -3,6 +3,8 @@
 //! Decompression is bounded: a small batch must not become a large allocation. Compression uses each library's
 //! default level, which is what Kafka's producers do. Which codec a topic stores is not decided here.
 
+#![expect(clippy::disallowed_methods, reason = "no result depends on what a thread keeps here")]
+
 use std::cell::Cell;
 use std::io::{Read, Write};
 

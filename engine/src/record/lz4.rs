@@ -4,6 +4,8 @@
 //! 4 MiB from the usual library for Go. That takes far longer than to unpack a small batch. So a sound frame of one block, which nearly
 //! every batch is, is unpacked into a buffer that the thread keeps. The library reads all others, and says what is wrong with them.
 
+#![expect(clippy::disallowed_methods, reason = "no result depends on what a thread keeps here")]
+
 use std::cell::RefCell;
 use std::io::Write;
 

@@ -4,8 +4,8 @@ use std::cell::{Ref, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use tokio::sync::watch;
 use tribunal_connect::capture::Lsn;
+use tribunal_engine::driver::watch;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};

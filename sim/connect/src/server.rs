@@ -89,7 +89,7 @@ impl Session {
             if self.state.borrow().is_in_snapshot {
                 clock.sleep(SNAPSHOT_PACE.1).await;
             } else if bytes.is_empty() {
-                _ = changes.changed().await;
+                changes.changed().await;
             }
         }
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::{Either, select};
-use tokio::sync::watch;
+use tokio::sync::mpsc::unbounded_channel;
 use tribunal_engine::client::block_on;
 use tribunal_engine::driver::real::FileLimit;
 use tribunal_engine::id::TopicName;
@@ -258,7 +258,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     if arguments.print {
         return streams.show(STANDARD).map(|()| Exit::Met);
     }
-    let (stop, mut stopped) = watch::channel(false);
+    let (stop, mut stopped) = unbounded_channel();
     let mut tell = |text: &str| _ = writeln!(streams.err, "{text}");
     let tried = block_on(async {
         let file = arguments.trial_file()?;
@@ -267,18 +267,14 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             .map_err(|error| error.to_string())?;
         use_small_pages();
         start_log(Level::Error, false);
-        super::serve::on_interrupt(move || stop.send(true).is_ok());
+        super::serve::on_interrupt(move || stop.send(()).is_ok());
         let stage = arguments.stage(&file, &mut tell).await?;
         let trial = Trial::start(&stage, setup).await.inspect_err(|_| stage.close())?;
-        let result = match select(
-            pin!(run(&trial, &file, arguments.seed, &mut tell)),
-            pin!(stopped.wait_for(|is| *is)),
-        )
-        .await
-        {
-            Either::Left((result, _)) => result.map(Some),
-            Either::Right(_) => Ok(None),
-        };
+        let result =
+            match select(pin!(run(&trial, &file, arguments.seed, &mut tell)), pin!(stopped.recv())).await {
+                Either::Left((result, _)) => result.map(Some),
+                Either::Right(_) => Ok(None),
+            };
         trial.close();
         stage.close();
         result

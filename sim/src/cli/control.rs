@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use tokio::sync::watch;
+use tokio::sync::mpsc::unbounded_channel;
 use tribunal_engine::client::block_on;
 use tribunal_serve::ClusterPlan;
 use tribunal_stage::{Options, Stage, http};
@@ -20,8 +20,8 @@ pub(super) fn serve(
     while_stdin: bool,
     streams: &mut Streams<'_>,
 ) -> io::Result<Exit> {
-    let (stop, mut stopped) = watch::channel(false);
-    super::serve::on_end(while_stdin, move || stop.send(true).is_ok())?;
+    let (stop, mut stopped) = unbounded_channel();
+    super::serve::on_end(while_stdin, move || stop.send(()).is_ok())?;
     block_on(async {
         let stage = Stage::start(plan, options).await.map_err(io::Error::other)?;
         let served = async {
@@ -38,7 +38,7 @@ pub(super) fn serve(
                 "ready: bootstrap.servers={}\ncontrol: http://127.0.0.1:{port}\n{metrics}",
                 stage.bootstrap(0)
             ))?;
-            _ = stopped.wait_for(|is_stopped| *is_stopped).await;
+            stopped.recv().await;
             Ok(Exit::Met)
         };
         let served = served.await;

@@ -97,7 +97,6 @@ mod tests {
 
     /// Threads have one process id, as the first processes of containers do.
     #[test]
-    #[expect(clippy::disallowed_methods, reason = "the threads stand for processes")]
     fn shards_with_the_same_process_id_can_share_a_directory() {
         let folder = std::env::temp_dir().join(format!("tribunal-probe-{}", std::process::id()));
         std::thread::scope(|scope| {

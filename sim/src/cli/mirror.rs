@@ -2,10 +2,11 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
-use tokio::sync::watch;
+use tokio::sync::Semaphore;
 use tribunal_connect::Error;
 use tribunal_engine::client::{Kafka, block_on};
 use tribunal_engine::driver::real::RealPlatform;
@@ -74,18 +75,18 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     }
     use_small_pages();
     start_log(arguments.log_level, streams.err_style.colour);
-    let stop = watch::Sender::new(false);
-    let asked = stop.clone();
+    // It has no permits, so every flow waits until it is closed, also from the thread of a signal.
+    let stop = Arc::new(Semaphore::new(0));
+    let asked = Arc::clone(&stop);
     super::serve::on_interrupt(move || {
-        asked.send_replace(true);
+        asked.close();
         true
     });
     let run = async |flow: &FlowConfig| {
-        let ([source, target], mut stopping) = (clusters(&config, flow), stop.subscribe());
-        let ended = Flow::new(flow.clone(), &source, &target)
-            .run_until(async { _ = stopping.wait_for(|is| *is).await })
-            .await;
-        stop.send_replace(true);
+        let [source, target] = clusters(&config, flow);
+        let ended =
+            Flow::new(flow.clone(), &source, &target).run_until(async { _ = stop.acquire().await }).await;
+        stop.close();
         ended.err().map(|error| format!("{flow}: {error}"))
     };
     let failures: Vec<String> =

@@ -4,6 +4,8 @@
 //! to stderr. Files are only written under `--out`. The exit codes are those of [`Exit`]. Commands write to the
 //! streams they are given, so that they can be tested; this file opens the real ones.
 
+#![expect(clippy::disallowed_methods, reason = "no run reaches the command line")]
+
 mod alerts;
 mod application;
 mod application_result;

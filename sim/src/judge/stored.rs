@@ -1,5 +1,7 @@
 //! How a summary keeps in a file what has no serde of its own.
 
+#![expect(clippy::disallowed_methods, reason = "it shares equal texts, whichever run was first")]
+
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 

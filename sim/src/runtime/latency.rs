@@ -76,7 +76,7 @@ pub(super) fn transfer_nanos(bytes: u64, bytes_per_second: Option<u64>) -> u64 {
     reason = "a latency fits a double to the nanosecond, and the cast back saturates"
 )]
 fn exponential(mean: u64, rng: &mut Rng) -> u64 {
-    (-(1.0 - rng.unit()).ln() * mean as f64) as u64
+    (-libm::log(1.0 - rng.unit()) * mean as f64) as u64
 }
 
 #[cfg(test)]

@@ -5,6 +5,8 @@
 //! To learn what one socket has to send, turmoil-net looks at every socket of every stack. So on the direct network there are few stacks,
 //! and they keep few sockets. The stacks know no time. Their retransmission counts looks, and is switched off.
 
+#![expect(clippy::disallowed_methods, reason = "a run resets the flag when it ends")]
+
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

@@ -269,6 +269,7 @@ fn reversed(key: u64) -> u64 {
 
 /// Lets a test see the packets that turmoil-net emits.
 #[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "it only listens")]
 pub(crate) mod tap {
     use super::*;
 

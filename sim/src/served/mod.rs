@@ -3,6 +3,8 @@
 //! Both read a fault with the words of a scenario (`fault`), find its targets on a [`Stage`](tribunal_stage::Stage) (`world`), and let
 //! it act (`firing`). Nothing here is deterministic.
 
+#![expect(clippy::disallowed_methods, reason = "no run reaches a real cluster")]
+
 mod control;
 mod fault;
 mod file;

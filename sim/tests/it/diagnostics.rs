@@ -3,6 +3,8 @@
 //! Each `diagnostics/NAME.toml` is loaded and the answer compared with `diagnostics/NAME.txt`. After a change of a
 //! message run the tests with `UPDATE_EXPECT=1` and read the difference as a user would.
 
+#![expect(clippy::disallowed_methods, reason = "the files are tested in any order")]
+
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,7 @@
 //! The library of scenarios: every file loads, and the museum's bugs are caught by the checkers they are made for.
 
+#![expect(clippy::disallowed_methods, reason = "the files are tested in any order")]
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -133,6 +133,7 @@ pub struct Judged {
 }
 
 impl Judged {
+    #[expect(clippy::disallowed_methods, reason = "no result depends on the number of jobs")]
     fn of(
         scenario: &Scenario,
         warnings: &[Diagnostic],

@@ -2,6 +2,8 @@
 //!
 //! Its methods are the requests of the control port, and block. `examples/faults.rs` uses it.
 
+#![expect(clippy::disallowed_methods, reason = "this cluster is real")]
+
 use std::io;
 use std::rc::Rc;
 use std::sync::{Arc, mpsc};

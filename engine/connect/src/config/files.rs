@@ -105,6 +105,7 @@ impl Providers {
     ///
     /// # Errors
     /// [`Error::Config`] with the variables that have no value.
+    #[expect(clippy::disallowed_methods, reason = "a scenario has no config providers")]
     pub fn resolve(&self, given: Properties) -> Result<Settings, Error> {
         let variable = Regex::new(r"\$\{([^}:]*):(?:([^}]*):)?([^}:]*)\}").expect("the pattern is valid");
         let mut problems = Vec::new();

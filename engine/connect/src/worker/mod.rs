@@ -13,10 +13,9 @@ use std::rc::Rc;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use tokio::sync::watch;
 use tribunal_engine::client::{Admin, Consumer, Kafka, Producer};
 use tribunal_engine::config::Properties;
-use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::driver::{Clock as _, Platform, watch};
 use tribunal_engine::time::{Duration, Instant};
 
 use self::offsets::OffsetStore;

@@ -41,7 +41,6 @@ impl Clock for RealClock {
     async fn work(&self, _bytes: usize) {}
 }
 
-#[expect(clippy::disallowed_types, reason = "this is where the wall clock comes from")]
 fn wall() -> Timestamp {
     let since_1970 = std::time::SystemTime::now().duration_since(std::time::SystemTime::UNIX_EPOCH);
     // A clock before 1970 is wrong anyhow; records then carry 1970.

@@ -10,10 +10,6 @@ use crate::rng::Rng;
 
 /// A seed that no other process has.
 #[must_use]
-#[expect(
-    clippy::disallowed_types,
-    reason = "this is where entropy comes from; the operating system seeds it"
-)]
 pub fn seed() -> u64 {
     let mut hasher = std::hash::RandomState::new().build_hasher();
     hasher.write_u32(std::process::id());

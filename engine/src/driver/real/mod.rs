@@ -7,6 +7,12 @@
 //! This module is the only place in the engine that starts a thread, reads a clock or opens a file. It makes no
 //! protocol decision: what runs here is what runs in the simulation.
 
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "no simulation runs on this platform"
+)]
+
 mod clock;
 mod computing;
 mod directory;

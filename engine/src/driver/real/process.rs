@@ -226,7 +226,6 @@ impl Process {
             }
         };
         let builder = std::thread::Builder::new().name(thread_name);
-        #[expect(clippy::disallowed_methods, reason = "one process is one thread, and here it is")]
         let thread = builder.spawn(body)?;
         Ok(Process { stop, faults, thread })
     }

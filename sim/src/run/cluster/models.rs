@@ -1,5 +1,6 @@
 //! From the figures of a plan to the settings of the runtime.
 
+use std::f64::consts::LN_2;
 use std::sync::Arc;
 
 use tribunal_engine::config::{Properties, Scope};
@@ -118,8 +119,8 @@ pub(super) fn latency(distribution: Distribution) -> Latency {
         Distribution::Range(range) if range.min == range.max => Latency::Fixed(range.min),
         Distribution::Range(range) => Latency::Uniform { low: range.min, high: range.max },
         Distribution::Shape { p50, p99, max } => {
-            let mean_extra = p99.saturating_sub(p50).div_f64(100f64.ln() - 2f64.ln());
-            let low = p50.saturating_sub(mean_extra.mul_f64(2f64.ln()));
+            let mean_extra = p99.saturating_sub(p50).div_f64(libm::log(100.0) - LN_2);
+            let low = p50.saturating_sub(mean_extra.mul_f64(LN_2));
             Latency::Tail { low, mean_extra, high: max }
         }
     }

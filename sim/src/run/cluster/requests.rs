@@ -6,8 +6,7 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use futures_util::future::select;
-use tokio::sync::watch;
-use tribunal_engine::driver::{Clock as _, Interception, Interceptor, Until};
+use tribunal_engine::driver::{Clock as _, Interception, Interceptor, Until, watch};
 use tribunal_engine::id::{NodeId, TopicId};
 use tribunal_engine::machine::RequestContext;
 use tribunal_engine::message::{ApiKey, Request};
@@ -53,7 +52,7 @@ impl ActiveRequestFault {
     /// Whether it has had all its requests, and holds none of them any more.
     #[must_use]
     pub(crate) fn is_done(&self) -> bool {
-        self.is_used_up() && self.is_over.is_closed()
+        self.is_used_up() && self.is_over.receiver_count() == 0
     }
 
     fn takes(&self, broker: NodeId, context: &RequestContext, request: &Request) -> bool {
@@ -68,7 +67,7 @@ impl ActiveRequestFault {
 
     fn until_it_ends(&self) -> Until {
         let mut is_over = self.is_over.subscribe();
-        Box::pin(async move { drop(is_over.wait_for(|is_over| *is_over).await) })
+        Box::pin(async move { is_over.wait_for(|is_over| *is_over).await })
     }
 }
 

@@ -34,7 +34,7 @@ impl Arrivals {
     /// The time of the record after the one that was scheduled for `last`. If none follows, it is not before the end of the load.
     pub(super) fn after(&self, last: Instant, now: Instant, rng: &mut Rng) -> Instant {
         // Exponential gaps: arrivals that know nothing of each other, bursts included.
-        let mut gap = || -(1.0 - rng.unit()).ln();
+        let mut gap = || -libm::log(1.0 - rng.unit());
         match self {
             Arrivals::Constant(mean) => last.after(mean.mul_f64(gap())),
             Arrivals::Steps { curve, start, end } => {

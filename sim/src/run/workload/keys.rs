@@ -74,22 +74,22 @@ impl Zipf {
 }
 
 fn hat(rank: f64, exponent: f64) -> f64 {
-    rank.powf(-exponent)
+    libm::pow(rank, -exponent)
 }
 
 /// `(x^(1 - exponent) - 1) / (1 - exponent)`, and `ln x` where the exponent is 1.
 fn integral(x: f64, exponent: f64) -> f64 {
-    let logarithm = x.ln();
+    let logarithm = libm::log(x);
     let power = (1.0 - exponent) * logarithm;
-    let slope = if power.abs() > 1e-8 { power.exp_m1() / power } else { 1.0 + power / 2.0 };
+    let slope = if power.abs() > 1e-8 { libm::expm1(power) / power } else { 1.0 + power / 2.0 };
     slope * logarithm
 }
 
 /// The inverse of [`integral`].
 fn inverse(y: f64, exponent: f64) -> f64 {
     let power = (y * (1.0 - exponent)).max(-1.0);
-    let slope = if power.abs() > 1e-8 { power.ln_1p() / power } else { 1.0 - power / 2.0 };
-    (slope * y).exp()
+    let slope = if power.abs() > 1e-8 { libm::log1p(power) / power } else { 1.0 - power / 2.0 };
+    libm::exp(slope * y)
 }
 
 #[cfg(test)]

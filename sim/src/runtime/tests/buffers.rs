@@ -1,5 +1,7 @@
 //! Buffers that change hands: what the engine's tasks send and receive without a copy.
 
+#![expect(clippy::pointer_format, reason = "addresses show whether a buffer was copied")]
+
 use std::future::poll_fn;
 
 use bytes::{Bytes, BytesMut};

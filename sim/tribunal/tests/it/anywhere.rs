@@ -216,7 +216,6 @@ fn each_of_several_scenarios_keeps_its_files() {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "it waits for another process, whose time is real")]
 fn an_interrupted_run_ends_soon_with_what_was_done() {
     let folder = folder("interrupted");
     good(&folder, &["new", "long"]);

@@ -1,5 +1,7 @@
 //! Tests of the command, one binary.
 
+#![expect(clippy::disallowed_methods, reason = "these tests run real processes")]
+
 mod anywhere;
 mod cli;
 mod command;

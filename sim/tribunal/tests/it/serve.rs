@@ -987,7 +987,6 @@ fn lost_majority(arguments: &[&str]) -> String {
 }
 
 /// The first line with these words of a cluster that does not get ready.
-#[expect(clippy::disallowed_methods, reason = "it waits for another process, whose time is real")]
 fn line_with(arguments: &[&str], words: &str) -> String {
     let child = serve(arguments).stderr(Stdio::piped()).spawn().expect("the binary runs");
     let mut served = Served { child, bootstrap: Vec::new() };

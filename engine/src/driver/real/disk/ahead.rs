@@ -21,7 +21,6 @@ const END_BYTES: u64 = 4096;
 
 impl FileDisk {
     /// Begins to read the files of all logs into memory. In a runtime; it ends with [`FileDisk::end_checks`].
-    #[expect(clippy::disallowed_methods, reason = "the threads wait for the device, and nobody for them")]
     pub fn read_ahead(&self) {
         let Ok(entries) = entries(&self.0.root) else { return };
         let logs = entries.filter_map(Result::ok).filter(|(_, name)| is_log_name(name));

@@ -150,7 +150,6 @@ impl Handles {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "closing a file may take as long as writing to the device")]
 pub(super) fn close_elsewhere(file: Arc<File>, closing: Arc<()>) {
     tokio::task::spawn_blocking(move || {
         drop(file);

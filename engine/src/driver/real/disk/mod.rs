@@ -584,7 +584,6 @@ fn words(op: &DiskOp) -> (&'static str, FileName) {
 }
 
 /// Runs what blocks on another thread.
-#[expect(clippy::disallowed_methods, reason = "a device takes milliseconds; the loop must go on meanwhile")]
 pub(super) async fn elsewhere<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {

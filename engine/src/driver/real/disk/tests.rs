@@ -256,7 +256,6 @@ mod lent {
     }
 
     #[test]
-    #[expect(clippy::disallowed_methods, reason = "the only other thread is kept busy")]
     fn the_last_range_of_a_deleted_file_has_it_closed_on_another_thread() {
         for is_deleted in [true, false] {
             let (_root, disk, name) = with_file("disk-lent-last");
@@ -600,7 +599,6 @@ fn a_crowd_of_operations_leaves_what_each_alone_would() {
 
 /// As when a broker becomes the leader of very many partitions.
 #[test]
-#[expect(clippy::disallowed_methods, reason = "it keeps the only thread busy")]
 fn files_that_were_cut_to_nothing_are_closed_elsewhere() {
     let (_root, disk) = disk("disk-cut");
     let kept = disk.0.handles.borrow().count_max.min(handles::FEW);
@@ -629,7 +627,6 @@ fn files_that_were_cut_to_nothing_are_closed_elsewhere() {
 }
 
 /// Appends to another log while `work` waits for the only other thread, and calls `look` before that thread is free.
-#[expect(clippy::disallowed_methods, reason = "it keeps the only thread busy")]
 fn append_beside(disk: &FileDisk, work: impl Future<Output = DiskOutcome>, look: impl FnOnce()) {
     disk.0.pace.never_slow();
     let other = file("other-0", "a.log");
