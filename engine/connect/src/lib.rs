@@ -35,6 +35,7 @@ pub mod config;
 mod converter;
 mod error;
 mod file;
+mod jackson;
 mod postgres;
 mod sink;
 mod source;

@@ -87,13 +87,15 @@ pub struct SourceEvent {
     pub records: Vec<SourceRecord>,
     /// Where to resume after them, if that is possible here.
     pub position: Option<Value>,
+    /// The topics of records that are still to come, so that the worker can create them together.
+    pub upcoming: Vec<TopicName>,
 }
 
 impl SourceEvent {
     /// Records without a position: after a restart, they come again until a later event's position is stored.
     #[must_use]
     pub fn new(partition: SourcePartition, records: Vec<SourceRecord>) -> SourceEvent {
-        SourceEvent { partition, records, position: None }
+        SourceEvent { partition, records, position: None, upcoming: Vec::new() }
     }
 
     /// The same with the position that follows them.

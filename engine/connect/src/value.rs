@@ -9,6 +9,8 @@ use bytes::Bytes;
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess};
 use serde::{Serialize, Serializer};
 
+use crate::jackson::Jackson;
+
 /// A value. Unlike in JSON, fields keep their order, so equal keys are serialized to equal bytes.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[expect(missing_docs, reason = "the names say it")]
@@ -64,10 +66,13 @@ impl Value {
         serde_json::from_slice(json).ok()
     }
 
-    /// As JSON, with bytes in Base64.
+    /// As JSON, with the bytes that Kafka's `JsonConverter` writes. Bytes are in Base64.
     #[must_use]
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("every value has a JSON form")
+        let mut json = Vec::with_capacity(128);
+        self.serialize(&mut serde_json::Serializer::with_formatter(&mut json, Jackson))
+            .expect("every value has a JSON form");
+        String::from_utf8(json).expect("JSON is UTF-8")
     }
 }
 

@@ -19,4 +19,5 @@ if [ "${1:-}" = --kafka ]; then
 else
     serve_tribunal "$tribunal" "$work/cluster.properties" 3
 fi
-TRIBUNAL=$tribunal BOOTSTRAP=$bootstrap ROUNDS=$rounds timeout 900 "$python" engine/connect/tests/worker.py "$@"
+[ $# -gt 0 ] || set -- worker capture tables
+TRIBUNAL=$tribunal BOOTSTRAP=$bootstrap ROUNDS=$rounds PYTHONPATH=engine/connect/tests timeout 900 "$python" -B -m unittest "$@"

@@ -116,11 +116,11 @@ impl<P: Platform> Client<P> {
 }
 
 impl<P: Platform> Database for Client<P> {
-    async fn connect(&mut self) -> Result<(), Error> {
+    async fn connect(&mut self, _position: Option<&Value>) -> Result<Option<String>, Error> {
         let stream =
             self.platform.clock().timeout(TIMEOUT, self.platform.network().connect(&self.address)).await;
         self.connection = Some((stream.flatten().map_err(lost)?, Inbox::default()));
-        Ok(())
+        Ok(None)
     }
 
     async fn status(&mut self) -> Result<Status, Error> {

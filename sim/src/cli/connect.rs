@@ -9,13 +9,13 @@ use tokio::sync::Notify;
 use tribunal_connect::config::{OffsetStorage, Providers, parse};
 use tribunal_connect::{Error, Worker, WorkerConfig};
 use tribunal_engine::client::{Kafka, block_on};
-use tribunal_engine::config::Properties;
+use tribunal_engine::config::{Properties, properties};
 use tribunal_engine::driver::real::{FileDisk, FileLimit, LocalSpawner, RealPlatform, TcpNetwork, seed};
 use tribunal_engine::id::Endpoint;
 use tribunal_engine::rng::Rng;
 use tribunal_serve::{Level, start_log, use_small_pages};
 
-use super::Streams;
+use super::{Streams, connector_resource};
 use crate::campaign::verdict::Exit;
 
 /// The arguments of `tribunal connect`.
@@ -27,7 +27,7 @@ Examples:
   tribunal connect worker.properties postgres.json   every change of a PostgreSQL database, as Debezium writes it
 
 The connectors are FileStreamSource, FileStreamSink and io.debezium.connector.postgresql.PostgresConnector. A setting
-is supported, or refused by name. docs/connect.md lists them.
+is supported, listed as having no effect, or refused by name. docs/connect.md lists them.
 
 The worker waits for Kafka and for PostgreSQL while they are down. If a connector fails, the worker stops them all.
 Ctrl-C or SIGTERM stores the offsets and stops. After a second Ctrl-C or a kill, the records since the last offset
@@ -39,7 +39,7 @@ pub(super) struct Arguments {
     /// The worker's settings, as in connect-standalone.properties
     #[arg(value_name = "WORKER")]
     worker: PathBuf,
-    /// Each connector's settings: a properties file, or JSON as Connect's REST API takes it
+    /// Each connector's settings: a properties file, JSON as Connect's REST API takes it, or a KafkaConnector resource
     #[arg(value_name = "CONNECTOR", required = true)]
     connectors: Vec<PathBuf>,
     /// Log level for stderr
@@ -71,8 +71,18 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     })
 }
 
+fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
+    FileLimit::SETTINGS.read(path).map_err(|error| Error::Config(vec![error.to_string()]))
+}
+
 pub(super) fn read(path: &Path) -> Result<Properties, Error> {
-    parse(&FileLimit::SETTINGS.read(path).map_err(|error| Error::Config(vec![error.to_string()]))?)
+    parse(&bytes(path)?)
+}
+
+fn read_connectors(path: &Path) -> Result<Vec<Properties>, Error> {
+    let bytes = bytes(path)?;
+    connector_resource::read(&properties::decode(&bytes))
+        .unwrap_or_else(|| parse(&bytes).map(|one| vec![one]))
 }
 
 /// One line for each problem, with its file.
@@ -94,8 +104,8 @@ fn worker(arguments: &Arguments) -> Result<Worker<RealPlatform>, Vec<String>> {
     let (providers, mut worker) = (config.providers.clone(), Worker::new(&kafka, config));
     let mut problems = Vec::new();
     for path in &arguments.connectors {
-        let added =
-            read(path).and_then(|given| providers.resolve(given)).and_then(|settings| worker.add(settings));
+        let add = |given| worker.add(providers.resolve(given)?);
+        let added = read_connectors(path).and_then(|connectors| connectors.into_iter().try_for_each(add));
         problems.extend(added.err().iter().flat_map(|error| located(path, error)));
     }
     if problems.is_empty() { Ok(worker) } else { Err(problems) }

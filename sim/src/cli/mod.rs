@@ -14,6 +14,7 @@ mod check;
 mod compare;
 mod completions;
 mod connect;
+mod connector_resource;
 mod control;
 mod cost;
 mod demo;

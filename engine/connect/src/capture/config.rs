@@ -53,7 +53,7 @@ impl CaptureConfig {
         if !(1..64).contains(&slot.len()) || !slot.bytes().all(is_allowed) {
             settings.invalid("slot.name", &slot, "use up to 63 lowercase letters, digits and underscores");
         }
-        let skipped = settings.list("skipped.operations", "t");
+        let skipped = settings.list("skipped.operations", "none");
         if skipped.iter().any(|operation| !["c", "u", "d", "t", "none"].contains(&operation.as_str())) {
             settings.invalid(
                 "skipped.operations",

@@ -90,8 +90,12 @@ pub enum Message {
         /// It closes the connection unless a status update follows.
         wants_status: bool,
     },
-    /// The snapshot is complete.
+    /// A snapshot begins, and will have rows of these tables.
+    Upcoming(Vec<Rc<Table>>),
+    /// The snapshot is complete. One of added tables can come between two transactions of the stream.
     SnapshotEnd,
+    /// Changes are gone, for this reason.
+    Gap(String),
 }
 
 /// The state of a database's log.
@@ -105,8 +109,8 @@ pub struct Status {
 
 /// A connection to a database. After any error, it is disconnected and connected again.
 pub trait Database {
-    /// Connects, and checks that changes can be captured.
-    fn connect(&mut self) -> impl Future<Output = Result<(), Error>>;
+    /// Connects, and checks that changes can be captured. If it knows that changes after `position` are gone, it says why.
+    fn connect(&mut self, position: Option<&Value>) -> impl Future<Output = Result<Option<String>, Error>>;
 
     /// Asks for the slot's position. It is an [`Error::Retriable`] if another connection uses the slot.
     fn status(&mut self) -> impl Future<Output = Result<Status, Error>>;
@@ -122,6 +126,11 @@ pub trait Database {
 
     /// What has arrived. It waits up to `limit` if nothing has.
     fn receive(&mut self, limit: Duration) -> impl Future<Output = Result<Vec<Message>, Error>>;
+
+    /// More fields for the position after the messages so far.
+    fn state(&self) -> Vec<(&'static str, Value)> {
+        Vec::new()
+    }
 
     /// Says how far the stream has been received, lets the slot advance to `confirmed`, and asks for a keepalive.
     fn confirm(&mut self, received: Option<Lsn>, confirmed: Option<Lsn>) -> impl Future<Output = ()>;

@@ -135,7 +135,7 @@ impl Events {
         };
         let delete = |before: Vec<Value>| {
             let event = record("d", Some(before), None);
-            let has_tombstone = self.config.tombstones && !shape.table.key.is_empty();
+            let has_tombstone = self.config.tombstones && event.key.value != Value::Null;
             let tombstone = has_tombstone
                 .then(|| SourceRecord::new(shape.topic.clone(), Data::default()).key(event.key.clone()));
             [event].into_iter().chain(tombstone)
@@ -156,8 +156,7 @@ impl Events {
             Operation::Truncate if !skips("t") => vec![record("t", None, None)],
             Operation::Truncate => {
                 tracing::warn!(
-                    "a table was truncated, but its rows stay in {}, because TRUNCATE is skipped. To get an event for it, set \
-                     skipped.operations=none",
+                    "a table was truncated, but its rows stay in {}, because skipped.operations has `t`",
                     shape.topic
                 );
                 Vec::new()
@@ -174,7 +173,8 @@ fn naming(mut record: SourceRecord, header: &'static str, key: &Data) -> SourceR
 
 impl Shape {
     fn key(&self, row: &[Value]) -> Data {
-        if self.table.key.is_empty() {
+        // A unique index allows many rows with NULL, which must not replace each other.
+        if self.table.key.is_empty() || self.table.key.iter().any(|index| row[*index] == Value::Null) {
             return Data::default();
         }
         let fields = self

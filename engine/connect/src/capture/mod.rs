@@ -29,6 +29,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const STATUS_INTERVAL_MIN: Duration = Duration::from_millis(200);
 /// The field of a stored position.
 const END: &str = "transaction_end";
+/// The field that keeps a gap which would not be seen again.
+const GAP: &str = "gap";
 
 #[derive(Clone, Copy, Debug)]
 enum Phase {
@@ -51,6 +53,8 @@ pub struct Capture<C, D> {
     phase: Phase,
     /// The position after all that was given to the worker. A new connection resumes here.
     emitted: Option<Lsn>,
+    /// The same with all its fields.
+    last: Option<Value>,
     stored: Option<Lsn>,
     /// Where the last snapshot began.
     origin: Lsn,
@@ -72,6 +76,10 @@ pub fn lsn_of(position: &Value) -> Option<Lsn> {
     parse_lsn(position.get(END)?.as_str()?).ok()
 }
 
+fn position_at(end: Lsn) -> Value {
+    Value::structure([(END, format_lsn(end).into())])
+}
+
 impl<C: Clock, D: Database> Capture<C, D> {
     /// It connects when it is polled.
     pub fn new(clock: C, database: D, config: CaptureConfig) -> Capture<C, D> {
@@ -83,6 +91,7 @@ impl<C: Clock, D: Database> Capture<C, D> {
             )])),
             phase: Phase::Disconnected { until: Instant::START },
             emitted: None,
+            last: None,
             stored: None,
             origin: 0,
             is_in_transaction: false,
@@ -118,33 +127,46 @@ impl<C: Clock, D: Database> Capture<C, D> {
                     format_lsn(confirmed)
                 ))
             }
-            Some(_) if status.end < position => Some(format!(
-                "the database's log ends at {}, before the stored position {at}: it was restored, or it is another database",
-                format_lsn(status.end)
-            )),
             Some(_) => None,
         }
     }
 
+    /// Gives up the position after a gap, if the settings allow it.
+    fn start_over(&mut self, gap: &str) -> Result<(), Error> {
+        if self.config.snapshot != SnapshotMode::WhenNeeded {
+            return Err(Error::Fatal(format!(
+                "{gap}. To continue with a new snapshot, set snapshot.mode=when_needed"
+            )));
+        }
+        tracing::warn!("{gap}. Taking a new snapshot; rows that were deleted meanwhile stay in their topics");
+        (self.emitted, self.last, self.stored) = (None, None, None);
+        Ok(())
+    }
+
     async fn connect(&mut self) -> Result<Vec<SourceEvent>, Error> {
-        self.database.connect().await?;
+        if let Some(gap) = self.last.as_ref().and_then(|last| last.get(GAP)?.as_str()).map(str::to_owned) {
+            self.start_over(&gap)?;
+        }
+        if let Some(gap) = self.database.connect(self.last.as_ref()).await? {
+            return self.start_over(&gap).map(|()| Vec::new());
+        }
         let status = self.database.status().await?;
         if let Some(position) = self.emitted {
             match self.gap(position, status) {
+                Some(gap) => self.start_over(&gap)?,
+                // The log will grow, so this is stored before the next poll acts on it.
+                None if status.end < position => {
+                    let gap = format!(
+                        "the database's log ended at {}, before the stored position {}: it was restored, or it is another database",
+                        format_lsn(status.end),
+                        format_lsn(position)
+                    );
+                    self.database.disconnect();
+                    return Ok(vec![self.event(Vec::new()).ends_at(position_at(position).with(GAP, gap))]);
+                }
                 None => {
                     tracing::info!("resuming at the stored position, without a snapshot");
                     return self.stream_from(position).await.map(|()| Vec::new());
-                }
-                Some(gap) if self.config.snapshot == SnapshotMode::WhenNeeded => {
-                    tracing::warn!(
-                        "{gap}. Taking a new snapshot; rows that were deleted meanwhile stay in their topics"
-                    );
-                    (self.emitted, self.stored) = (None, None);
-                }
-                Some(gap) => {
-                    return Err(Error::Fatal(format!(
-                        "{gap}. To continue with a new snapshot, set snapshot.mode=when_needed"
-                    )));
                 }
             }
         }
@@ -182,8 +204,22 @@ impl<C: Clock, D: Database> Capture<C, D> {
     fn advance(&mut self, end: Lsn) -> Option<SourceEvent> {
         (self.emitted < Some(end)).then(|| {
             self.emitted = Some(end);
-            self.event(Vec::new()).ends_at(Value::structure([(END, format_lsn(end).into())]))
+            self.event(Vec::new()).ends_at(position_at(end))
         })
+    }
+
+    /// Adds the database's state to the last position of these events. It is not true of the earlier ones, so they are left out.
+    fn complete(&mut self, events: &mut [SourceEvent]) {
+        let Some(index) = events.iter().rposition(|event| event.position.is_some()) else { return };
+        let state = self.database.state();
+        if !state.is_empty() {
+            events[..index].iter_mut().for_each(|event| event.position = None);
+        }
+        let add = |position| {
+            state.into_iter().fold(position, |position: Value, (name, value)| position.with(name, value))
+        };
+        self.last = events[index].position.take().map(add);
+        events[index].position.clone_from(&self.last);
     }
 
     fn event(&self, records: Vec<SourceRecord>) -> SourceEvent {
@@ -224,7 +260,18 @@ impl<C: Clock, D: Database> Capture<C, D> {
                     self.is_status_wanted |= wants_status;
                     events.extend(if self.is_in_transaction { None } else { self.advance(end) });
                 }
+                Message::Upcoming(tables) => {
+                    let upcoming =
+                        tables.iter().map(|table| self.config.topic(&table.schema, &table.name)).collect();
+                    events.push(SourceEvent { upcoming, ..self.event(Vec::new()) });
+                }
                 Message::SnapshotEnd => events.extend(self.end_snapshot().await?),
+                Message::Gap(gap) => {
+                    self.start_over(&gap)?;
+                    self.database.disconnect();
+                    self.phase = Phase::Disconnected { until: now.mono };
+                    return Ok(Vec::new());
+                }
             }
         }
         Ok(events)
@@ -232,7 +279,11 @@ impl<C: Clock, D: Database> Capture<C, D> {
 
     /// A failure here leaves no position, so the snapshot is taken again.
     async fn end_snapshot(&mut self) -> Result<Vec<SourceEvent>, Error> {
-        let Phase::Snapshot(mut start) = self.phase else { return Ok(Vec::new()) };
+        let Phase::Snapshot(mut start) = self.phase else {
+            // That of added tables changes only the database's state.
+            let last = self.events.end_snapshot(self.clock.now().wall);
+            return Ok(vec![SourceEvent { position: self.emitted.map(position_at), ..self.event(last) }]);
+        };
         tracing::info!("the snapshot for {} is complete", self.config.topic_prefix);
         if self.bug == CaptureBug::SkipBetweenSnapshotAndStream {
             start = self.database.status().await?.end;
@@ -289,7 +340,7 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
                 position.to_json()
             ))
         })?);
-        self.emitted = self.stored;
+        (self.emitted, self.last) = (self.stored, Some(position.clone()));
         if self.config.snapshot == SnapshotMode::InitialOnly {
             self.phase = Phase::Finished;
         }
@@ -310,7 +361,9 @@ impl<C: Clock, D: Database> Source for Capture<C, D> {
                 self.receive(limit).await
             }
         };
-        polled.or_else(|error| self.fail(error)).map(Some)
+        let mut events = polled.or_else(|error| self.fail(error))?;
+        self.complete(&mut events);
+        Ok(Some(events))
     }
 
     async fn stored(&mut self, positions: &Positions) {

@@ -34,8 +34,8 @@ struct Scripted {
 }
 
 impl Database for Scripted {
-    async fn connect(&mut self) -> Result<(), Error> {
-        Ok(())
+    async fn connect(&mut self, _: Option<&Value>) -> Result<Option<String>, Error> {
+        Ok(None)
     }
 
     async fn status(&mut self) -> Result<Status, Error> {

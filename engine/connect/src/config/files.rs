@@ -30,11 +30,27 @@ pub fn parse(bytes: &[u8]) -> Result<Properties, Error> {
     let (mut settings, mut problems) = (Properties::new(), Vec::new());
     for line in properties::lines(&text) {
         match line.setting {
-            Ok((name, value)) => _ = settings.insert(name, value),
+            Ok((name, value)) if line.is_setting || is_own(&name, &value) => _ = settings.insert(name, value),
+            Ok(_) => problems.push(format!(
+                "line {} is not of the form name=value. It is not shown, because it may be a password",
+                line.number
+            )),
             Err(problem) => problems.push(format!("line {}: {problem}", line.number)),
         }
     }
     if problems.is_empty() { Ok(settings) } else { Err(Error::Config(problems)) }
+}
+
+/// Whether a line is a setting of a connector or a mirror, although its shape is unusual for one of Kafka's.
+fn is_own(name: &str, value: &str) -> bool {
+    const WORDS: [&str; 8] =
+        ["clusters", "file", "groups", "name", "predicates", "topic", "topics", "transforms"];
+    let is_word = |word: &str| word.bytes().all(|byte| byte.is_ascii_lowercase());
+    // A mirror's aliases can be spelled in any way.
+    let follows_alias = name
+        .rsplit_once('.')
+        .is_some_and(|(start, last)| is_word(last) && (start.contains("->") || !value.is_empty()));
+    WORDS.contains(&name) || follows_alias
 }
 
 fn from_json(text: &str) -> Result<Properties, String> {

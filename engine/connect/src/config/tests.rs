@@ -118,6 +118,8 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
         (r#"{"name": "a", "config": {"name": "b"}}"#, "`name` is given twice"),
         (r#"{"config": {"database.password": ["hunter2"]}}"#, "must be a string"),
         ("// the orders\n{\"database.password\": \"hunter2\"}", "invalid JSON: expected value at line 1"),
+        ("transforms=\nA1->b.groups=\nhunter2", "line 3 is not of the form"),
+        ("database.passwordhunter2", "line 1 is not of the form"),
         ("name=a\ndatabase.password=hunter2\\uZZ", "line 2"),
     ] {
         let said = parse(text.as_bytes()).unwrap_err().to_string();

@@ -1,118 +1,128 @@
-//! What PostgreSQL's catalog says about tables and types.
+//! What PostgreSQL's catalog says about the columns and keys of tables, and about their types.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use postgres_protocol::escape::escape_identifier;
 use tribunal_engine::driver::Platform;
 
-use super::PostgresConfig;
-use super::connection::{Connection, literal};
+use super::connection::Connection;
 use super::types::{Type, Types};
 use crate::Error;
 
 /// A column.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(super) struct Attribute {
+    /// It stays the same when the column is renamed; 0 if it is not known.
+    pub(super) number: i16,
     pub(super) name: String,
     pub(super) type_id: u32,
     pub(super) type_modifier: i32,
     pub(super) is_optional: bool,
+    /// The expression of its default; empty if it has none.
+    pub(super) default: String,
+    /// Logical replication does not send it.
+    pub(super) is_generated: bool,
     /// Its place in the table's key.
     pub(super) key_place: Option<usize>,
 }
 
-/// A table.
-pub(super) struct Relation {
-    pub(super) id: u32,
-    pub(super) schema: String,
-    pub(super) name: String,
+/// A table as it is now. That of a dropped table is empty.
+#[derive(Clone, Default)]
+pub(super) struct Definition {
+    /// Its name, for a query.
+    pub(super) quoted: String,
     pub(super) is_partitioned: bool,
-    /// Without a replica identity, a published table refuses UPDATE and DELETE.
-    pub(super) has_identity: bool,
-    /// What its publication leaves out.
-    pub(super) row_filter: String,
-    pub(super) published_columns: Option<Vec<String>>,
+    /// It was truncated, or rewritten by a statement that logical replication does not send.
+    pub(super) is_rewritten: bool,
+    /// The key is a unique index that is neither the primary key nor the replica identity.
+    pub(super) has_implied_key: bool,
+    pub(super) columns: Vec<Attribute>,
 }
 
-impl Relation {
-    pub(super) fn quoted(&self) -> String {
-        format!("{}.{}", escape_identifier(&self.schema), escape_identifier(&self.name))
-    }
+pub(super) fn quoted(schema: &str, name: &str) -> String {
+    format!("{}.{}", escape_identifier(schema), escape_identifier(name))
 }
 
-/// The tables of a publication, or all that can be published.
-pub(super) async fn relations<P: Platform>(
+/// An array of object ids, for a query.
+pub(super) fn ids(ids: impl IntoIterator<Item = u32>) -> String {
+    let ids: Vec<String> = ids.into_iter().map(|id| id.to_string()).collect();
+    format!("'{{{}}}'::oid[]", ids.join(","))
+}
+
+/// The key is the index of the replica identity, the primary key, or the first unique index that covers all rows.
+pub(super) async fn definitions<P: Platform>(
     connection: &mut Connection<P>,
-    publication: Option<&str>,
-) -> Result<Vec<Relation>, Error> {
-    let condition = publication
-        .map_or("c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384", |_| "p.pubname IS NOT NULL");
-    // Not every version has row filters and column lists.
+    tables: impl IntoIterator<Item = u32>,
+) -> Result<BTreeMap<u32, Definition>, Error> {
+    // Without a table, `pg_get_expr` waits for no lock.
     let query = format!(
-        "SELECT c.oid, n.nspname, c.relname, c.relkind, c.relreplident = 'f' OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid \
-           AND (i.indisreplident OR i.indisprimary AND c.relreplident = 'd')), to_jsonb(p)->>'rowfilter', to_jsonb(p)->'attnames' \
+        "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode <> c.oid, k.is_implied, attnum, attname, atttypid, atttypmod, \
+           attnotnull OR t.typnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, attgenerated <> '', \
+           array_position(k.numbers, attnum) \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
-         LEFT JOIN pg_publication_tables p ON p.schemaname = n.nspname AND p.tablename = c.relname AND p.pubname = {} \
-         WHERE {condition} ORDER BY 2, 3",
-        literal(publication.unwrap_or_default())
+         LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] numbers, NOT (indisreplident OR indisprimary) is_implied \
+           FROM pg_index JOIN pg_class i ON i.oid = indexrelid \
+           WHERE indrelid = c.oid AND indisunique AND (indisvalid OR indisprimary) AND indpred IS NULL AND indexprs IS NULL \
+           ORDER BY indisreplident DESC, indisprimary DESC, i.relname LIMIT 1) k ON true \
+         JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped JOIN pg_type t ON t.oid = atttypid \
+         LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum \
+         WHERE c.oid = ANY({}) ORDER BY c.oid, attnum",
+        ids(tables)
     );
-    let rows = connection.query(&query).await?.into_iter();
-    let relations = rows.map(|[id, schema, name, kind, has_identity, row_filter, columns]| Relation {
-        id: id.parse().unwrap_or(0),
-        schema,
-        name,
-        is_partitioned: kind == "p",
-        has_identity: has_identity == "t",
-        row_filter,
-        published_columns: serde_json::from_str(&columns).ok(),
-    });
-    Ok(relations.collect())
+    let mut definitions = BTreeMap::new();
+    for row in connection.query::<14>(&query).await? {
+        let [id, schema, table, is_partitioned, is_rewritten, is_implied, column @ ..] = row;
+        let [number, name, type_id, type_modifier, is_required, default, is_generated, key_place] = column;
+        let definition = definitions.entry(id.parse().unwrap_or(0)).or_insert_with(|| Definition {
+            quoted: quoted(&schema, &table),
+            is_partitioned: is_partitioned == "t",
+            is_rewritten: is_rewritten == "t",
+            has_implied_key: is_implied == "t",
+            columns: Vec::new(),
+        });
+        definition.columns.push(Attribute {
+            number: number.parse().unwrap_or(0),
+            name,
+            type_id: type_id.parse().unwrap_or(0),
+            type_modifier: type_modifier.parse().unwrap_or(-1),
+            is_optional: is_required != "t",
+            default,
+            is_generated: is_generated == "t",
+            key_place: key_place.parse().ok(),
+        });
+    }
+    Ok(definitions)
 }
 
-/// Those of the publication's tables that the connector's lists include.
-pub(super) async fn captured<P: Platform>(
-    connection: &mut Connection<P>,
-    config: &PostgresConfig,
-) -> Result<Vec<Relation>, Error> {
-    let mut tables = relations(connection, Some(&config.publication)).await?;
-    tables.retain(|table| config.captures(&table.schema, &table.name));
-    Ok(tables)
-}
-
-/// The columns of a table that logical replication sends. The key is the index of its replica identity, or its primary key.
-pub(super) async fn attributes<P: Platform>(
+pub(super) async fn definition<P: Platform>(
     connection: &mut Connection<P>,
     table: u32,
-) -> Result<Vec<Attribute>, Error> {
-    let query = format!(
-        "SELECT attname, atttypid, atttypmod, attnotnull, (SELECT array_position((indkey::int2[])[0:indnkeyatts - 1], attnum) \
-           FROM pg_index WHERE indrelid = attrelid AND (indisreplident OR indisprimary) ORDER BY indisreplident DESC LIMIT 1) \
-         FROM pg_attribute WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum"
-    );
-    let rows = connection.query(&query).await?.into_iter();
-    let attributes = rows.map(|[name, type_id, type_modifier, is_required, key_place]| Attribute {
-        name,
-        type_id: type_id.parse().unwrap_or(0),
-        type_modifier: type_modifier.parse().unwrap_or(-1),
-        is_optional: is_required != "t",
-        key_place: key_place.parse().ok(),
-    });
-    Ok(attributes.collect())
+) -> Result<Definition, Error> {
+    Ok(definitions(connection, [table]).await?.remove(&table).unwrap_or_default())
 }
 
-/// All types but those of tables' rows.
-pub(super) async fn types<P: Platform>(connection: &mut Connection<P>) -> Result<Types, Error> {
-    let query = "SELECT t.oid, t.typname, t.typtype, t.typcategory, t.typelem, t.typbasetype, t.typtypmod, \
-           (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid) \
-         FROM pg_type t LEFT JOIN pg_type e ON e.oid = t.typelem WHERE t.typtype <> 'c' AND e.typtype IS DISTINCT FROM 'c'";
+/// These types, as far as they still exist, and those that they are made of.
+pub(super) async fn types<P: Platform>(
+    connection: &mut Connection<P>,
+    wanted: impl IntoIterator<Item = u32>,
+) -> Result<Types, Error> {
+    let query = format!(
+        "WITH RECURSIVE needed(id) AS (SELECT unnest({}) \
+           UNION SELECT (SELECT greatest(typelem, typbasetype) FROM pg_type WHERE oid = id) FROM needed) \
+         SELECT oid, typname, typtype, typcategory, typelem, typbasetype, typtypmod, \
+           (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid) \
+         FROM pg_type t WHERE oid = ANY(ARRAY(SELECT id FROM needed))",
+        ids(wanted.into_iter().collect::<BTreeSet<u32>>())
+    );
     let mut types = BTreeMap::new();
-    for [id, name, kind, category, element, base, modifier, labels] in connection.query(query).await? {
+    for [id, name, kind, category, element, base, modifier, labels] in connection.query(&query).await? {
         let described = match (kind.as_str(), category.as_str()) {
             ("d", _) => {
                 Type::Domain { base: base.parse().unwrap_or(0), modifier: modifier.parse().unwrap_or(-1) }
             }
-            ("e", _) => Type::Enum { labels },
+            ("e", _) => Type::Enum { labels: serde_json::from_str(&labels).unwrap_or_default() },
             ("r" | "m", _) => Type::Range,
+            ("c", _) => Type::Composite { name },
             (_, "A") if name.starts_with('_') => Type::Array { element: element.parse().unwrap_or(0) },
             _ => Type::Base { name },
         };

@@ -103,8 +103,12 @@ impl Filter {
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
-        let is_in = |list: &[(String, Regex)]| list.iter().any(|(_, regex)| regex.is_match(name));
-        (self.included.is_empty() || is_in(&self.included)) && !is_in(&self.excluded)
+        (self.included.is_empty() || self.included.iter().any(|(_, regex)| regex.is_match(name)))
+            && !self.excludes(name)
+    }
+
+    fn excludes(&self, name: &str) -> bool {
+        self.excluded.iter().any(|(_, regex)| regex.is_match(name))
     }
 }
 
@@ -116,6 +120,8 @@ pub struct PostgresConfig {
     pub(super) database: String,
     pub(super) publication: String,
     pub(super) publishing: Publishing,
+    /// `publish.via.partition.root`.
+    pub(super) is_via_root: bool,
     schemas: Filter,
     pub(super) tables: Filter,
     pub(super) columns: Filter,
@@ -149,6 +155,7 @@ impl PostgresConfig {
             database: settings.required("database.dbname"),
             publication: settings.text("publication.name", "dbz_publication"),
             publishing: settings.choice("publication.autocreate.mode", Publishing::AllTables, &publishing),
+            is_via_root: settings.boolean("publish.via.partition.root", false),
             schemas: Filter::new(settings, "schema"),
             tables: Filter::new(settings, "table"),
             columns: Filter::new(settings, "column"),
@@ -163,6 +170,11 @@ impl PostgresConfig {
             },
             placeholder: settings.text("unavailable.value.placeholder", "__debezium_unavailable_value"),
         }
+    }
+
+    /// Whether an exclude list names a table, as opposed to an include list that lacks it.
+    pub(super) fn excludes(&self, schema: &str, table: &str) -> bool {
+        self.schemas.excludes(schema) || self.tables.excludes(&format!("{schema}.{table}"))
     }
 
     pub(super) fn captures(&self, schema: &str, table: &str) -> bool {

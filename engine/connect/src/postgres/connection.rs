@@ -8,21 +8,26 @@ use fallible_iterator::FallibleIterator as _;
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Header, Message};
 use postgres_protocol::message::frontend;
 use tribunal_engine::driver::{Clock as _, Network, Platform};
-use tribunal_engine::time::Duration;
+use tribunal_engine::time::{Duration, Instant, Timestamp};
 
 use super::{PostgresConfig, login};
 use crate::Error;
+use crate::capture::{Lsn, Table};
 
 /// The largest message, and so the largest row.
-const MESSAGE_BYTES_MAX: usize = 256 << 20;
+pub(super) const MESSAGE_BYTES_MAX: usize = 256 << 20;
+/// So much of a larger one says what it is about.
+const START_BYTES: usize = 64;
+/// The `application_name`.
+pub(super) const APPLICATION: &str = "tribunal connect";
 /// For connecting, and for a query that waits for nobody.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The tag of CopyBothResponse, which the parser does not know.
 const COPY_BOTH: u8 = b'W';
 
 /// Values are read as text, so their format must not depend on the server's settings.
-const SESSION: [(&str, &str); 12] = [
-    ("application_name", "tribunal connect"),
+const SESSION: [(&str, &str); 16] = [
+    ("application_name", APPLICATION),
     ("client_encoding", "UTF8"),
     ("DateStyle", "ISO"),
     ("IntervalStyle", "iso_8601"),
@@ -34,6 +39,12 @@ const SESSION: [(&str, &str); 12] = [
     // A policy that hides rows fails the snapshot, and does not shorten it.
     ("row_security", "off"),
     ("statement_timeout", "0"),
+    // The catalog queries are short, but look expensive to the planner.
+    ("jit", "off"),
+    // The lock on a slot ends within a minute after its connector's host has vanished.
+    ("tcp_keepalives_idle", "30"),
+    ("tcp_keepalives_interval", "10"),
+    ("tcp_keepalives_count", "3"),
     ("idle_in_transaction_session_timeout", "0"),
 ];
 
@@ -51,11 +62,25 @@ pub(super) struct Connection<P: Platform> {
     received: BytesMut,
     unsent: BytesMut,
     is_copying: bool,
+    /// The SQLSTATE of the last error.
+    pub(super) error_code: String,
 }
 
 /// A string constant, in the only form that replication commands take.
 pub(super) fn literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
+}
+
+pub(super) fn lsn(text: &str) -> Result<Lsn, Error> {
+    pg_walstream::parse_lsn(text)
+        .map_err(|_| Error::Fatal(format!("PostgreSQL has sent `{text}` in place of a position")))
+}
+
+pub(super) fn too_large(Table { schema, name, .. }: &Table, advice: &str) -> Error {
+    Error::Fatal(format!(
+        "a row of the table {schema}.{name} is larger than {} MiB. {advice}",
+        MESSAGE_BYTES_MAX >> 20
+    ))
 }
 
 /// The values of a row; `None` for NULL.
@@ -80,6 +105,7 @@ impl<P: Platform> Connection<P> {
             received: BytesMut::new(),
             unsent: BytesMut::new(),
             is_copying: false,
+            error_code: String::new(),
         };
         let own = [("user", config.user.as_str()), ("database", config.database.as_str())];
         let parameters = own
@@ -94,6 +120,18 @@ impl<P: Platform> Connection<P> {
         Ok(connection)
     }
 
+    pub(super) fn now(&self) -> Instant {
+        self.clock.now().mono
+    }
+
+    pub(super) fn wall(&self) -> Timestamp {
+        self.clock.now().wall
+    }
+
+    pub(super) async fn sleep(&self, time: Duration) {
+        self.clock.sleep(time).await;
+    }
+
     fn lost(&self, error: &io::Error) -> Error {
         Error::Retriable(format!("the connection to {} was lost: {error}", self.name))
     }
@@ -105,12 +143,13 @@ impl<P: Platform> Connection<P> {
         ))
     }
 
-    fn refusal(&self, body: &ErrorResponseBody) -> Error {
+    fn refusal(&mut self, body: &ErrorResponseBody) -> Error {
         let field = |kind: u8| {
             let found = body.fields().find(|field| Ok(field.type_() == kind)).ok().flatten();
             found.map(|field| String::from_utf8_lossy(field.value_bytes()).into_owned()).unwrap_or_default()
         };
-        let (code, name) = (field(b'C'), &self.name);
+        self.error_code = field(b'C');
+        let (code, name) = (&self.error_code, &self.name);
         let parts = [field(b'M'), field(b'D'), field(b'H')];
         let said: Vec<&str> =
             parts.iter().map(|part| part.trim_end_matches('.')).filter(|part| !part.is_empty()).collect();
@@ -156,16 +195,23 @@ impl<P: Platform> Connection<P> {
         }
     }
 
-    /// The tag and the length of the first message, once all of it has arrived.
+    /// The tag and the length of the first message, once all of it has arrived, or the start of a row that is too large.
     fn complete(&self) -> Result<Option<(u8, usize)>, Error> {
         let Some(header) = Header::parse(&self.received).map_err(|error| self.unreadable(error))? else {
             return Ok(None);
         };
         let length = header.len().unsigned_abs() as usize + 1;
-        if length > MESSAGE_BYTES_MAX {
-            return Err(self.unreadable("a message is larger than 256 MiB"));
+        if length > MESSAGE_BYTES_MAX && !b"Dd".contains(&header.tag()) {
+            return Err(self.unreadable("it is not PostgreSQL's protocol"));
         }
-        Ok((self.received.len() >= length).then_some((header.tag(), length)))
+        let needed = if length > MESSAGE_BYTES_MAX { START_BYTES } else { length };
+        Ok((self.received.len() >= needed).then_some((header.tag(), length)))
+    }
+
+    /// The start of the next message's body, if it is a row that is too large.
+    pub(super) fn oversized(&self) -> Option<&[u8]> {
+        let (_, length) = self.complete().ok()??;
+        (length > MESSAGE_BYTES_MAX).then(|| &self.received[5..START_BYTES])
     }
 
     /// Waits up to `limit` for more bytes, unless a message has arrived.
@@ -179,6 +225,11 @@ impl<P: Platform> Connection<P> {
     /// The next message, if it has arrived.
     pub(super) fn take(&mut self) -> Result<Option<Message>, Error> {
         while let Some((tag, length)) = self.complete()? {
+            if length > MESSAGE_BYTES_MAX {
+                return Err(
+                    self.unreadable(format_args!("a message is larger than {} MiB", MESSAGE_BYTES_MAX >> 20))
+                );
+            }
             if tag == COPY_BOTH {
                 self.received.advance(length);
                 self.is_copying = true;
@@ -206,30 +257,46 @@ impl<P: Platform> Connection<P> {
         self.send(|buffer| frontend::query(sql, buffer)).await
     }
 
+    /// The rows that are left of the answer to a query.
+    async fn rows(&mut self) -> Result<Vec<DataRowBody>, Error> {
+        let mut rows = Vec::new();
+        loop {
+            match self.next().await? {
+                Message::ReadyForQuery(_) => return Ok(rows),
+                Message::DataRow(row) => rows.push(row),
+                _ => {}
+            }
+        }
+    }
+
+    /// Makes the connection usable after a query has failed.
+    pub(super) async fn recover(&mut self) -> Result<(), Error> {
+        self.timely_rows().await.map(drop)
+    }
+
+    async fn timely_rows(&mut self) -> Result<Vec<DataRowBody>, Error> {
+        self.clock.clone().timeout(TIMEOUT, self.rows()).await.map_err(|error| self.lost(&error))?
+    }
+
+    pub(super) async fn query_rows(&mut self, sql: &str) -> Result<Vec<DataRowBody>, Error> {
+        self.send_query(sql).await?;
+        self.timely_rows().await
+    }
+
     /// The rows of a query that may wait for other sessions, with the empty text for NULL.
     pub(super) async fn query_patiently<const N: usize>(
         &mut self,
         sql: &str,
     ) -> Result<Vec<[String; N]>, Error> {
         self.send_query(sql).await?;
-        let mut rows = Vec::new();
-        loop {
-            match self.next().await? {
-                Message::ReadyForQuery(_) => return Ok(rows),
-                Message::DataRow(row) => {
-                    let values = values(&row).map_err(|error| self.unreadable(error))?.into_iter();
-                    let texts: Vec<String> = values
-                        .map(|value| String::from_utf8_lossy(value.unwrap_or_default()).into_owned())
-                        .collect();
-                    rows.push(
-                        texts
-                            .try_into()
-                            .map_err(|_| self.unreadable("a row has the wrong number of columns"))?,
-                    );
-                }
-                _ => {}
-            }
-        }
+        let rows = self.rows().await?;
+        let texts = |row: &DataRowBody| {
+            let values = values(row).map_err(|error| self.unreadable(error))?.into_iter();
+            let texts: Vec<String> =
+                values.map(|value| String::from_utf8_lossy(value.unwrap_or_default()).into_owned()).collect();
+            texts.try_into().map_err(|_| self.unreadable("a row has the wrong number of columns"))
+        };
+        rows.iter().map(texts).collect()
     }
 
     pub(super) async fn query<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, Error> {

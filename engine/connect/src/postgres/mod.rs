@@ -1,186 +1,317 @@
-//! PostgreSQL as a [`Database`]: a snapshot, then logical replication with `pgoutput`, over one replication connection.
+//! PostgreSQL as a [`Database`]: a snapshot, then logical replication with `pgoutput`, over one replication connection. An ordinary
+//! connection beside it reads the catalog, large values, and tables that are added later.
 
 mod catalog;
+mod changes;
 mod config;
 mod connection;
+mod defaults;
+mod described;
+mod history;
+mod inventory;
+mod listing;
 mod login;
-mod preparation;
+mod publication;
+mod reselect;
 mod rows;
+mod slot;
 mod snapshot;
 mod stream;
+mod survey;
 mod text;
 mod types;
+mod upgrade;
+
+use std::collections::BTreeSet;
 
 use bytes::{BufMut as _, BytesMut};
-use pg_walstream::{format_lsn, parse_lsn};
+use pg_walstream::format_lsn;
 use postgres_protocol::escape::escape_identifier;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::time::Duration;
 
+use self::changes::Context;
 pub use self::config::PostgresConfig;
-use self::connection::{Connection, Mode, literal};
-use self::snapshot::Snapshot;
+use self::connection::{Connection, Mode, literal, lsn};
+use self::history::History;
+use self::inventory::Inventory;
+use self::listing::{Captured, Listing};
+use self::snapshot::{BEGIN, Snapshot};
 use self::stream::Stream;
-use crate::Error;
-use crate::capture::{CaptureConfig, Database, Lsn, Message, SnapshotMode, Status};
+use self::survey::{Finding, Survey};
+use crate::capture::{CaptureConfig, Database, Lsn, Message, SnapshotMode, Status, lsn_of};
+use crate::{Converter, Error, Value};
 
 /// Microseconds from 1970 to 2000, where PostgreSQL's time begins.
 const EPOCH: i64 = 946_684_800_000_000;
-const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ";
 
 enum Reading {
     Nothing,
     /// The transaction in which the slot was created is open.
     AtSlot,
     Snapshot(Snapshot),
-    Stream(Stream),
+    /// The stream rests while there is a snapshot of added tables.
+    Stream(Box<Stream>, Survey, Option<Snapshot>),
+}
+
+struct Session<P: Platform> {
+    replication: Connection<P>,
+    ordinary: Connection<P>,
+    reading: Reading,
+    /// The slot's position when the session began.
+    confirmed: Lsn,
+    history: History,
+    inventory: Inventory,
 }
 
 /// A PostgreSQL database, of version 12 or later.
 pub struct Postgres<P: Platform> {
     platform: P,
     config: PostgresConfig,
-    slot: String,
-    needs_slot: bool,
-    connection: Option<Connection<P>>,
-    reading: Reading,
-    has_checked_tables: bool,
+    capture: CaptureConfig,
+    key_converter: Converter,
+    session: Option<Session<P>>,
+    has_warned: bool,
 }
 
 impl<P: Platform> Postgres<P> {
     /// It does not connect yet.
-    pub fn new(platform: P, config: PostgresConfig, capture: &CaptureConfig) -> Postgres<P> {
+    pub fn new(
+        platform: P,
+        config: PostgresConfig,
+        capture: &CaptureConfig,
+        key_converter: Converter,
+    ) -> Postgres<P> {
         Postgres {
             platform,
             config,
-            slot: capture.slot.clone(),
-            needs_slot: capture.snapshot != SnapshotMode::InitialOnly,
-            connection: None,
-            reading: Reading::Nothing,
-            has_checked_tables: false,
+            capture: capture.clone(),
+            key_converter,
+            session: None,
+            has_warned: false,
         }
     }
 }
 
-fn connected<P: Platform>(connection: &mut Option<Connection<P>>) -> Result<&mut Connection<P>, Error> {
-    connection.as_mut().ok_or_else(|| Error::Retriable("there is no connection to PostgreSQL".to_owned()))
+fn connected<P: Platform>(session: &mut Option<Session<P>>) -> Result<&mut Session<P>, Error> {
+    session.as_mut().ok_or_else(|| Error::Retriable("there is no connection to PostgreSQL".to_owned()))
 }
 
-fn lsn(text: &str) -> Result<Lsn, Error> {
-    parse_lsn(text).map_err(|_| Error::Fatal(format!("PostgreSQL has sent `{text}` in place of a position")))
+impl<P: Platform> Session<P> {
+    async fn open(
+        platform: &P,
+        config: &PostgresConfig,
+        capture: &CaptureConfig,
+    ) -> Result<Session<P>, Error> {
+        let needs_slot = capture.snapshot != SnapshotMode::InitialOnly;
+        // Without `wal_level=logical`, a replication connection may be refused with a less helpful message.
+        let mut ordinary = Connection::open(platform, config, Mode::Ordinary).await?;
+        let [level] = ordinary.query_one("SHOW wal_level").await?;
+        if level != "logical" && needs_slot {
+            return Err(Error::Fatal(format!(
+                "{} has wal_level={level}, but capture needs logical. Run `ALTER SYSTEM SET wal_level = logical`, and restart PostgreSQL",
+                ordinary.name
+            )));
+        }
+        let mut replication = Connection::open(platform, config, Mode::Replication).await?;
+        if needs_slot {
+            slot::lock(&mut replication, capture).await?;
+        }
+        let [system, timeline, _, _] = replication.query_one("IDENTIFY_SYSTEM").await?;
+        let history = History { system, timeline: timeline.parse().unwrap_or(0), last: (0, 0) };
+        Ok(Session {
+            replication,
+            ordinary,
+            reading: Reading::Nothing,
+            confirmed: 0,
+            history,
+            inventory: Inventory::default(),
+        })
+    }
+
+    /// Begins the snapshot of those of these tables that need one.
+    async fn add_tables(
+        &mut self,
+        (config, capture): (&PostgresConfig, &CaptureConfig),
+        tables: &BTreeSet<u32>,
+        position: Lsn,
+    ) -> Result<Snapshot, Error> {
+        self.ordinary.query::<0>(BEGIN).await?;
+        let listing = Listing::read(&mut self.ordinary, config).await?;
+        let mut added: Vec<Captured<'_>> = Vec::new();
+        for captured in listing.captured(config).filter(|captured| tables.contains(&captured.leaf.id)) {
+            if capture.snapshot != SnapshotMode::NoData && !self.inventory.is_complete(&listing, captured) {
+                tracing::info!("taking a snapshot of {}, which was not captured before", captured.leaf);
+                added.push(captured);
+            }
+            // No position is given until the snapshot has ended.
+            self.inventory.add(&listing, captured);
+        }
+        Snapshot::begin(&mut self.ordinary, config, &added, position).await
+    }
 }
 
 impl<P: Platform> Database for Postgres<P> {
-    async fn connect(&mut self) -> Result<(), Error> {
-        // Without `wal_level=logical`, a replication connection may be refused with a less helpful message.
-        if !self.has_checked_tables {
-            let mut ordinary = Connection::open(&self.platform, &self.config, Mode::Ordinary).await?;
-            preparation::prepare(&mut ordinary, &self.config, self.needs_slot).await?;
-            ordinary.close().await;
-            self.has_checked_tables = true;
+    async fn connect(&mut self, position: Option<&Value>) -> Result<Option<String>, Error> {
+        let (config, settings) = (&self.config, (&self.config, &self.capture));
+        let mut session = Session::open(&self.platform, config, &self.capture).await?;
+        let connection = &mut session.ordinary;
+        let listing = Listing::read(connection, config).await?;
+        let stored = position.and_then(|position| History::read(position).zip(Inventory::read(position)));
+        let inventory = match (stored, position.and_then(lsn_of)) {
+            (Some((history, inventory)), _) => {
+                if let Some(gap) = history.gap(&session.history).or_else(|| inventory.gap(&listing, config)) {
+                    return Ok(Some(gap));
+                }
+                session.history.last = history.last;
+                Some(inventory)
+            }
+            (None, Some(position)) => {
+                upgrade::check_keys(connection, settings, self.key_converter, &listing).await?;
+                session.history.last = (position, 0);
+                Some(Inventory::of(&listing, config))
+            }
+            (None, None) => None,
+        };
+        let listing = publication::complete(connection, settings, listing).await?;
+        listing.check(config, &self.capture)?;
+        // No slot is created for tables that cannot be captured.
+        rows::of_tables(connection, config, listing.captured(config).map(|captured| captured.table)).await?;
+        if !std::mem::replace(&mut self.has_warned, true) {
+            publication::warn(config, &listing);
         }
-        self.connection = Some(Connection::open(&self.platform, &self.config, Mode::Replication).await?);
-        Ok(())
+        session.inventory = inventory.unwrap_or_else(|| Inventory::of(&listing, config));
+        self.session = Some(session);
+        Ok(None)
     }
 
     async fn status(&mut self) -> Result<Status, Error> {
-        let (connection, slot) = (connected(&mut self.connection)?, &self.slot);
-        // Not every version has `wal_status`.
-        let query = format!(
-            "SELECT confirmed_flush_lsn, active_pid, to_jsonb(s)->>'wal_status', plugin = 'pgoutput' AND database = current_database() \
-             FROM pg_replication_slots s WHERE slot_name = {}",
-            literal(slot)
-        );
-        let confirmed = match connection.query::<4>(&query).await?.pop() {
-            None => None,
-            Some([.., is_ours]) if is_ours != "t" => {
-                return Err(Error::Fatal(format!(
-                    "the replication slot {slot} belongs to another database or plugin; set another slot.name"
-                )));
-            }
-            Some([_, process, ..]) if !process.is_empty() => {
-                return Err(Error::Retriable(format!(
-                    "the replication slot {slot} is in use by process {process} of PostgreSQL; each connector needs its own slot.name"
-                )));
-            }
-            Some([_, _, status, _]) if status == "lost" => None,
-            Some([confirmed, ..]) => Some(lsn(&confirmed)?),
-        };
-        let [_, _, end, _] = connection.query_one("IDENTIFY_SYSTEM").await?;
+        let session = connected(&mut self.session)?;
+        let confirmed = slot::confirmed(&mut session.replication, &self.capture.slot).await?;
+        session.confirmed = confirmed.unwrap_or(0);
+        let [_, _, end, _] = session.replication.query_one("IDENTIFY_SYSTEM").await?;
         Ok(Status { confirmed, end: lsn(&end)? })
     }
 
     async fn create_slot(&mut self, for_snapshot: bool) -> Result<Lsn, Error> {
-        let (connection, slot) = (connected(&mut self.connection)?, &self.slot);
-        let drop_invalidated = format!(
-            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots s WHERE slot_name = {} AND \
-             to_jsonb(s)->>'wal_status' = 'lost'",
-            literal(slot)
-        );
-        connection.query::<1>(&drop_invalidated).await?;
+        let session = connected(&mut self.session)?;
+        session.confirmed =
+            slot::create(&mut session.replication, &self.capture.slot, for_snapshot.then_some(BEGIN)).await?;
         if for_snapshot {
-            connection.query::<0>(BEGIN).await?;
-            self.reading = Reading::AtSlot;
+            session.reading = Reading::AtSlot;
         }
-        tracing::info!("creating the replication slot {slot}, which waits for all open transactions to end");
-        let snapshot = if for_snapshot { "USE_SNAPSHOT" } else { "NOEXPORT_SNAPSHOT" };
-        let create =
-            format!("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput {snapshot}", escape_identifier(slot));
-        let [_, position, _, _] = connection.query_patiently(&create).await?.pop().unwrap_or_default();
-        lsn(&position)
+        Ok(session.confirmed)
     }
 
     async fn begin_snapshot(&mut self, position: Lsn) -> Result<(), Error> {
-        let connection = connected(&mut self.connection)?;
-        if !matches!(self.reading, Reading::AtSlot) {
+        let (session, config) = (connected(&mut self.session)?, &self.config);
+        let connection = &mut session.replication;
+        if !matches!(session.reading, Reading::AtSlot) {
+            // As for any table that is added to a slot's publication.
+            let tables = Listing::read(connection, config)
+                .await?
+                .captured(config)
+                .map(|captured| captured.leaf.id)
+                .collect();
+            let mut writers = survey::writers(connection, &tables).await?;
+            while !writers.is_empty() {
+                connection.sleep(survey::WRITERS_INTERVAL).await;
+                writers = &writers & &survey::writers(connection, &tables).await?;
+            }
             connection.query::<0>(BEGIN).await?;
         }
-        let time = self.platform.clock().now().wall.0.saturating_mul(1000);
-        self.reading = Reading::Snapshot(Snapshot::begin(connection, &self.config, position, time).await?);
+        let listing = Listing::read(connection, config).await?;
+        listing.check(config, &self.capture)?;
+        let captured: Vec<Captured<'_>> = listing.captured(config).collect();
+        session.reading = Reading::Snapshot(Snapshot::begin(connection, config, &captured, position).await?);
+        (session.inventory, session.history.last) = (Inventory::of(&listing, config), (position, 0));
         Ok(())
     }
 
     async fn begin_stream(&mut self, position: Lsn) -> Result<(), Error> {
+        let session = connected(&mut self.session)?;
         let start = format!(
             "START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})",
-            escape_identifier(&self.slot),
-            format_lsn(position),
+            escape_identifier(&self.capture.slot),
+            format_lsn(session.confirmed),
             literal(&escape_identifier(&self.config.publication))
         );
-        connected(&mut self.connection)?.begin_copy(&start).await?;
-        self.reading = Reading::Stream(Stream::new());
+        session.replication.begin_copy(&start).await?;
+        session.reading =
+            Reading::Stream(Box::new(Stream::new(session.confirmed, position)), Survey::new(), None);
         Ok(())
     }
 
     async fn receive(&mut self, limit: Duration) -> Result<Vec<Message>, Error> {
-        let connection = connected(&mut self.connection)?;
-        connection.wait(limit).await?;
-        match &mut self.reading {
-            Reading::Snapshot(snapshot) => snapshot.read(connection).await,
-            Reading::Stream(stream) => stream.read(connection, &self.platform, &self.config).await,
+        let (session, (config, capture)) = (connected(&mut self.session)?, (&self.config, &self.capture));
+        let Session { replication, ordinary, reading, history, inventory, .. } = session;
+        match reading {
             Reading::Nothing | Reading::AtSlot => Ok(Vec::new()),
+            Reading::Snapshot(snapshot) => {
+                replication.wait(limit).await.and_then(|()| snapshot.read(replication))
+            }
+            Reading::Stream(_, _, added @ Some(_)) => {
+                ordinary.wait(limit).await?;
+                let mut messages =
+                    added.as_mut().map_or(Ok(Vec::new()), |snapshot| snapshot.read(ordinary))?;
+                added.take_if(|_| matches!(messages.last(), Some(Message::SnapshotEnd)));
+                // The stream is not silent; it is not read.
+                messages.push(Message::Keepalive { end: 0, wants_status: false });
+                Ok(messages)
+            }
+            Reading::Stream(stream, survey, None) => {
+                let reached = stream.reached();
+                match survey.step(ordinary, (config, capture), inventory, reached).await? {
+                    Finding::Gap(gap) => Ok(vec![Message::Gap(gap)]),
+                    Finding::Tables(tables) => {
+                        let snapshot =
+                            session.add_tables((config, capture), &tables, reached.unwrap_or(0)).await?;
+                        if let Reading::Stream(_, _, added) = &mut session.reading {
+                            *added = Some(snapshot);
+                        }
+                        Ok(Vec::new())
+                    }
+                    Finding::Nothing => {
+                        replication.wait(limit).await?;
+                        let context = Context { catalog: ordinary, config, capture, inventory };
+                        stream.read(replication, context, history, survey.awaited()).await
+                    }
+                }
+            }
         }
     }
 
+    fn state(&self) -> Vec<(&'static str, Value)> {
+        let fields = |session: &Session<P>| {
+            session.history.fields().into_iter().chain(session.inventory.fields()).collect()
+        };
+        self.session.as_ref().map(fields).unwrap_or_default()
+    }
+
     async fn confirm(&mut self, received: Option<Lsn>, confirmed: Option<Lsn>) {
-        let Some(connection) = &mut self.connection else { return };
+        let Some(Session { replication, reading: Reading::Stream(stream, ..), .. }) = &mut self.session
+        else {
+            return;
+        };
         let mut update = BytesMut::from(&b"r"[..]);
-        // Written, flushed and applied. PostgreSQL ignores 0.
-        [received, confirmed, confirmed]
-            .into_iter()
-            .for_each(|position| update.put_u64(position.unwrap_or(0)));
+        // Written, flushed and applied. PostgreSQL ignores 0. The slot of a restored database must keep what shows the restore.
+        for position in [received, confirmed, confirmed] {
+            update.put_u64(position.filter(|_| stream.is_verified()).unwrap_or(0));
+        }
         update.put_i64(self.platform.clock().now().wall.0.saturating_mul(1000) - EPOCH);
         update.put_u8(1);
-        _ = connection.send_copy_data(update.freeze()).await;
+        _ = replication.send_copy_data(update.freeze()).await;
     }
 
     fn disconnect(&mut self) {
-        (self.connection, self.reading) = (None, Reading::Nothing);
+        self.session = None;
     }
 
     async fn close(&mut self) {
-        if let (Some(connection), Reading::Stream(_)) = (self.connection.take(), &self.reading) {
-            connection.close().await;
+        if let Some(Session { replication, ordinary, reading: Reading::Stream(..), .. }) = self.session.take()
+        {
+            ordinary.close().await;
+            replication.close().await;
         }
     }
 }

@@ -1,80 +1,137 @@
-//! Reads all captured tables within one transaction, a few rows at a time.
+//! Reads tables within one transaction, a few rows at a time.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use postgres_protocol::escape::escape_identifier;
 use postgres_protocol::message::backend;
 use tribunal_engine::driver::Platform;
 
-use super::connection::{Connection, values};
-use super::rows::{Cell, Rows};
+use super::connection::{Connection, too_large, values};
+use super::listing::{Captured, Relation};
+use super::rows::{self, Cell, Rows};
 use super::{PostgresConfig, catalog};
 use crate::Error;
 use crate::capture::{Change, Lsn, Message, Operation};
 
+pub(super) const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ";
+
 pub(super) struct Snapshot {
-    /// The tables that are not complete, each with its query. The first is being read.
-    tables: VecDeque<(Rows, String)>,
+    /// One for each query that is not complete. The first is being read.
+    tables: VecDeque<Rc<Rows>>,
+    /// What precedes the rows.
+    upcoming: Option<Message>,
     position: Lsn,
     time: i64,
 }
 
 impl Snapshot {
-    /// The connection has begun a transaction.
+    /// The connection has begun a transaction, in which it has listed these tables.
     pub(super) async fn begin<P: Platform>(
         connection: &mut Connection<P>,
         config: &PostgresConfig,
+        captured: &[Captured<'_>],
         position: Lsn,
-        time: i64,
     ) -> Result<Snapshot, Error> {
-        let (types, mut tables) = (catalog::types(connection).await?, VecDeque::new());
-        for table in catalog::captured(connection, config).await? {
-            let name = format!("{}{}", if table.is_partitioned { "" } else { "ONLY " }, table.quoted());
-            // A table that is rewritten meanwhile would appear empty.
-            connection.query_patiently::<0>(&format!("LOCK TABLE {name} IN ACCESS SHARE MODE")).await?;
-            let rows = Rows::of_relation(connection, config, &types, &table).await?;
-            let columns: Vec<String> = rows.sent.iter().map(|column| escape_identifier(column)).collect();
-            let filter = if table.row_filter.is_empty() { "true" } else { &table.row_filter };
-            tables.push_back((rows, format!("SELECT {} FROM {name} WHERE {filter}", columns.join(", "))));
+        let time = connection.wall().0.saturating_mul(1000);
+        let mut groups: BTreeMap<(&str, &str), (&Relation, Vec<&Relation>)> = BTreeMap::new();
+        for Captured { leaf, table } in captured {
+            groups.entry((&table.schema, &table.name)).or_insert((table, Vec::new())).1.push(leaf);
         }
-        let snapshot = Snapshot { tables, position, time };
-        snapshot.ask(connection).await?;
-        Ok(snapshot)
-    }
-
-    async fn ask<P: Platform>(&self, connection: &mut Connection<P>) -> Result<(), Error> {
-        connection.send_query(self.tables.front().map_or("COMMIT", |(_, query)| query)).await
+        // What to read, and a condition. The right to read a partitioned table does not cover its partitions by their own names.
+        let mut parts: Vec<(&Relation, String, String)> = Vec::new();
+        for (table, leaves) in groups.into_values() {
+            if table.is_partitioned && !leaves.iter().all(|leaf| leaf.is_readable) {
+                let ids = catalog::ids(leaves.iter().map(|leaf| leaf.id));
+                parts.push((table, table.quoted(), format!("tableoid = ANY({ids})")));
+            } else {
+                parts.extend(
+                    leaves.iter().map(|leaf| (table, format!("ONLY {}", leaf.quoted()), "true".to_owned())),
+                );
+            }
+        }
+        let locks: String =
+            parts.iter().map(|(_, name, _)| format!("LOCK TABLE {name} IN ACCESS SHARE MODE;")).collect();
+        connection.query_patiently::<0>(&locks).await.map_err(|error| match &*connection.error_code {
+            // It was dropped or renamed meanwhile.
+            "42P01" | "3F000" => Error::Retriable(error.to_string()),
+            _ => error,
+        })?;
+        let filled = filled(connection, captured).await?;
+        let rows =
+            rows::of_tables(connection, config, captured.iter().map(|captured| captured.table)).await?;
+        let query = |(table, name, condition): &(&Relation, String, String)| {
+            let columns: Vec<String> =
+                rows[&table.id].sent.iter().map(|column| escape_identifier(&column.name)).collect();
+            let filter = if table.row_filter.is_empty() { "true" } else { &table.row_filter };
+            format!("SELECT {} FROM {name} WHERE {condition} AND ({filter});", columns.join(", "))
+        };
+        connection.send_query(&(parts.iter().map(query).collect::<String>() + "COMMIT")).await?;
+        Ok(Snapshot {
+            tables: parts.iter().map(|(table, ..)| Rc::clone(&rows[&table.id])).collect(),
+            upcoming: Some(Message::Upcoming(filled.iter().map(|id| Rc::clone(&rows[id].table)).collect())),
+            position,
+            time,
+        })
     }
 
     /// The rows that have arrived.
-    pub(super) async fn read<P: Platform>(
+    pub(super) fn read<P: Platform>(
         &mut self,
         connection: &mut Connection<P>,
     ) -> Result<Vec<Message>, Error> {
-        let mut messages = Vec::new();
-        while let Some(message) = connection.take()? {
-            match (message, self.tables.front()) {
-                (backend::Message::DataRow(row), Some((rows, _))) => {
+        let mut messages = Vec::from_iter(self.upcoming.take());
+        loop {
+            if let (Some(_), Some(rows)) = (connection.oversized(), self.tables.front()) {
+                return Err(too_large(&rows.table, "Add its largest column to column.exclude.list"));
+            }
+            match (connection.take()?, self.tables.front()) {
+                (Some(backend::Message::DataRow(row)), Some(rows)) => {
                     let values = values(&row).map_err(|error| connection.unreadable(error))?;
                     let cells: Vec<Cell<'_>> =
                         values.into_iter().map(|value| value.map_or(Cell::Null, Cell::Text)).collect();
                     messages.push(Message::Change(Change {
                         table: Rc::clone(&rows.table),
-                        operation: Operation::Read { after: rows.read(&cells, None)? },
+                        operation: Operation::Read { after: rows.read(&cells)? },
                         lsn: self.position,
                         transaction: None,
                         time: self.time,
                     }));
                 }
-                (backend::Message::ReadyForQuery(_), Some(_)) => {
-                    self.tables.pop_front();
-                    self.ask(connection).await?;
-                }
-                (backend::Message::ReadyForQuery(_), None) => messages.push(Message::SnapshotEnd),
-                _ => {}
+                (Some(backend::Message::CommandComplete(_)), _) => _ = self.tables.pop_front(),
+                (Some(backend::Message::ReadyForQuery(_)), _) => messages.push(Message::SnapshotEnd),
+                (Some(_), _) => {}
+                (None, _) => return Ok(messages),
             }
         }
-        Ok(messages)
     }
+}
+
+/// Those of these locked tables that have pages. It fails if one has changed since the transaction began: a rewritten table would
+/// appear empty, and the name of a renamed one may be another's.
+async fn filled<P: Platform>(
+    connection: &mut Connection<P>,
+    captured: &[Captured<'_>],
+) -> Result<Vec<u32>, Error> {
+    let query = format!(
+        "SELECT c.oid, pg_relation_size(c.oid) > 0, pg_relation_filenode(c.oid) = relfilenode \
+           AND (pg_identify_object_as_address('pg_class'::regclass, c.oid, 0)).object_names = ARRAY[nspname::text, relname::text] \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY({})",
+        catalog::ids(captured.iter().map(|captured| captured.leaf.id))
+    );
+    let rows = connection.query(&query).await?.into_iter();
+    let states: BTreeMap<String, _> =
+        rows.map(|[id, is_filled, is_same]| (id, (is_filled == "t", is_same == "t"))).collect();
+    let mut filled = Vec::new();
+    for Captured { leaf, table } in captured {
+        match states.get(&leaf.id.to_string()) {
+            Some((is_filled, true)) => filled.extend(is_filled.then_some(table.id)),
+            _ => {
+                return Err(Error::Retriable(format!(
+                    "the table {leaf} was altered while its snapshot began"
+                )));
+            }
+        }
+    }
+    Ok(filled)
 }

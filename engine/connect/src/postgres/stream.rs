@@ -1,74 +1,82 @@
 //! Reads the stream of logical replication.
 
-use std::collections::BTreeMap;
-use std::rc::Rc;
-
 use bytes::{Buf as _, Bytes};
 use pg_walstream::protocol::{
-    ColumnInfo, LogicalReplicationMessage as Output, LogicalReplicationParser, TupleData,
-    parse_keepalive_message,
+    LogicalReplicationMessage as Output, LogicalReplicationParser, parse_keepalive_message,
 };
 use postgres_protocol::message::backend;
 use tribunal_engine::driver::Platform;
 
-use super::catalog::{self, Attribute};
-use super::connection::{Connection, Mode};
-use super::rows::{Cell, Rows};
-use super::{EPOCH, PostgresConfig};
+use super::EPOCH;
+use super::changes::{Changes, Context};
+use super::connection::{Connection, MESSAGE_BYTES_MAX};
+use super::described::Heading;
+use super::history::{History, Repetition};
 use crate::Error;
-use crate::capture::{Change, Lsn, Message, Operation};
+use crate::capture::{Change, Lsn, Message};
 
 /// The tag, two positions and a time.
 const DATA_HEADER: usize = 25;
-
-/// A table as the stream has described it.
-struct Described {
-    /// Its schema, name and replica identity.
-    heading: (String, String, u8),
-    columns: Vec<ColumnInfo>,
-    /// `None` if it is not captured.
-    rows: Option<Rows>,
-}
+/// One read ends after so many bytes of large values from their tables.
+const RESELECTED_BYTES_MAX: usize = 4 << 20;
 
 pub(super) struct Stream {
     parser: LogicalReplicationParser,
-    tables: BTreeMap<u32, Described>,
+    changes: Changes,
     /// The id and the commit time of the transaction that is being read.
-    transaction: (u32, i64),
+    transaction: Option<(u32, i64)>,
+    /// Everything before this has been read.
+    position: Lsn,
+    repetition: Option<Repetition>,
 }
 
 impl Stream {
-    pub(super) fn new() -> Stream {
+    /// It begins at the slot's position, and gives what follows `position`.
+    pub(super) fn new(confirmed: Lsn, position: Lsn) -> Stream {
         Stream {
             parser: LogicalReplicationParser::with_protocol_version(1),
-            tables: BTreeMap::new(),
-            transaction: (0, 0),
+            changes: Changes::default(),
+            transaction: None,
+            position,
+            repetition: Repetition::new(confirmed, position),
         }
     }
 
-    /// What has arrived.
+    /// Whether the database's history is known to lead to the position.
+    pub(super) fn is_verified(&self) -> bool {
+        self.repetition.is_none()
+    }
+
+    /// Its position, if it is between two transactions.
+    pub(super) fn reached(&self) -> Option<Lsn> {
+        (self.transaction.is_none() && self.is_verified()).then_some(self.position)
+    }
+
+    /// What has arrived, up to the first transaction that ends at `pause` or later.
     pub(super) async fn read<P: Platform>(
         &mut self,
         connection: &mut Connection<P>,
-        platform: &P,
-        config: &PostgresConfig,
+        mut context: Context<'_, P>,
+        history: &mut History,
+        pause: Option<Lsn>,
     ) -> Result<Vec<Message>, Error> {
         let mut messages = Vec::new();
-        while let Some(message) = connection.take()? {
-            let backend::Message::CopyData(data) = message else {
-                return Err(Error::Retriable(format!(
-                    "{} has ended the replication, as it does when it shuts down",
-                    connection.name
-                )));
-            };
-            let data: Bytes = data.into_bytes();
+        self.changes.reselected_bytes = 0;
+        while self.changes.reselected_bytes < RESELECTED_BYTES_MAX
+            && pause.is_none_or(|pause| self.reached() < Some(pause))
+            && let Some(data) = self.take(connection)?
+        {
             if data.starts_with(b"k") {
                 let keepalive =
                     parse_keepalive_message(&data).map_err(|error| connection.unreadable(error))?;
-                messages.push(Message::Keepalive {
-                    end: keepalive.wal_end,
-                    wants_status: keepalive.reply_requested,
-                });
+                if self.transaction.is_none() {
+                    if let Some(gap) = self.verify(keepalive.wal_end, history) {
+                        return Ok(vec![gap]);
+                    }
+                    self.position = self.position.max(keepalive.wal_end);
+                }
+                messages
+                    .push(Message::Keepalive { end: self.position, wants_status: keepalive.reply_requested });
                 continue;
             }
             if !data.starts_with(b"w") || data.len() < DATA_HEADER {
@@ -76,69 +84,98 @@ impl Stream {
             }
             let output = self.parser.parse_wal_message_bytes(data.slice(DATA_HEADER..));
             match output.map_err(|error| connection.unreadable(error))?.message {
-                Output::Relation { relation_id, namespace, relation_name, replica_identity, columns } => {
-                    let heading = (namespace.to_string(), relation_name.to_string(), replica_identity);
-                    self.describe(relation_id, Described { heading, columns, rows: None }, platform, config)
-                        .await?;
+                Output::Relation {
+                    relation_id: id,
+                    namespace,
+                    relation_name,
+                    replica_identity: identity,
+                    columns,
+                } => {
+                    let (schema, name) = (namespace.to_string(), relation_name.to_string());
+                    self.changes.announce(Heading { id, schema, name, identity, columns });
                 }
-                output => self.translate(output, (&data[1..]).get_u64(), &mut messages)?,
+                Output::Type { type_id, type_name, .. } => {
+                    _ = self.changes.type_names.insert(type_id, type_name)
+                }
+                Output::Begin { xid, timestamp, final_lsn } => {
+                    if let Some(gap) = self.verify(final_lsn, history) {
+                        return Ok(vec![gap]);
+                    }
+                    self.transaction = Some((xid, timestamp.saturating_add(EPOCH)));
+                    messages.extend(self.is_verified().then_some(Message::Begin));
+                }
+                Output::Commit { end_lsn: end, .. } => {
+                    let commit = (end, self.transaction.take().map_or(0, |(_, time)| time));
+                    match &mut self.repetition {
+                        Some(repetition) => repetition.last = Some(commit),
+                        None => {
+                            (history.last, self.position) = (commit, end);
+                            messages.push(Message::Commit { end });
+                        }
+                    }
+                }
+                output if self.is_verified() => {
+                    self.translate(&mut context, &output, (&data[1..]).get_u64(), &mut messages).await?;
+                }
+                _ => {}
             }
         }
         Ok(messages)
     }
 
-    /// The stream has the columns as they were at the change. The catalog adds what it lacks, as far as it still knows.
-    async fn describe<P: Platform>(
-        &mut self,
-        id: u32,
-        mut table: Described,
-        platform: &P,
-        config: &PostgresConfig,
-    ) -> Result<(), Error> {
-        if self
-            .tables
-            .get(&id)
-            .is_some_and(|known| known.heading == table.heading && known.columns == table.columns)
-        {
-            return Ok(());
-        }
-        let (schema, name, identity) = &table.heading;
-        if config.captures(schema, name) {
-            let mut ordinary = Connection::open(platform, config, Mode::Ordinary).await?;
-            let (types, now) =
-                (catalog::types(&mut ordinary).await?, catalog::attributes(&mut ordinary, id).await?);
-            ordinary.close().await;
-            let attribute = |column: &ColumnInfo| {
-                let known = now.iter().find(|known| *known.name == *column.name);
-                let place = known.and_then(|known| known.key_place);
-                Attribute {
-                    name: column.name.to_string(),
-                    type_id: column.type_id,
-                    type_modifier: column.type_modifier,
-                    is_optional: known.is_none_or(|known| known.is_optional),
-                    // With the identities FULL and NOTHING, the stream does not say which columns are the key.
-                    key_place: if b"fn".contains(identity) {
-                        place
-                    } else {
-                        column.is_key().then(|| place.unwrap_or(usize::MAX))
-                    },
-                }
-            };
-            let attributes: Vec<Attribute> = table.columns.iter().map(attribute).collect();
-            table.rows = Some(Rows::new(config, &types, (schema, name), &attributes)?);
-        }
-        self.tables.insert(id, table);
-        Ok(())
+    /// Ends the repetition if the stream has come to its end.
+    fn verify(&mut self, at: Lsn, history: &History) -> Option<Message> {
+        let gap = self.repetition.as_ref().filter(|repetition| at >= repetition.until)?.gap(history);
+        self.repetition.take_if(|_| gap.is_none());
+        gap.map(Message::Gap)
     }
 
-    fn translate(&mut self, output: Output, lsn: Lsn, messages: &mut Vec<Message>) -> Result<(), Error> {
-        let (tables, (transaction, time)) = (&self.tables, self.transaction);
-        let mut change = |id: u32, read: &dyn Fn(&Rows) -> Result<Operation, Error>| {
-            let table = tables
-                .get(&id)
-                .ok_or_else(|| Error::Fatal(format!("PostgreSQL has not described the table {id}")))?;
-            if let Some(rows) = &table.rows {
-                let (table, operation) = (Rc::clone(&rows.table), read(rows)?);
+    fn take<P: Platform>(&self, connection: &mut Connection<P>) -> Result<Option<Bytes>, Error> {
+        // After its tag, a change has the id of its table.
+        if let Some(mut id) =
+            connection.oversized().and_then(|start| start.get(DATA_HEADER + 1..DATA_HEADER + 5))
+        {
+            return Err(Error::Fatal(format!(
+                "a changed row of the table {} is larger than {} MiB, and the stream cannot pass it. Make the row smaller or exclude its \
+                 largest column, drop the replication slot, and set snapshot.mode=when_needed",
+                self.changes.name(id.get_u32()).unwrap_or_default(),
+                MESSAGE_BYTES_MAX >> 20
+            )));
+        }
+        match connection.take()? {
+            None => Ok(None),
+            Some(backend::Message::CopyData(data)) => Ok(Some(data.into_bytes())),
+            Some(_) => Err(Error::Retriable(format!(
+                "{} has ended the replication, as it does when it shuts down",
+                connection.name
+            ))),
+        }
+    }
+
+    async fn translate<P: Platform>(
+        &mut self,
+        context: &mut Context<'_, P>,
+        output: &Output,
+        lsn: Lsn,
+        messages: &mut Vec<Message>,
+    ) -> Result<(), Error> {
+        let (transaction, time) = self.transaction.unwrap_or_default();
+        let (tables, rows) = match output {
+            Output::Insert { relation_id, tuple } => (std::slice::from_ref(relation_id), (None, Some(tuple))),
+            Output::Update { relation_id, old_tuple, new_tuple, .. } => {
+                (std::slice::from_ref(relation_id), (old_tuple.as_ref(), Some(new_tuple)))
+            }
+            Output::Delete { relation_id, old_tuple, .. } => {
+                (std::slice::from_ref(relation_id), (Some(old_tuple), None))
+            }
+            Output::Truncate { relation_ids, .. } => (&relation_ids[..], (None, None)),
+            _ => return Ok(()),
+        };
+        let is_insert = matches!(output, Output::Insert { .. });
+        for id in tables {
+            if let Some((table, operation)) =
+                self.changes.operation(context, (*id, transaction), rows, is_insert).await?
+            {
                 messages.push(Message::Change(Change {
                     table,
                     operation,
@@ -147,44 +184,7 @@ impl Stream {
                     time,
                 }));
             }
-            Ok(())
-        };
-        match output {
-            Output::Insert { relation_id, tuple } => {
-                change(relation_id, &|rows| {
-                    Ok(Operation::Insert { after: rows.read(&cells(&tuple), None)? })
-                })?;
-            }
-            Output::Update { relation_id, old_tuple, new_tuple, .. } => change(relation_id, &|rows| {
-                let old = old_tuple.as_ref().map(cells);
-                let before = old.as_ref().map(|old| rows.read(old, None)).transpose()?;
-                Ok(Operation::Update { before, after: rows.read(&cells(&new_tuple), old.as_deref())? })
-            })?,
-            Output::Delete { relation_id, old_tuple, .. } => {
-                change(relation_id, &|rows| {
-                    Ok(Operation::Delete { before: rows.read(&cells(&old_tuple), None)? })
-                })?;
-            }
-            Output::Truncate { relation_ids, .. } => {
-                relation_ids.into_iter().try_for_each(|id| change(id, &|_| Ok(Operation::Truncate)))?;
-            }
-            Output::Begin { xid, timestamp, .. } => {
-                self.transaction = (xid, timestamp.saturating_add(EPOCH));
-                messages.push(Message::Begin);
-            }
-            Output::Commit { end_lsn, .. } => messages.push(Message::Commit { end: end_lsn }),
-            // Types and origins.
-            _ => {}
         }
         Ok(())
     }
-}
-
-fn cells(tuple: &TupleData) -> Vec<Cell<'_>> {
-    let cells = tuple.columns.iter().map(|column| match (column.is_null(), column.is_unchanged()) {
-        (true, _) => Cell::Null,
-        (_, true) => Cell::Unchanged,
-        _ => Cell::Text(column.as_bytes()),
-    });
-    cells.collect()
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-use super::text;
+use super::{defaults, text};
 use crate::Value;
 
 /// Domains and arrays are followed to this depth.
@@ -28,10 +28,12 @@ pub(super) struct TypeOptions {
 }
 
 /// A type of the catalog.
+#[derive(Clone)]
 pub(super) enum Type {
     Base { name: String },
     Domain { base: u32, modifier: i32 },
-    Enum { labels: String },
+    Enum { labels: Vec<String> },
+    Composite { name: String },
     Array { element: u32 },
     Range,
 }
@@ -45,6 +47,7 @@ enum Format {
     Integer,
     Float,
     Text,
+    Enum(Vec<String>),
     Hex,
     TextAsBytes,
     Date,
@@ -66,10 +69,12 @@ pub(super) struct Kind {
     /// The name of its schema, if it has one.
     logical: &'static str,
     parameters: Vec<(&'static str, String)>,
+    /// If its schema can have a default: what stands there for the result of a function.
+    pub(super) function_default: Option<&'static str>,
 }
 
 fn kind(format: Format, primitive: &'static str, logical: &'static str) -> Kind {
-    Kind { format, primitive, logical, parameters: Vec::new() }
+    Kind { format, primitive, logical, parameters: Vec::new(), function_default: None }
 }
 
 impl Types {
@@ -80,15 +85,39 @@ impl Types {
         self.known(id, modifier, options, DEPTH_MAX).or_else(unknown)
     }
 
+    /// Gives a type that was dropped since a change the nearest that exists. The stream names the base type of a domain.
+    pub(super) fn stand_in(&mut self, id: u32, name: Option<&String>, present: Option<u32>) {
+        const TEXT: u32 = 25;
+        if self.0.contains_key(&id) {
+            return;
+        }
+        let name = name.cloned().unwrap_or_default();
+        let is_enum = |id: &u32| matches!(self.0.get(id), Some(Type::Enum { .. }));
+        let options =
+            TypeOptions { decimals: Decimals::Precise, has_connect_times: false, includes_unknown: false };
+        let nearest = match (name.starts_with('_'), present.and_then(|id| self.0.get(&id))) {
+            _ if base(&name, -1, options).is_some() => Type::Base { name },
+            (false, Some(present @ Type::Enum { .. })) => present.clone(),
+            (true, Some(Type::Array { element })) if is_enum(element) => Type::Array { element: *element },
+            (false, _) => Type::Base { name: "text".to_owned() },
+            (true, _) => Type::Array { element: TEXT },
+        };
+        self.0.extend([(TEXT, Type::Base { name: "text".to_owned() }), (id, nearest)]);
+    }
+
     fn known(&self, id: u32, modifier: i32, options: TypeOptions, depth: usize) -> Result<Kind, String> {
         match self.0.get(&id).filter(|_| depth > 0) {
             Some(Type::Base { name }) => {
-                base(name, modifier, options).ok_or_else(|| format!("the type {name}"))
+                let kind = base(name, modifier, options).ok_or_else(|| format!("the type {name}"))?;
+                Ok(Kind { function_default: defaults::of_function(name), ..kind })
             }
-            Some(Type::Domain { base, modifier }) => self.known(*base, *modifier, options, depth - 1),
+            Some(Type::Domain { base, modifier }) => {
+                Ok(Kind { function_default: None, ..self.known(*base, *modifier, options, depth - 1)? })
+            }
             Some(Type::Enum { labels }) => Ok(Kind {
-                parameters: vec![("allowed", labels.clone())],
-                ..kind(Format::Text, "string", "io.debezium.data.Enum")
+                parameters: vec![("allowed", labels.join(","))],
+                function_default: Some(""),
+                ..kind(Format::Enum(labels.clone()), "string", "io.debezium.data.Enum")
             }),
             Some(Type::Array { element }) => Ok(kind(
                 Format::Array(Box::new(self.known(*element, modifier, options, depth - 1)?)),
@@ -96,7 +125,8 @@ impl Types {
                 "",
             )),
             Some(Type::Range) => Ok(kind(Format::Text, "string", "")),
-            None => Err("a composite or dropped type".to_owned()),
+            Some(Type::Composite { name }) => Err(format!("the composite type {name}")),
+            None => Err("a type that is nested too deeply".to_owned()),
         }
     }
 }
@@ -194,7 +224,7 @@ impl Kind {
             Format::Boolean => Some((text == "t").into()),
             Format::Integer => text.parse().ok().map(Value::Integer),
             Format::Float => text.parse().ok().map(Value::Float),
-            Format::Text => Some(text.into()),
+            Format::Text | Format::Enum(_) => Some(text.into()),
             Format::Hex => text::hex(text).map(Value::Bytes),
             Format::TextAsBytes => Some(Value::Bytes(text.to_owned().into())),
             Format::Date => or_infinite(text::days(text), i32::MAX.into(), i32::MIN.into()),
@@ -213,9 +243,6 @@ impl Kind {
                 match (mode, scale) {
                     (Decimals::Double, _) => text.parse().ok().map(Value::Float),
                     (Decimals::String, _) => Some(text.into()),
-                    (Decimals::Precise, _) if text == "NaN" || text.ends_with("Infinity") => {
-                        Some(Value::Null)
-                    }
                     (Decimals::Precise, Some(_)) => {
                         text::decimal(&text, *scale).map(|(_, bytes)| Value::Bytes(bytes))
                     }
@@ -225,6 +252,22 @@ impl Kind {
                 }
             }
             Format::Array(element) => text::array(text, &|item| element.read(item)),
+        }
+    }
+
+    pub(super) fn is_enum(&self) -> bool {
+        matches!(self.format, Format::Enum(_))
+    }
+
+    /// Whether it is an enum without this label.
+    pub(super) fn lacks_label(&self, text: &str) -> bool {
+        matches!(&self.format, Format::Enum(labels) if labels.iter().all(|label| label != text))
+    }
+
+    pub(super) fn is_precise_decimal(&self) -> bool {
+        match &self.format {
+            Format::Array(element) => element.is_precise_decimal(),
+            format => matches!(format, Format::Decimal(Decimals::Precise, _)),
         }
     }
 
@@ -242,16 +285,14 @@ impl Kind {
         }
     }
 
-    /// What stands for a value that was not sent, because it is large and unchanged.
+    /// What stands for a large, unchanged value whose row is gone. It is null where the text would look like data.
     pub(super) fn placeholder(&self, text: &str) -> Value {
-        match (&self.format, self.primitive) {
-            (Format::Array(element), _) if element.primitive.starts_with("int") => {
-                Value::Array(text.bytes().map(|byte| i64::from(byte).into()).collect())
+        match &self.format {
+            Format::Text => text.into(),
+            Format::Hex | Format::TextAsBytes => Value::Bytes(text.to_owned().into()),
+            Format::Array(element) if matches!(element.format, Format::Text) => {
+                Value::Array(vec![text.into()])
             }
-            (Format::Array(element), _) => Value::Array(vec![element.placeholder(text)]),
-            (_, "string") => text.into(),
-            (_, "bytes") => Value::Bytes(text.to_owned().into()),
-            (_, "struct") => variable_decimal(0, text.to_owned().into()),
             _ => Value::Null,
         }
     }

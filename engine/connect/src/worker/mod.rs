@@ -74,8 +74,10 @@ impl<P: Platform> Worker<P> {
             self.add_sink(FileSink::new(&mut settings), settings)
         } else if is(PostgresConfig::CLASS) || class == "PostgresSource" {
             let (capture, clock) = (CaptureConfig::new(&mut settings), platform.clock().clone());
-            let database = Postgres::new(platform, PostgresConfig::new(&mut settings), &capture);
-            self.add_source(Capture::new(clock, database, capture), settings)
+            let own = PostgresConfig::new(&mut settings);
+            let config = SourceConfig::new(&self.config, &mut settings);
+            let database = Postgres::new(platform, own, &capture, config.connector.key_converter);
+            self.push_source(Capture::new(clock, database, capture), config, settings)
         } else {
             if !class.is_empty() {
                 let known = format!(
@@ -94,6 +96,15 @@ impl<P: Platform> Worker<P> {
     /// As for [`Worker::add`].
     pub fn add_source(&mut self, source: impl Source + 'static, mut settings: Settings) -> Result<(), Error> {
         let config = SourceConfig::new(&self.config, &mut settings);
+        self.push_source(source, config, settings)
+    }
+
+    fn push_source(
+        &mut self,
+        source: impl Source + 'static,
+        config: SourceConfig,
+        settings: Settings,
+    ) -> Result<(), Error> {
         let name = config.connector.name.clone();
         self.push(name, settings, Box::new(|shared| source_task::run(shared, config, source).boxed_local()))
     }

@@ -181,6 +181,9 @@ impl<P: Platform> Writer<P> {
     /// Creates the missing topics of these events, all at once.
     async fn ensure_topics(&mut self, events: &[SourceEvent]) -> Result<(), Error> {
         let topics = events.iter().flat_map(|event| &event.records).map(|record| &record.topic);
+        let topics = topics.chain(
+            events.iter().flat_map(|event| &event.upcoming).filter(|_| self.shared.config.creates_topics),
+        );
         let unknown: BTreeSet<&TopicName> =
             topics.filter(|topic| !self.topics.contains_key(*topic)).collect();
         if !unknown.is_empty() {

@@ -10,7 +10,7 @@ insert into kinds select 3, small, whole, single, "double", flag, code, label, r
     doc, docb, address, span, feeling, numbers, words, pause, tree, cash from kinds where id = 2;
 insert into kinds (id, single, "double", day, moment, zoned, clock, price, amount, numbers)
     values (4, 'NaN', 'Infinity', '1900-01-01', 'infinity', '2024-01-01 00:00:00+00', '00:00:00', 0, -0.5, '{}');
-insert into kinds (id, day, moment, zoned, price, pause) values (5, 'infinity', '-infinity', 'infinity', 'NaN', '-1 year -01:02:03');
+insert into kinds (id, day, moment, zoned, price, pause) values (5, 'infinity', '-infinity', 'infinity', null, '-1 year -01:02:03');
 delete from kinds where id = 1;
 update pairs set value = 'two';
 update pairs set b = 'y';

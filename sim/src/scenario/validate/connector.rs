@@ -95,7 +95,8 @@ fn configure(
         given.producer.properties.iter().map(|(name, value)| (format!("producer.{name}"), value.clone())),
     );
     let worker = WorkerConfig::new(of_worker.into_iter().collect())?;
-    let of_connector = of(&OF_CONNECTOR, &[("name", name), ("topic.prefix", database)]);
+    let of_connector =
+        of(&OF_CONNECTOR, &[("name", name), ("topic.prefix", database), ("skipped.operations", "t")]);
     let mut settings: Settings = of_connector.clone().into_iter().collect();
     let (capture, source) = (CaptureConfig::new(&mut settings), SourceConfig::new(&worker, &mut settings));
     settings.finish()?;

@@ -1,19 +1,20 @@
-//! The connectors of Kafka's quickstart: lines of a file into a topic, and back. They use the real file system on every platform.
+//! `FileStreamSource`.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, BufWriter, Read as _, Seek as _, SeekFrom, Write as _};
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
 
 use tribunal_engine::driver::Clock;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 
 use crate::{
-    Data, Error, Positions, Rejected, Schema, Settings, Sink, SinkRecord, Source, SourceEvent,
-    SourcePartition, SourceRecord, Value,
+    Data, Error, Positions, Schema, Settings, Source, SourceEvent, SourcePartition, SourceRecord, Value,
 };
 
 const LINE_BYTES_MAX: usize = 16 << 20;
 const READ_BYTES: u64 = 256 << 10;
+/// A file is recognized by a checksum of what was read of its first bytes.
+const HEAD_BYTES: u64 = 64 << 10;
 /// How often the end of the file is read again.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -29,6 +30,8 @@ pub struct FileSource<C> {
     /// The bytes from `position` on that were read.
     unread: Vec<u8>,
     position: u64,
+    /// Of the head before `position`; `None` while a stored position has none.
+    checksum: Option<u32>,
 }
 
 impl<C: Clock> FileSource<C> {
@@ -45,27 +48,26 @@ impl<C: Clock> FileSource<C> {
             was_missing: false,
             unread: Vec::new(),
             position: 0,
+            checksum: Some(0),
         }
     }
 
-    /// Reads on, and says how many bytes were new.
+    /// Reads on, and says how many bytes were new. A file that was renamed is read to its end before the path is opened again.
     fn read(&mut self) -> io::Result<usize> {
-        let file = match &mut self.file {
-            Some(file) => file,
-            None => match File::open(&self.path) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    if !std::mem::replace(&mut self.was_missing, true) {
-                        tracing::warn!("{} does not exist; waiting for it", self.path);
-                    }
-                    return Ok(0);
+        let mut file = match self.file.take().map_or_else(|| File::open(&self.path), Ok) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                if !std::mem::replace(&mut self.was_missing, true) {
+                    tracing::warn!("{} does not exist; waiting for it", self.path);
                 }
-                opened => self.file.insert(opened?),
-            },
+                return Ok(0);
+            }
+            opened => opened?,
         };
         let (from, length) = (self.position + self.unread.len() as u64, file.metadata()?.len());
+        let start_over = "To read it from its start, give the connector another name";
         if length < from {
             return Err(io::Error::other(format!(
-                "{from} bytes were read from it, but now it has {length}. To read it from its start, give the connector another name"
+                "{from} bytes were read from it, but now it has {length}. {start_over}"
             )));
         }
         if self.unread.len() > LINE_BYTES_MAX {
@@ -74,22 +76,39 @@ impl<C: Clock> FileSource<C> {
                 self.position
             )));
         }
+        let (known, mut head) = (self.unread.len(), Vec::new());
         file.seek(SeekFrom::Start(from))?;
-        file.take(READ_BYTES).read_to_end(&mut self.unread)
+        let count = (&file).take(READ_BYTES).read_to_end(&mut self.unread)?;
+        file.rewind()?;
+        (&file).take(from.min(HEAD_BYTES)).read_to_end(&mut head)?;
+        let (lines, rest) = head.split_at(head.len().min(self.position as usize));
+        let checksum = crc32c::crc32c(lines);
+        if *self.checksum.get_or_insert(checksum) != checksum || !self.unread[..known].starts_with(rest) {
+            return Err(io::Error::other(format!(
+                "it no longer begins with the lines that were read from it, so it was replaced or rewritten. {start_over}"
+            )));
+        }
+        self.file = (count > 0).then_some(file);
+        Ok(count)
     }
 
     fn take_lines(&mut self) -> Vec<SourceEvent> {
         let (mut events, mut rest) = (Vec::new(), &self.unread[..]);
         let schema = Schema::primitive("string", false);
         while let Some((line, after)) = split_line(rest).filter(|_| events.len() < self.batch_size) {
-            self.position += (rest.len() - after.len()) as u64;
+            let length = rest.len() - after.len();
+            let of_head = &rest[..length.min(HEAD_BYTES.saturating_sub(self.position) as usize)];
+            let checksum = crc32c::crc32c_append(self.checksum.unwrap_or(0), of_head);
+            (self.position, self.checksum) = (self.position + length as u64, Some(checksum));
             let line = Data {
                 schema: Some(schema.clone()),
                 value: String::from_utf8_lossy(line).into_owned().into(),
             };
             let event =
                 SourceEvent::new(self.partition.clone(), vec![SourceRecord::new(self.topic.clone(), line)]);
-            events.push(event.ends_at(Value::structure([("position", self.position.cast_signed().into())])));
+            let position =
+                [("position", self.position.cast_signed().into()), ("checksum", i64::from(checksum).into())];
+            events.push(event.ends_at(Value::structure(position)));
             rest = after;
         }
         self.unread.drain(..self.unread.len() - rest.len());
@@ -108,6 +127,8 @@ fn split_line(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 impl<C: Clock> Source for FileSource<C> {
     async fn start(&mut self, stored: &Positions) -> Result<(), Error> {
         if let Some(stored) = stored.get(&self.partition) {
+            self.checksum =
+                stored.get("checksum").and_then(Value::as_integer).and_then(|sum| sum.try_into().ok());
             let position =
                 stored.get("position").and_then(Value::as_integer).and_then(|at| at.try_into().ok());
             self.position = position.ok_or_else(|| {
@@ -128,56 +149,6 @@ impl<C: Clock> Source for FileSource<C> {
             self.clock.sleep(limit.min(PAUSE)).await;
         }
         Ok(Some(events))
-    }
-}
-
-/// `FileStreamSink`: appends the value of each record to a file, as a line.
-pub struct FileSink {
-    path: String,
-    file: Option<BufWriter<File>>,
-}
-
-impl FileSink {
-    /// Takes `file` from the settings.
-    pub fn new(settings: &mut Settings) -> FileSink {
-        FileSink { path: settings.required("file"), file: None }
-    }
-
-    fn write(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> Result<(), Error> {
-        let written = match &mut self.file {
-            Some(file) => work(file),
-            None => {
-                let opened = OpenOptions::new().create(true).append(true).open(&self.path);
-                opened.and_then(|file| work(self.file.insert(BufWriter::new(file))))
-            }
-        };
-        written.map_err(|error| Error::Fatal(format!("cannot write {}: {error}", self.path)))
-    }
-}
-
-impl Sink for FileSink {
-    async fn start(&mut self) -> Result<(), Error> {
-        self.write(|_| Ok(()))
-    }
-
-    async fn put(&mut self, records: &[SinkRecord]) -> Result<Vec<Rejected>, Error> {
-        self.write(|file| {
-            for record in records {
-                match &record.value.value {
-                    Value::Bytes(bytes) => file.write_all(&[bytes, &b"\n"[..]].concat())?,
-                    _ => file.write_all(format!("{}\n", record.value).as_bytes())?,
-                }
-            }
-            file.flush()
-        })?;
-        Ok(Vec::new())
-    }
-
-    async fn flush(&mut self) -> Result<(), Error> {
-        // A terminal or a pipe cannot be synced.
-        self.write(
-            |file| if file.get_ref().metadata()?.is_file() { file.get_ref().sync_data() } else { Ok(()) },
-        )
     }
 }
 

@@ -1,0 +1,165 @@
+//! Which tables are completely in their topics. It is stored with each position, so that any other captured table gets a snapshot.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::config::{PostgresConfig, Publishing};
+use super::listing::{Captured, Listing};
+use crate::Value;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Entry {
+    /// A checksum of the name under which its rows were written. After a change, they go to another topic.
+    name: u32,
+    /// The entry of the publication that covers it; 0 if it is not published by name.
+    membership: u32,
+}
+
+fn checksum(schema: &str, name: &str) -> u32 {
+    crc32c::crc32c(format!("{schema}.{name}").as_bytes())
+}
+
+fn entry(listing: &Listing, Captured { leaf, table }: Captured<'_>) -> Entry {
+    let membership = listing.lineage(leaf).filter_map(|table| table.membership).min().unwrap_or(0);
+    Entry { name: checksum(&table.schema, &table.name), membership }
+}
+
+#[derive(Default)]
+pub(super) struct Inventory {
+    /// By the id of each table that stores rows.
+    tables: BTreeMap<u32, Entry>,
+    /// `tables` as it is stored.
+    text: OnceCell<String>,
+    publication: u32,
+    /// A table with a higher id was created after the snapshot, and none of its changes was passed over. If the publication is for
+    /// all tables, the stream therefore has all its rows. After ids wrap around, that only costs snapshots.
+    newest: u32,
+    is_for_all: bool,
+}
+
+impl Inventory {
+    /// With all tables that are captured now.
+    pub(super) fn of(listing: &Listing, config: &PostgresConfig) -> Inventory {
+        let newest = listing.relations.keys().last().copied().unwrap_or(0);
+        let mut inventory = Inventory { newest, ..Inventory::default() };
+        listing.captured(config).for_each(|captured| inventory.add(listing, captured));
+        inventory.update(listing, config);
+        inventory
+    }
+
+    /// `None` if the position has none.
+    pub(super) fn read(position: &Value) -> Option<Inventory> {
+        let number = |name| u32::try_from(position.get(name)?.as_integer()?).ok();
+        let entry = |text: &str| {
+            let mut numbers = text.split(':').map(|number| number.parse().ok());
+            Some((numbers.next()??, Entry { name: numbers.next()??, membership: numbers.next()?? }))
+        };
+        Some(Inventory {
+            tables: position.get("tables")?.as_str()?.split_whitespace().map(entry).collect::<Option<_>>()?,
+            publication: number("publication")?,
+            newest: number("newest_table")?,
+            ..Inventory::default()
+        })
+    }
+
+    pub(super) fn fields(&self) -> [(&'static str, Value); 3] {
+        let text = self.text.get_or_init(|| {
+            let entry = |(id, entry): (&u32, &Entry)| format!("{id}:{}:{}", entry.name, entry.membership);
+            self.tables.iter().map(entry).collect::<Vec<_>>().join(" ")
+        });
+        [
+            ("publication", i64::from(self.publication).into()),
+            ("newest_table", i64::from(self.newest).into()),
+            ("tables", text.as_str().into()),
+        ]
+    }
+
+    /// Says so if a table that the settings ask for was removed from the publication, even if it is back.
+    pub(super) fn gap(&self, listing: &Listing, config: &PostgresConfig) -> Option<String> {
+        // PostgreSQL itself fails at a change for which there was no publication.
+        listing.publication.filter(|publication| publication.id == self.publication)?;
+        let members: BTreeSet<u32> =
+            listing.relations.values().filter_map(|table| table.membership).collect();
+        let is_required = config.publishing == Publishing::Filtered || !config.tables.included.is_empty();
+        let mut removed = self
+            .tables
+            .iter()
+            .filter(|(_, entry)| entry.membership != 0 && !members.contains(&entry.membership));
+        let table = removed.find_map(|(id, entry)| {
+            let leaf = listing.relations.get(id)?;
+            let table =
+                listing.lineage(leaf).find(|table| checksum(&table.schema, &table.name) == entry.name)?;
+            (config.captures(&table.schema, &table.name)
+                && (is_required || listing.published_as(leaf).is_some()))
+            .then_some(table)
+        })?;
+        Some(format!(
+            "the table {table} was removed from the publication {}, so its changes since then are gone. Give each subscriber a \
+             publication.name of its own, or exclude the table",
+            config.publication
+        ))
+    }
+
+    /// Forgets the tables that are no longer captured, and returns those that may lack rows in their topics.
+    pub(super) fn update(&mut self, listing: &Listing, config: &PostgresConfig) -> BTreeSet<u32> {
+        (self.publication, self.is_for_all) =
+            listing.publication.map_or((0, false), |publication| (publication.id, publication.is_for_all));
+        let (mut before, mut unknown) = (std::mem::take(&mut self.tables), BTreeSet::new());
+        for captured in listing.captured(config) {
+            let (id, now) = (captured.leaf.id, entry(listing, captured));
+            if before.get(&id).is_some_and(|known| known.name == now.name) {
+                before.remove(&id);
+                self.tables.insert(id, now);
+            } else {
+                unknown.insert(id);
+            }
+        }
+        self.text.take();
+        before.into_keys().for_each(|id| self.pass_over(id));
+        unknown
+    }
+
+    /// The table has got its snapshot, or needs none.
+    pub(super) fn add(&mut self, listing: &Listing, captured: Captured<'_>) {
+        self.tables.insert(captured.leaf.id, entry(listing, captured));
+        self.text.take();
+    }
+
+    /// Whether a table's rows are in its topic, or the stream brings them all. Only valid once the stream has reached the listing.
+    pub(super) fn is_complete(&self, listing: &Listing, captured: Captured<'_>) -> bool {
+        let Captured { leaf, table } = captured;
+        match self.tables.get(&leaf.id) {
+            Some(known) => known.name == entry(listing, captured).name,
+            None => leaf.id == table.id && self.is_new(leaf.id, leaf.is_rewritten),
+        }
+    }
+
+    pub(super) fn has(&self, id: u32) -> bool {
+        self.tables.contains_key(&id)
+    }
+
+    fn is_new(&self, id: u32, is_rewritten: bool) -> bool {
+        self.is_for_all && id > self.newest && !is_rewritten
+    }
+
+    /// The stream has changes of a table, which are written under this name.
+    pub(super) fn write(&mut self, id: u32, (schema, name): (&str, &str), is_rewritten: bool) {
+        let name = checksum(schema, name);
+        match self.tables.get(&id) {
+            Some(known) if known.name != name => self.pass_over(id),
+            None if self.is_new(id, is_rewritten) => {
+                self.tables.insert(id, Entry { name, membership: 0 });
+                self.text.take();
+            }
+            _ => {}
+        }
+    }
+
+    /// The stream has changes of a table that do not reach its topic.
+    pub(super) fn pass_over(&mut self, id: u32) {
+        self.newest = self.newest.max(id);
+        if self.tables.remove(&id).is_some() {
+            self.text.take();
+        }
+    }
+}

@@ -1,0 +1,26 @@
+"""How our events differ from Debezium's, as docs/capture-postgresql.md lists it. All other bytes must be equal."""
+
+import re
+
+PAYLOAD = b',"payload":{'
+# The last of each in a value is the envelope's or the source's, whatever the columns are called.
+OWN = re.compile(rb'"(version|sequence)":"(?:[^"\\]|\\.)*"')
+PROCESSED = re.compile(rb',"ts_ms":\d+,"ts_us":\d+,"ts_ns":\d+}}$')
+OF_SNAPSHOT = re.compile(rb'"(ts_ms|ts_us|ts_ns|txId|lsn|snapshot)":(?:\d+|null|"\w+")')
+NULLABLE_DEFAULT = re.compile(rb'("optional":true,(?:"name":"[^"]*","version":1,)?(?:"parameters":{[^}]*},)?)"default":(?:"(?:[^"\\]|\\.)*"|[^,]*),(?!"field":"snapshot")')
+
+
+def comparable(value, is_debezium, is_same_log=True):
+    """A value without the writer's version and clock, and without the place of a snapshot in the log and the order of its tables."""
+    if value is None:
+        return None
+    schema, payload = value.split(PAYLOAD, 1)
+    if is_debezium:
+        # A consumer's JsonConverter would read NULL as the default.
+        schema = NULLABLE_DEFAULT.sub(rb"\1", schema)
+        payload = payload.replace(b'"snapshot":null', b'"snapshot":"false"')
+    rows, source = PROCESSED.sub(b"}}", payload).rsplit(b'"source":{', 1)
+    source = OWN.sub(rb'"\1":""', source)
+    if b'"op":"r"' in source or not is_same_log:
+        source = OF_SNAPSHOT.sub(rb'"\1":0', source)
+    return schema + PAYLOAD + rows + b'"source":{' + source
