@@ -197,6 +197,7 @@ part_connect() {
     quietly "$tribunal" run sim/tests/connect/crashes.toml --no-advice --out target/ci/connect
     engine/connect/tests/run.sh "$tribunal" 10
     engine/connect/tests/run.sh "$tribunal" 10 --kafka
+    engine/connect/tests/compare.sh "$tribunal"
 }
 
 part_mirror() {

@@ -9,11 +9,11 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import topics
-from differences import comparable
+from differences import comparable, is_only_of_debezium
 from postgres import Postgres, wait_for
 from statements import Schema
 
-ROUNDS = 10
+ROUNDS = 20
 JSON = "org.apache.kafka.connect.json.JsonConverter"
 # What makes Debezium as safe as our defaults.
 SAFE = {
@@ -54,10 +54,12 @@ class Program:
     def catch_up(self, marks):
         self.wait_for("the changes", lambda: len(topics.read(self.bootstrap, "shop.public.marks")) >= marks)
 
-    def records(self):
+    def records(self, partitioned):
         """The records of each partition in order. Those without a key go to any partition, so they are sorted."""
         found = defaultdict(list)
         for one in topics.read(self.bootstrap, *topics.names(self.bootstrap, "shop.seed")):
+            if self.name == "debezium" and is_only_of_debezium(one, partitioned):
+                continue
             place = one.topic(), -1 if one.key() is None else one.partition()
             found[place].append((one.key(), comparable(one.value(), self.name == "debezium"), one.headers()))
         return {place: sorted(records, key=repr) if place[1] < 0 else records for place, records in found.items()}
@@ -89,16 +91,14 @@ def main(tribunal, own_bootstrap, jars, bootstrap, first, last):
         ours.wait_for("the snapshot", lambda: "streaming changes" in ours.log.read_text())
         programs = [Program(stack, "debezium", java, bootstrap, quiet, {**database.connector(), **SAFE}), ours]
         programs[0].wait_for("the snapshot", lambda: "Processing messages" in programs[0].log.read_text())
-        # A table that is truncated before it was captured might have had rows, so we take its snapshot.
-        first_tables = {table.name for schema in schemas for table in schema.tables}
-        for number in range(1, ROUNDS + 1):
-            run(lambda schema: schema.change_rows(first_tables))
+        for number, step in enumerate([Schema.change_rows, Schema.change_schema] * ROUNDS, 1):
+            run(step)
             # Both read the catalog as it is now, so they must not lag behind a change of schema.
             database.sql("insert into marks default values")
             for program in programs:
                 program.catch_up(number)
-            run(Schema.change_schema)
-        theirs, own = (program.records() for program in programs)
+        partitioned = {table.name for schema in schemas for table in schema.tables if table.partitions}
+        theirs, own = (program.records(partitioned) for program in programs)
     different = [place for place in sorted(theirs.keys() | own.keys()) if theirs.get(place) != own.get(place)]
     for place in different:
         print(*place, difference(theirs.get(place, []), own.get(place, [])))

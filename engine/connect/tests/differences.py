@@ -10,6 +10,11 @@ OF_SNAPSHOT = re.compile(rb'"(ts_ms|ts_us|ts_ns|txId|lsn|snapshot)":(?:\d+|null|
 NULLABLE_DEFAULT = re.compile(rb'("optional":true,(?:"name":"[^"]*","version":1,)?(?:"parameters":{[^}]*},)?)"default":(?:"(?:[^"\\]|\\.)*"|[^,]*),(?!"field":"snapshot")')
 
 
+def is_only_of_debezium(record, partitioned):
+    """A tombstone without a key, or a second snapshot of partitions under the name of their table, which no change ever follows."""
+    return record.key() is None and record.value() is None or record.topic().split(".", 1)[1] in partitioned
+
+
 def comparable(value, is_debezium, is_same_log=True):
     """A value without the writer's version and clock, and without the place of a snapshot in the log and the order of its tables."""
     if value is None:

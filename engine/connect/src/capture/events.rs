@@ -7,7 +7,7 @@ use bytes::Bytes;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Timestamp;
 
-use super::{CaptureConfig, Change, Lsn, Operation, Table};
+use super::{CaptureConfig, Change, Lsn, Operation, Table, header};
 use crate::{Data, Schema, SourceRecord, Value};
 
 /// The schemas of the fields of an envelope after `before` and `after`.
@@ -122,7 +122,7 @@ impl Events {
         let record = |op: &str, before: Option<Vec<Value>>, after: Option<Vec<Value>>| {
             let key = after.as_ref().or(before.as_ref()).map(|row| shape.key(row)).unwrap_or_default();
             let rows = [("before", shape.row(before)), ("after", shape.row(after))];
-            let value = Value::structure(rows.into_iter().filter(|_| op != "t").chain([
+            let value = Value::structure(rows.into_iter().chain([
                 ("source", source.clone()),
                 ("transaction", Value::Null),
                 ("op", op.into()),
@@ -146,8 +146,8 @@ impl Events {
             Operation::Insert { after } if !skips("c") => vec![record("c", None, Some(after))],
             Operation::Update { .. } if skips("u") => Vec::new(),
             // The keys may be in different partitions, so the old one is deleted and the new one created.
-            Operation::Update { before: Some(before), after } if shape.key(&before) != shape.key(&after) => {
-                let (old, new) = (shape.key(&before), shape.key(&after));
+            Operation::Update { before: Some(before), after } if shape.is_moved(&before, &after) => {
+                let (old, new) = (shape.key_text(&before), shape.key_text(&after));
                 let deleted = delete(before).map(|record| naming(record, "__debezium.newkey", &new));
                 deleted.chain([naming(record("c", None, Some(after)), "__debezium.oldkey", &old)]).collect()
             }
@@ -166,8 +166,8 @@ impl Events {
     }
 }
 
-fn naming(mut record: SourceRecord, header: &'static str, key: &Data) -> SourceRecord {
-    record.headers.push((Bytes::from(header), Some(key.value.to_json().into())));
+fn naming(mut record: SourceRecord, header: &'static str, key: &str) -> SourceRecord {
+    record.headers.push((Bytes::from(header), Some(key.to_owned().into())));
     record
 }
 
@@ -183,6 +183,15 @@ impl Shape {
             .iter()
             .map(|index| (Rc::clone(&self.table.columns[*index].name), row[*index].clone()));
         Data { schema: Some(self.key.clone()), value: Value::Struct(fields.collect()) }
+    }
+
+    fn key_text(&self, row: &[Value]) -> String {
+        header::text(self.table.key.iter().map(|index| (&self.table.columns[*index], &row[*index])))
+    }
+
+    /// Whether an update has changed the key. NaN does not equal itself, but its text does.
+    fn is_moved(&self, before: &[Value], after: &[Value]) -> bool {
+        self.key(before) != self.key(after) && self.key_text(before) != self.key_text(after)
     }
 
     fn row(&self, values: Option<Vec<Value>>) -> Value {

@@ -10,6 +10,7 @@
 mod config;
 mod database;
 mod events;
+mod header;
 #[cfg(test)]
 mod tests;
 

@@ -132,6 +132,11 @@ impl Rows {
         Ok(Rows { table: Rc::new(table), sent, fields, placeholder: config.placeholder.clone() })
     }
 
+    /// The representations of the key's columns.
+    pub(super) fn key_kinds(&self) -> impl Iterator<Item = &Kind> {
+        self.table.key.iter().map(|index| &self.fields[*index].kind)
+    }
+
     /// The places of the captured columns among those that are sent.
     pub(super) fn captured(&self) -> impl Iterator<Item = usize> {
         self.fields.iter().map(|field| field.index)

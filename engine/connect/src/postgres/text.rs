@@ -54,12 +54,17 @@ pub(super) fn timestamp_micros(text: &str) -> Option<i64> {
         .checked_add(time_micros(time.strip_suffix("+00").unwrap_or(time))?)
 }
 
-/// The same in the format of ISO 8601.
-pub(super) fn zoned(text: &str) -> Option<String> {
-    Some(
-        DateTime::from_timestamp_micros(timestamp_micros(text)?)?
-            .to_rfc3339_opts(SecondsFormat::Micros, true),
-    )
+/// The same in the format of ISO 8601, with at least so many digits of the fraction.
+pub(super) fn zoned(text: &str, digits: usize) -> Option<String> {
+    let full = DateTime::from_timestamp_micros(timestamp_micros(text)?)?
+        .to_rfc3339_opts(SecondsFormat::Micros, true);
+    let (seconds, fraction) = full.split_once('.')?;
+    let digits = digits.max(fraction.trim_end_matches(['0', 'Z']).len());
+    Some(if digits == 0 {
+        format!("{seconds}Z")
+    } else {
+        format!("{seconds}.{}Z", fraction.get(..digits.min(6))?)
+    })
 }
 
 /// `P1Y-2M3DT4H5M6.5S`.
@@ -131,7 +136,7 @@ mod tests {
     fn values_at_the_edges_are_read() {
         assert_eq!(days("0001-12-31 BC"), Some(days("0001-01-01").unwrap() - 1));
         assert_eq!(time_micros("24:00:00"), Some(DAY));
-        assert_eq!(zoned("0044-03-15 10:00:00+00 BC").unwrap(), "-0043-03-15T10:00:00.000000Z");
+        assert_eq!(zoned("0044-03-15 10:00:00+00 BC", 6).unwrap(), "-0043-03-15T10:00:00.000000Z");
         assert_eq!(interval_micros("P1DT-0.5S"), Some(DAY - SECOND / 2));
         assert_eq!(decimal("-0.50", None), Some((1, vec![0xfb].into())));
         assert_eq!(decimal("1200", Some(-2)), Some((-2, vec![12].into())));
@@ -151,7 +156,7 @@ mod tests {
 
         #[test]
         fn other_text_is_refused_without_a_panic(text in r#"(\\x|P|\{)?([0-9]{1,20}|[-:. ,{}"éTYMDHS]| BC){0,12}"#) {
-            _ = (hex(&text), days(&text), time_micros(&text), zoned(&text), interval_micros(&text), decimal(&text, Some(2)));
+            _ = (hex(&text), days(&text), time_micros(&text), zoned(&text, 3), interval_micros(&text), decimal(&text, Some(2)));
             prop_assert!(array(&text, &|text| Some(text.into())).is_none() || text.contains('}'), "{}", text);
         }
     }

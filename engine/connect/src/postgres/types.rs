@@ -54,7 +54,8 @@ enum Format {
     /// With the microseconds of its unit.
     Time(i64),
     Timestamp(i64),
-    ZonedTimestamp,
+    /// With the digits of its fraction.
+    ZonedTimestamp(usize),
     Interval,
     Decimal(Decimals, Option<i64>),
     Array(Box<Kind>),
@@ -157,7 +158,11 @@ fn base(name: &str, modifier: i32, options: TypeOptions) -> Option<Kind> {
         }
         "timestamp" if is_millis => kind(Format::Timestamp(1000), "int64", "io.debezium.time.Timestamp"),
         "timestamp" => kind(Format::Timestamp(1), "int64", "io.debezium.time.MicroTimestamp"),
-        "timestamptz" => kind(Format::ZonedTimestamp, "string", "io.debezium.time.ZonedTimestamp"),
+        "timestamptz" => kind(
+            Format::ZonedTimestamp(modifier.try_into().unwrap_or(6)),
+            "string",
+            "io.debezium.time.ZonedTimestamp",
+        ),
         "interval" => kind(Format::Interval, "int64", "io.debezium.time.MicroDuration"),
         "money" => decimal(options.decimals, Some(2), None),
         "numeric" if modifier < 4 => decimal(options.decimals, None, None),
@@ -234,9 +239,9 @@ impl Kind {
                 i64::MAX,
                 i64::MIN,
             ),
-            Format::ZonedTimestamp => {
-                text::zoned(text).or(infinite(0, 0).map(|(word, _)| word.to_owned())).map(Value::from)
-            }
+            Format::ZonedTimestamp(digits) => text::zoned(text, *digits)
+                .or(infinite(0, 0).map(|(word, _)| word.to_owned()))
+                .map(Value::from),
             Format::Interval => or_infinite(text::interval_micros(text), i64::MAX, i64::MIN),
             Format::Decimal(mode, scale) => {
                 let text = text.replace(['$', ','], "");
@@ -253,6 +258,11 @@ impl Kind {
             }
             Format::Array(element) => text::array(text, &|item| element.read(item)),
         }
+    }
+
+    /// Whether it is a timestamp with a time zone and fewer than six digits.
+    pub(super) fn is_coarse_zoned(&self) -> bool {
+        matches!(self.format, Format::ZonedTimestamp(..6))
     }
 
     pub(super) fn is_enum(&self) -> bool {
@@ -274,7 +284,7 @@ impl Kind {
     /// What a column that cannot be NULL has in an old row that lacks it.
     pub(super) fn zero(&self) -> Value {
         match (&self.format, self.primitive) {
-            (Format::ZonedTimestamp, _) => "1970-01-01T00:00:00.000000Z".into(),
+            (Format::ZonedTimestamp(_), _) => "1970-01-01T00:00:00Z".into(),
             (Format::Decimal(..), _) => self.read("0").unwrap_or_default(),
             (_, "boolean") => false.into(),
             (_, "float" | "double") => Value::Float(0.0),

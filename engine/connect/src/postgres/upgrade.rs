@@ -7,6 +7,7 @@ use tribunal_engine::driver::Platform;
 
 use super::connection::Connection;
 use super::listing::Listing;
+use super::types::Kind;
 use super::{PostgresConfig, catalog, publication, rows};
 use crate::capture::{CaptureConfig, Column};
 use crate::{Converter, Error, Value};
@@ -46,6 +47,7 @@ pub(super) async fn check_keys<P: Platform>(
         let conditions: Vec<String> = key.iter().filter_map(condition).collect();
         let query = format!("SELECT FROM {} WHERE {} LIMIT 1", definition.quoted, conditions.join(" OR "));
         if definition.has_implied_key && !key.is_empty()
+            || tables[id].key_kinds().any(Kind::is_coarse_zoned)
             || has_default && converter == (Converter::Json { schemas: true })
             || !conditions.is_empty()
                 && listing.relations[id].is_readable
