@@ -12,7 +12,7 @@ here=$PWD/engine/tests/kafka
 # shellcheck source=engine/connect/tests/install.sh
 . engine/connect/tests/install.sh
 
-printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 auto.create.topics.enable=false >"$work/cluster.properties"
+printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1 auto.create.topics.enable=false >"$work/cluster.properties"
 if [ "${1:-}" = --kafka ]; then
     shift
     serve_kafka "$work/cluster.properties" 3

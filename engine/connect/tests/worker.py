@@ -86,6 +86,19 @@ class Lines(Case):
         self.fails(self.sink, "out.txt", "another connector is writing to it")
         self.stop(worker)
 
+    def test_a_sink_skips_aborted_records(self):
+        create(self.name)
+        producer = kafka.Producer({**CLUSTER, "transactional.id": self.name})
+        producer.init_transactions(30)
+        for value, end in [("aborted", producer.abort_transaction), ("committed", producer.commit_transaction)]:
+            producer.begin_transaction()
+            producer.produce(self.name, value)
+            producer.flush(30)
+            end(30)
+        self.start(self.sink)
+        self.wait_for("the line", lambda: self.output.exists() and "committed" in self.output.read_text())
+        self.assertEqual(self.output.read_text(), "committed\n")
+
     def test_an_offsets_file_has_one_worker(self):
         self.input.write_text("one\n")
         first = self.start(self.source)

@@ -53,7 +53,12 @@ const PRODUCER: [(&str, &str); 5] = [
     ("delivery.timeout.ms", "2147483647"),
     ("max.block.ms", "9223372036854775807"),
 ];
-const CONSUMER: [(&str, &str); 2] = [("enable.auto.commit", "false"), ("auto.offset.reset", "earliest")];
+/// Unlike Kafka Connect's, a sink does not write the records of aborted transactions.
+const CONSUMER: [(&str, &str); 3] = [
+    ("enable.auto.commit", "false"),
+    ("auto.offset.reset", "earliest"),
+    ("isolation.level", "read_committed"),
+];
 /// Settings of Kafka's worker that only concern its own clients, caches and metrics.
 const WITHOUT_EFFECT: &[&str] = &[
     "admin.client.id",

@@ -54,12 +54,12 @@ pub(super) fn timestamp_micros(text: &str) -> Option<i64> {
         .checked_add(time_micros(time.strip_suffix("+00").unwrap_or(time))?)
 }
 
-/// The same in the format of ISO 8601, with at least so many digits of the fraction.
+/// The same in the format of ISO 8601, with so many digits of the fraction. With none, only zeros are left out.
 pub(super) fn zoned(text: &str, digits: usize) -> Option<String> {
     let full = DateTime::from_timestamp_micros(timestamp_micros(text)?)?
         .to_rfc3339_opts(SecondsFormat::Micros, true);
     let (seconds, fraction) = full.split_once('.')?;
-    let digits = digits.max(fraction.trim_end_matches(['0', 'Z']).len());
+    let digits = if digits == 0 { fraction.trim_end_matches(['0', 'Z']).len() } else { digits };
     Some(if digits == 0 {
         format!("{seconds}Z")
     } else {

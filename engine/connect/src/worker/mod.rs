@@ -16,6 +16,8 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use tribunal_engine::client::{Admin, Consumer, Kafka, Producer};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform, watch};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::TopicPartition;
 use tribunal_engine::time::{Duration, Instant};
 
 use self::offsets::OffsetStore;
@@ -215,6 +217,19 @@ impl<P: Platform> Shared<P> {
         let kafka = self.kafka.fork().client_id(client);
         kafka.consumer(&pairs(settings)).map_err(|errors| Error::Config(vec![errors.to_string()]))
     }
+}
+
+/// Fails if a fetch would fail again in the same way.
+fn check_fetch(partition: &TopicPartition, error: ErrorCode) -> Result<(), Error> {
+    let advice = match error {
+        ErrorCode::TopicAuthorizationFailed => "Allow Read on the topic",
+        ErrorCode::CorruptMessage => "A batch is corrupt; restore it, or move the offset past it",
+        _ => {
+            tracing::warn!("cannot read {partition}: {error}; trying again");
+            return Ok(());
+        }
+    };
+    Err(Error::Fatal(format!("cannot read {partition}: {error}. {advice}")))
 }
 
 fn pairs(settings: &Properties) -> Vec<(&str, &str)> {

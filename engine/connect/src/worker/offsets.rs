@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tribunal_engine::client::{ClientError, NewTopic, Outcome, Producer, ProducerRecord};
+use tribunal_engine::client::{ClientError, ConsumerEvent, NewTopic, Outcome, Producer, ProducerRecord};
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
@@ -17,7 +17,7 @@ use tribunal_engine::message::{ConfigQuery, ConfigResource, ConfigResourceType};
 use tribunal_engine::storage::{Disk as _, DiskFile, Lock};
 use tribunal_engine::time::Duration;
 
-use super::Shared;
+use super::{Shared, check_fetch};
 use crate::config::OffsetStorage;
 use crate::{Error, Positions, SourcePartition, Value};
 
@@ -199,6 +199,11 @@ impl<P: Platform> OffsetStore<P> {
         while ends.iter().any(|(partition, end)| {
             end.0 > 0 && consumer.position(partition).is_none_or(|at| at.offset < *end)
         }) {
+            for event in consumer.take_events() {
+                if let ConsumerEvent::FetchFailed { partition, error } = event {
+                    check_fetch(&partition, error)?;
+                }
+            }
             for record in consumer.poll(POLL).await {
                 let Ok(key) = serde_json::from_slice(record.key.as_deref().unwrap_or_default()) else {
                     continue;

@@ -12,7 +12,7 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::{Duration, Instant};
 
 use super::dead_letters::{BadRecord, DeadLetters};
-use super::{RETRY_BACKOFF, Shared};
+use super::{RETRY_BACKOFF, Shared, check_fetch};
 use crate::config::SinkConfig;
 use crate::{Error, Rejected, Sink, SinkRecord};
 
@@ -166,7 +166,7 @@ impl<P: Platform, S: Sink> Task<P, S> {
                 return Err(Error::Fatal(format!("cannot join its consumer group: {error}")));
             }
             ConsumerEvent::FetchFailed { partition, error } => {
-                tracing::warn!("connector {name}: cannot read {partition}: {error}");
+                check_fetch(partition, *error)?;
             }
             _ => {}
         }
