@@ -95,7 +95,7 @@ impl Stream {
                     self.changes.announce(Heading { id, schema, name, identity, columns });
                 }
                 Output::Type { type_id, type_name, .. } => {
-                    _ = self.changes.type_names.insert(type_id, type_name)
+                    _ = self.changes.type_names.insert(type_id, type_name);
                 }
                 Output::Begin { xid, timestamp, final_lsn } => {
                     if let Some(gap) = self.verify(final_lsn, history) {
