@@ -78,6 +78,16 @@ pub(super) fn single_block(frame: &[u8]) -> Option<Bytes> {
     is_sound.then_some(content)
 }
 
+/// The frame with the right checksum of its header. In the message format v0, Kafka computed it over the wrong bytes (KIP-57).
+pub(super) fn with_header_checksum(frame: &[u8]) -> Bytes {
+    let mut frame = frame.to_vec();
+    let has_size = frame.get(MAGIC.len()).is_some_and(|flags| flags & HAS_SIZE != 0);
+    if let Some([header @ .., checksum]) = frame.get_mut(MAGIC.len()..=if has_size { 14 } else { 6 }) {
+        [_, *checksum, _, _] = XxHash32::oneshot(0, header).to_le_bytes();
+    }
+    frame.into()
+}
+
 /// Why Kafka's brokers and its Java client cannot read a frame that the library reads, if they cannot.
 pub(super) fn unreadable_in_kafka(frame: &[u8]) -> Option<&'static str> {
     let Some([flags, rest @ ..]) = frame.strip_prefix(&MAGIC) else {

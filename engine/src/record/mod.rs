@@ -4,7 +4,7 @@
 //! which the CRC does not cover. Only clients and checkers look at records.
 //!
 //! Everything here reads bytes from outside: no input panics, and no count on the wire is believed before the
-//! bytes behind it are seen. Formats v0 and v1 are refused (Kafka 4 dropped them, KIP-724).
+//! bytes behind it are seen. Brokers refuse the formats v0 and v1 (KIP-724); consumers read them (`legacy`).
 
 #![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::unwrap_used))]
 
@@ -14,6 +14,7 @@ mod committed;
 mod compression;
 mod error;
 mod head;
+mod legacy;
 mod lz4;
 mod marker;
 mod records;
@@ -33,9 +34,12 @@ pub use committed::CommittedOnly;
 pub use compression::{Compression, CompressionError};
 pub use error::BatchError;
 pub use head::{BatchHead, BatchWriter, batch_heads};
+pub use legacy::take_legacy_message;
+#[cfg(all(test, feature = "driver"))]
+pub(crate) use legacy::tests::message as legacy_message;
 pub use marker::EndMarker;
 pub use records::{DECOMPRESSED_BYTES_MAX, Record, Records};
 pub use scan::RecordOutline;
 pub use search::BatchSearch;
 pub use sequence::sequence_after;
-pub use stream::{Batches, batches};
+pub use stream::{Batches, batches, take_batch};

@@ -26,24 +26,24 @@ impl Batches {
     pub fn rest(&self) -> &Bytes {
         &self.rest
     }
+}
 
-    /// The next batch's bytes; none at the end or in a batch cut short.
-    fn split(&mut self) -> Option<Result<Bytes, BatchError>> {
-        let mut length = self.rest.get(LENGTH_END - 4..LENGTH_END)?;
-        let size = match batch_size(length.get_i32()) {
-            Ok(size) => size,
-            // The older formats may be shorter than a v2 header: their magic byte is the better complaint.
-            Err(error) => return Some(Err(RecordBatch::parse(self.rest.clone()).err().unwrap_or(error))),
-        };
-        (size <= self.rest.len()).then(|| Ok(self.rest.split_to(size)))
-    }
+/// Takes the batch that `bytes` begin with; none at the end or in a batch cut short.
+pub fn take_batch(bytes: &mut Bytes) -> Option<Result<RecordBatch, BatchError>> {
+    let mut length = bytes.get(LENGTH_END - 4..LENGTH_END)?;
+    let size = match batch_size(length.get_i32()) {
+        Ok(size) => size,
+        // The older formats may be shorter than a v2 header: their magic byte is the better complaint.
+        Err(error) => return Some(Err(RecordBatch::parse(bytes.clone()).err().unwrap_or(error))),
+    };
+    (size <= bytes.len()).then(|| RecordBatch::parse(bytes.split_to(size)))
 }
 
 impl Iterator for Batches {
     type Item = Result<RecordBatch, BatchError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let batch = self.split()?.and_then(RecordBatch::parse);
+        let batch = take_batch(&mut self.rest)?;
         if batch.is_err() {
             self.rest = Bytes::new();
         }

@@ -10,7 +10,7 @@ use super::ConsumedRecord;
 use crate::epoch::LeaderEpoch;
 use crate::id::{NodeId, TopicPartition};
 use crate::offset::Offset;
-use crate::record::{BatchError, CommittedOnly, batches};
+use crate::record::{BatchError, CommittedOnly, Record, take_batch, take_legacy_message};
 use crate::sorted::SortedSet;
 use crate::time::Instant;
 
@@ -321,14 +321,41 @@ impl Assignment {
 /// Reads whole batches until the end or the first that is broken; `fetched` holds what came before it.
 fn read_batches(
     partition: &TopicPartition,
-    bytes: Bytes,
+    mut bytes: Bytes,
     position: Position,
     mut committed: Option<CommittedOnly>,
     fetched: &mut Fetched,
 ) -> Result<(), BatchError> {
     // No checksum covers the offset of a batch. Like Kafka's consumer, this one never goes back within one fetch.
     let mut next = position.offset;
-    for batch in batches(bytes) {
+    let mut keep = |records: &mut VecDeque<ConsumedRecord>, record: Record, leader_epoch| {
+        let Record { offset, timestamp, key, value, headers } = record;
+        if offset >= next {
+            next = offset.next();
+            let partition = partition.clone();
+            records.push_back(ConsumedRecord {
+                partition,
+                offset,
+                leader_epoch,
+                timestamp,
+                key,
+                value,
+                headers,
+            });
+        }
+    };
+    loop {
+        if let Some(records) = take_legacy_message(&mut bytes) {
+            for record in records? {
+                if record.offset >= fetched.after.offset {
+                    fetched.after =
+                        Position { offset: record.offset.next(), leader_epoch: LeaderEpoch::NONE };
+                    keep(&mut fetched.records, record, LeaderEpoch::NONE);
+                }
+            }
+            continue;
+        }
+        let Some(batch) = take_batch(&mut bytes) else { return Ok(()) };
         let batch = batch?;
         let is_shown = committed.as_mut().map_or(!batch.is_control(), |committed| committed.shows(&batch));
         if batch.next_offset() <= position.offset {
@@ -338,29 +365,10 @@ fn read_batches(
         if is_shown {
             let complete = fetched.records.len();
             for record in batch.records()? {
-                let record = match record {
-                    Ok(record) => record,
-                    Err(problem) => {
-                        fetched.records.truncate(complete);
-                        return Err(problem);
-                    }
-                };
-                if record.offset < next {
-                    continue;
-                }
-                next = record.offset.next();
-                fetched.records.push_back(ConsumedRecord {
-                    partition: partition.clone(),
-                    offset: record.offset,
-                    leader_epoch,
-                    timestamp: record.timestamp,
-                    key: record.key,
-                    value: record.value,
-                    headers: record.headers,
-                });
+                let record = record.inspect_err(|_| fetched.records.truncate(complete))?;
+                keep(&mut fetched.records, record, leader_epoch);
             }
         }
         fetched.after = Position { offset: batch.next_offset(), leader_epoch };
     }
-    Ok(())
 }

@@ -16,6 +16,7 @@ use crate::message::{
     OffsetForLeaderEpochResponse, OffsetSpec, PartitionEpochQuery, Request, Response,
 };
 use crate::offset::Offset;
+use crate::record::legacy_message;
 use crate::rng::Rng;
 use crate::time::{Duration, Timestamp};
 
@@ -106,6 +107,21 @@ fn records_below_the_position_are_dropped() {
     });
     assert_eq!(offsets(&records), [12]);
     assert_eq!(position, Some(Position { offset: Offset(13), leader_epoch: LeaderEpoch(3) }));
+}
+
+#[test]
+fn messages_of_the_old_formats_are_read_before_batches() {
+    let old = [legacy_message(7, 0, 0, b"w"), legacy_message(8, 0, 0, b"x"), legacy_message(9, 1, 0, b"y")];
+    let log = Bytes::from([&old.concat(), &batch(10, 3, &["z"])[..]].concat());
+    let cluster = TestCluster::new(&[1]);
+    cluster.broker(1, move |request| fetched(request, ErrorCode::None, &log).into());
+    let consumer = start(&cluster, &[]);
+    let records = cluster.platform.run(async move {
+        consumer.seek(&partition(), Offset(8));
+        consumer.poll(WAIT).await
+    });
+    let read: Vec<_> = records.iter().map(|record| (record.offset.0, record.value.as_deref())).collect();
+    assert_eq!(read, [(8, Some(&b"x"[..])), (9, Some(b"y")), (10, Some(b"z"))]);
 }
 
 #[test]
