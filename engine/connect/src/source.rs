@@ -118,6 +118,11 @@ pub trait Source {
     /// The future is dropped when the connector stops, and not otherwise.
     fn poll(&mut self, limit: Duration) -> impl Future<Output = Result<Option<Vec<SourceEvent>>, Error>>;
 
+    /// Asked after each poll: whether positions are to be stored now, and not only after `offset.flush.interval.ms`.
+    fn needs_flush(&mut self) -> bool {
+        false
+    }
+
     /// Kafka has acknowledged everything up to these positions, and they are stored. Only now may the external system discard it.
     fn stored(&mut self, _positions: &Positions) -> impl Future<Output = ()> {
         async {}

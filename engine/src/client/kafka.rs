@@ -95,6 +95,11 @@ impl<P: Platform> Kafka<P> {
         Ok(ExactlyOnce::new(self.consumer(&consumer)?, self.producer(producer)?))
     }
 
+    /// The brokers that its clients ask first.
+    pub fn bootstrap(&self) -> &[Endpoint] {
+        &self.bootstrap
+    }
+
     /// What its clients run on.
     pub fn platform(&self) -> &P {
         &self.platform

@@ -144,6 +144,9 @@ impl<P: Platform> Writer<P> {
                     }
                     Err(error) => return Err(error),
                 }
+                if source.needs_flush() {
+                    break;
+                }
             }
             if !self.in_flight.is_empty() && shared.now().since(self.waiting_since) > PATIENCE {
                 self.waiting_since = shared.now();
@@ -191,6 +194,7 @@ impl<P: Platform> Writer<P> {
                 |topic: &&TopicName| NewTopic { name: topic.to_string(), ..self.config.new_topic.clone() };
             let (shared, topics) = (Rc::clone(&self.shared), unknown.iter().map(new).collect());
             self.meanwhile(shared.ensure_topics(topics, shared.config.creates_topics)).await??;
+            self.producer.expect_topics(unknown.iter().copied());
             self.topics.extend(unknown.into_iter().map(|topic| (topic.clone(), SMALL_BYTES_MAX)));
         }
         Ok(())

@@ -19,10 +19,11 @@ use crate::message::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlterConfigsRequest, AlterConfigsResponse,
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlteredConfigs, AlteredQuota,
     ApiKey, ConfigChanges, ConfigReplacement, CreatePartitionsRequest, CreatePartitionsResponse,
-    CreatedPartitions, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
-    DeleteTopicsResponse, DeletedRecords, DeletedTopic, ElectLeadersRequest, ElectLeadersResponse,
-    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, MorePartitions, QuotaChanges,
-    Reassignment, RecordsToDelete, Request, Response, TopicRef,
+    CreateTopicsRequest, CreateTopicsResponse, CreatedPartitions, CreatedTopic, DeleteRecordsRequest,
+    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DeletedRecords, DeletedTopic,
+    ElectLeadersRequest, ElectLeadersResponse, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, MorePartitions, NewTopic, QuotaChanges, Reassignment, RecordsToDelete,
+    Request, Response, TopicRef,
 };
 use crate::offset::Offset;
 use crate::time::Duration;
@@ -31,6 +32,12 @@ use crate::time::Duration;
 type Pending = BTreeMap<TopicPartition, (Offset, Option<ClientError>)>;
 
 impl<P: Platform> Admin<P> {
+    /// Checks whether topics could be created. For each that could not, the response has the broker's message.
+    pub async fn validate_topics(&self, topics: Vec<NewTopic>) -> Outcome<Vec<CreatedTopic>> {
+        let request = CreateTopicsRequest { topics, timeout: self.request_timeout(), validate_only: true };
+        self.change(request).await.map(|response: CreateTopicsResponse| response.topics)
+    }
+
     /// Gives topics more partitions, or only checks whether they could have them.
     pub async fn create_partitions(
         &self,

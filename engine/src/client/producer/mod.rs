@@ -261,6 +261,11 @@ impl<P: Platform> Producer<P> {
         self.hand_over(record, headers, None, None)
     }
 
+    /// Requests the metadata of topics that records will be sent to. Otherwise each new topic costs a request of its own.
+    pub fn expect_topics<'t>(&self, topics: impl IntoIterator<Item = &'t TopicName>) {
+        topics.into_iter().for_each(|topic| self.shared.cluster.want(topic));
+    }
+
     /// Sends a record to the partition that the default partitioner chooses for `partition_key`, whatever its own key and
     /// `partitioner.class` are.
     pub fn send_partitioned_by(
