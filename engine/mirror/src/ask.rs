@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use tribunal_connect::Error;
-use tribunal_engine::client::{
-    Admin, ClientError, ConsumedRecord, Consumer, Kafka, NewTopic, Outcome, Producer, ProducerRecord,
-};
+use futures_util::future::join_all;
+use tribunal_engine::client::{Admin, ConsumedRecord, Consumer, Kafka, Outcome, Producer, ProducerRecord};
 use tribunal_engine::config::Properties;
 use tribunal_engine::driver::{Clock as _, Platform};
 use tribunal_engine::error::ErrorCode;
@@ -16,9 +14,11 @@ use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
 
 pub(crate) const POLL: Duration = Duration::from_secs(1);
-const PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const PAUSE: Duration = Duration::from_millis(100);
 /// After so long without an answer, the log says that the mirror waits.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PATIENCE: Duration = Duration::from_secs(5);
+
+pub(crate) type Topics = BTreeMap<TopicName, MetadataTopic>;
 
 pub(crate) struct Cluster<P: Platform> {
     pub(crate) alias: String,
@@ -44,6 +44,11 @@ impl<P: Platform> Cluster<P> {
         self.kafka.platform().clock()
     }
 
+    /// Its `bootstrap.servers`.
+    pub(crate) fn servers(&self) -> String {
+        self.kafka.bootstrap().iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    }
+
     /// Repeats a question until the cluster answers it.
     pub(crate) async fn ask<T>(&self, mut question: impl AsyncFnMut() -> Outcome<T>) -> T {
         let mut limit = PATIENCE;
@@ -51,23 +56,31 @@ impl<P: Platform> Cluster<P> {
             match self.clock().timeout(limit, question()).await {
                 Ok(Outcome::Ok(answer)) => return answer,
                 Ok(Outcome::Failed(error) | Outcome::Unknown(error)) => {
-                    tracing::warn!("a request to the cluster {} failed: {error}; trying again", self.alias);
+                    tracing::warn!(
+                        "a request to the cluster {} at {} failed: {error}; trying again",
+                        self.alias,
+                        self.servers()
+                    );
                     self.clock().sleep(POLL).await;
                 }
                 Err(_) => {
-                    tracing::warn!("the cluster {} does not respond; trying again", self.alias);
-                    limit = (limit * 2).min(6 * PATIENCE);
+                    tracing::warn!(
+                        "the cluster {} does not respond at {}; trying again",
+                        self.alias,
+                        self.servers()
+                    );
+                    limit = (limit * 2).min(12 * PATIENCE);
                 }
             }
         }
     }
 
     /// Every topic that has partitions.
-    pub(crate) async fn topics(&self) -> BTreeMap<TopicName, MetadataTopic> {
+    pub(crate) async fn topics(&self) -> Topics {
         self.describe(None).await
     }
 
-    pub(crate) async fn describe(&self, names: Option<Vec<TopicName>>) -> BTreeMap<TopicName, MetadataTopic> {
+    pub(crate) async fn describe(&self, names: Option<Vec<TopicName>>) -> Topics {
         let topics = self.ask(async || self.admin.describe_topics(names.clone()).await).await.into_iter();
         topics
             .filter(|topic| !topic.partitions.is_empty())
@@ -86,39 +99,20 @@ impl<P: Platform> Cluster<P> {
         listed.into_iter().filter_map(|(partition, listed)| Some((partition, listed.ok()?.offset))).collect()
     }
 
-    /// Creates a topic unless it exists. `setting` is the one that has given its replication factor.
-    pub(crate) async fn create(&self, topic: &NewTopic, setting: &str) -> Result<(), Error> {
-        let name = TopicName::new(&topic.name);
-        let refused = |problem: String| {
-            Error::Fatal(format!("cannot create the topic {name} in {}: {problem}", self.alias))
-        };
-        TopicName::check(&topic.name).map_err(&refused)?;
-        while self.describe(Some(vec![name.clone()])).await.is_empty() {
-            match self.admin.create_topic(topic.clone()).await {
-                Outcome::Ok(_) => tracing::info!("created the topic {name} in {}", self.alias),
-                Outcome::Failed(ClientError::Broker(ErrorCode::InvalidReplicationFactor)) => {
-                    let factor = topic.replication_factor;
-                    return Err(refused(format!(
-                        "{setting}={factor} is more than the number of its brokers; lower it"
-                    )));
-                }
-                Outcome::Failed(ClientError::Broker(code))
-                    if !code.is_retriable() && code != ErrorCode::TopicAlreadyExists =>
-                {
-                    return Err(refused(format!("{code}. Create it yourself")));
-                }
-                // The metadata will tell.
-                Outcome::Failed(_) | Outcome::Unknown(_) => {}
-            }
-            self.clock().sleep(PAUSE).await;
-        }
-        Ok(())
-    }
-
     /// A producer for the mirror's own topics.
     pub(crate) fn producer(&self, client: &str) -> Producer<P> {
         let settings = [("linger.ms", "0"), ("max.in.flight.requests.per.connection", "1")];
         self.kafka.fork().client_id(client).producer(&settings).expect("valid settings")
+    }
+
+    /// Writes records of the mirror's own topics until all are acknowledged. Returns the offset of the last.
+    pub(crate) async fn write(&self, producer: &Producer<P>, records: &[ProducerRecord]) -> Option<Offset> {
+        let attempt = async || {
+            let outcomes = join_all(records.iter().map(|record| producer.send(record.clone()))).await;
+            let last = outcomes.into_iter().try_fold(None, |_, outcome| Ok(outcome.into_result()?.offset));
+            last.map_or_else(Outcome::Unknown, Outcome::Ok)
+        };
+        self.ask(attempt).await
     }
 
     /// A consumer that the settings of a flow have been checked for.
@@ -140,6 +134,10 @@ impl<P: Platform> Cluster<P> {
         let mut ends = BTreeMap::new();
         while ends.len() < partitions.len() {
             ends = self.offsets(&partitions, OffsetSpec::Latest).await;
+            if ends.len() < partitions.len() {
+                tracing::warn!("cannot read {} in {}; trying again", partitions[0].topic, self.alias);
+                self.clock().sleep(POLL).await;
+            }
         }
         let is_before = |partition: &TopicPartition, end: Offset| {
             end.0 > 0 && consumer.position(partition).is_none_or(|at| at.offset < end)
@@ -155,6 +153,14 @@ impl<P: Platform> Cluster<P> {
             }
         }
         consumer
+    }
+}
+
+/// An error with the broker's message, if it has sent one.
+pub(crate) fn explained(error: ErrorCode, message: Option<&str>) -> String {
+    match message.filter(|message| !message.is_empty()) {
+        Some(message) => format!("{error} ({})", message.replace(char::is_control, " ")),
+        None => error.to_string(),
     }
 }
 

@@ -1,6 +1,5 @@
 //! Writes the offset syncs, reads them back, and turns the commits of the source's groups into checkpoints.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
@@ -13,13 +12,13 @@ use tribunal_engine::variant::MirrorBug;
 
 use crate::ask::{Cluster, POLL, decoded, own_record, partitions_of};
 use crate::flow::Shared;
-use crate::translation::{Translator, is_news};
+use crate::translation::is_news;
 use crate::{Checkpoint, FlowConfig, OffsetSync};
 
 /// The last checkpoint of each group and remote partition.
 pub(crate) type Checkpoints = BTreeMap<String, BTreeMap<TopicPartition, Checkpoint>>;
 
-fn remember(checkpoints: &mut Checkpoints, checkpoint: Checkpoint) {
+pub(crate) fn remember(checkpoints: &mut Checkpoints, checkpoint: Checkpoint) {
     checkpoints.entry(checkpoint.group.clone()).or_default().insert(checkpoint.partition.clone(), checkpoint);
 }
 
@@ -41,11 +40,15 @@ pub(crate) async fn groups<P: Platform>(config: &FlowConfig, source: &Cluster<P>
 }
 
 impl<P: Platform> Shared<P> {
-    fn syncs_cluster(&self) -> &Cluster<P> {
+    pub(crate) fn syncs_cluster(&self) -> &Cluster<P> {
         if self.config.syncs_at_target { &self.target } else { &self.source }
     }
 
-    async fn create_syncs_topic(&self) -> Result<(), Error> {
+    pub(crate) async fn create_checkpoints_topic(&self) -> Result<(), Error> {
+        self.target.create(&self.config.new_checkpoints_topic(), "checkpoints.topic.replication.factor").await
+    }
+
+    pub(crate) async fn create_syncs_topic(&self) -> Result<(), Error> {
         self.syncs_cluster()
             .create(&self.config.new_syncs_topic(), "offset-syncs.topic.replication.factor")
             .await
@@ -59,9 +62,6 @@ impl<P: Platform> Shared<P> {
         downstream: Option<Offset>,
     ) {
         self.observer.acknowledged(partition, upstream, downstream);
-        if let Some(replay) = self.replays.borrow_mut().get_mut(partition) {
-            replay.take_if(|end| upstream.0 + 1 >= end.0);
-        }
         if downstream.is_some_and(|downstream| self.syncs.borrow_mut().note(partition, upstream, downstream))
         {
             self.syncs_due.notify_one();
@@ -103,19 +103,17 @@ impl<P: Platform> Shared<P> {
 
     pub(crate) async fn emit_checkpoints(&self) -> Result<(), Error> {
         let Some(interval) = self.config.checkpoints else { return Ok(()) };
-        self.target
-            .create(&self.config.new_checkpoints_topic(), "checkpoints.topic.replication.factor")
-            .await?;
+        self.create_checkpoints_topic().await?;
         // The earlier ones come first, so that none goes back (KAFKA-15905), and so that a lost source does not hold up their sync.
         if self.bug != MirrorBug::RestartForgetsTranslation {
+            let _turn = self.checkpoints_turn.acquire().await;
             self.checkpoints.replace(stored(&self.config, &self.target).await);
         }
         self.create_syncs_topic().await?;
-        let translator = RefCell::new(Translator::with_bug(self.bug));
         let take = |record: &ConsumedRecord| {
             decoded(record, OffsetSync::decode)
                 .into_iter()
-                .for_each(|sync| translator.borrow_mut().take(sync));
+                .for_each(|sync| self.translator.borrow_mut().take(sync));
         };
         // All syncs are read before the first translation (KAFKA-13659).
         let consumer = self.syncs_cluster().read(partitions_of(&self.config.syncs_topic(), 1), take).await;
@@ -136,29 +134,27 @@ impl<P: Platform> Shared<P> {
                     (known, listed) = (groups(&self.config, &self.source).await, self.now());
                 }
                 for some in known.chunks(32) {
-                    join_all(some.iter().map(|group| self.checkpoint(group, &translator, &producer))).await;
+                    join_all(some.iter().map(|group| self.checkpoint(group, &producer))).await;
                 }
             }
         };
         join(follow, emit).await.0
     }
 
-    async fn checkpoint(&self, group: &str, translator: &RefCell<Translator>, producer: &Producer<P>) {
+    async fn checkpoint(&self, group: &str, producer: &Producer<P>) {
         let config = &self.config;
         let committed = self.source.admin.list_group_offsets(group).await.into_result();
         let committed = committed.inspect_err(|error| {
             tracing::warn!("{config}: cannot read the offsets of the group {group}: {error}");
         });
         let translated = committed.into_iter().flatten().filter_map(|committed| {
-            // After a restart, the target may have later records before a sync than after it. A group that began at that sync would skip
-            // them if the source were lost before the replay has caught up.
-            let replay = *self.replays.borrow().get(&committed.partition)?;
-            if replay.is_some_and(|end| committed.offset < end) {
-                return None;
-            }
+            self.replays
+                .borrow()
+                .get(&committed.partition)
+                .filter(|replay| replay.allows(committed.offset))?;
             Some(Checkpoint {
                 group: group.to_owned(),
-                downstream: translator.borrow().translate(&committed.partition, committed.offset)?,
+                downstream: self.translator.borrow().translate(&committed.partition, committed.offset)?,
                 partition: config.policy.remote_partition(&config.source, &committed.partition),
                 upstream: committed.offset,
                 metadata: committed.metadata.unwrap_or_default(),

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{Either, select, try_join_all};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 use tribunal_connect::{Error, Worker};
 use tribunal_engine::client::{ConsumedRecord, Kafka, Offsets};
 use tribunal_engine::driver::{Clock as _, Platform, watch};
@@ -19,9 +19,13 @@ use tribunal_engine::variant::{MirrorBug, ProtocolVariant};
 use crate::FlowConfig;
 use crate::ask::Cluster;
 use crate::checkpoints::Checkpoints;
-use crate::source::{CONNECTOR, MirrorSource};
+use crate::owner::Owner;
+use crate::position::CONNECTOR;
+use crate::replay::Replay;
+use crate::source::MirrorSource;
 use crate::syncs::SyncQueue;
 use crate::topics::Mirrored;
+use crate::translation::Translator;
 
 /// Hears what a flow does. Partitions have their names at the source.
 pub trait Observer {
@@ -49,11 +53,14 @@ pub(crate) struct Shared<P: Platform> {
     pub(crate) check_ids: Notify,
     /// They are unchanged.
     pub(crate) ids_checked: Notify,
-    /// Of each partition that is read: where it ended when the flow started, until the copy has come that far.
-    pub(crate) replays: RefCell<BTreeMap<TopicPartition, Option<Offset>>>,
+    /// One for each partition that is read.
+    pub(crate) replays: RefCell<BTreeMap<TopicPartition, Rc<Replay>>>,
     pub(crate) syncs: RefCell<SyncQueue>,
     pub(crate) syncs_due: Notify,
+    pub(crate) translator: RefCell<Translator>,
     pub(crate) checkpoints: RefCell<Checkpoints>,
+    /// Checkpoints are not loaded or synced while some are being reset.
+    pub(crate) checkpoints_turn: Semaphore,
 }
 
 impl<P: Platform> Shared<P> {
@@ -62,7 +69,7 @@ impl<P: Platform> Shared<P> {
     }
 }
 
-/// One direction between two clusters. Only one process may run it at a time.
+/// One direction between two clusters. If two processes run it, one of them fails.
 pub struct Flow<P: Platform>(Shared<P>);
 
 impl<P: Platform> Flow<P> {
@@ -80,7 +87,9 @@ impl<P: Platform> Flow<P> {
             replays: RefCell::default(),
             syncs: RefCell::new(SyncQueue::new(config.offset_lag_max)),
             syncs_due: Notify::new(),
+            translator: RefCell::default(),
             checkpoints: RefCell::default(),
+            checkpoints_turn: Semaphore::new(1),
             config,
         })
     }
@@ -94,7 +103,11 @@ impl<P: Platform> Flow<P> {
     /// The same with the known bug that `variant` gives a mirror.
     #[must_use]
     pub fn with_variant(self, variant: ProtocolVariant) -> Flow<P> {
-        Flow(Shared { bug: variant.mirror, ..self.0 })
+        Flow(Shared {
+            bug: variant.mirror,
+            translator: RefCell::new(Translator::with_bug(variant.mirror)),
+            ..self.0
+        })
     }
 
     /// Runs until `stop` ends, and then stores its offsets. It outlasts any outage of either cluster. A flow that is not enabled only
@@ -103,7 +116,26 @@ impl<P: Platform> Flow<P> {
     /// # Errors
     /// Why it cannot go on, such as records that the source has deleted before they were mirrored.
     pub async fn run_until(self, stop: impl Future<Output = ()>) -> Result<(), Error> {
-        let shared = Rc::new(self.0);
+        let (shared, mut stop) = (Rc::new(self.0), pin!(stop));
+        // MirrorMaker's workers form a group instead, and a scenario has only one.
+        let is_owned = shared.config.is_enabled && !shared.config.predicts_mirrormaker;
+        let Some(topic) = shared.config.new_offsets_topic().filter(|_| is_owned) else {
+            return Flow::run(&shared, stop).await;
+        };
+        let owner = match select(stop.as_mut(), pin!(Owner::claim(&shared, topic))).await {
+            Either::Left(_) => return Ok(()),
+            Either::Right((claimed, _)) => claimed?,
+        };
+        let ended = match select(pin!(owner.defend()), pin!(Flow::run(&shared, stop))).await {
+            // It stores nothing more: its offsets would replace those of the new owner.
+            Either::Left((error, _)) => return Err(error),
+            Either::Right((ended, _)) => ended,
+        };
+        owner.release().await;
+        ended
+    }
+
+    async fn run(shared: &Rc<Shared<P>>, stop: impl Future<Output = ()>) -> Result<(), Error> {
         let producer = shared.syncs_producer().filter(|_| shared.config.is_enabled);
         let mut parts = vec![shared.emit_heartbeats().boxed_local()];
         if shared.config.is_enabled {
@@ -127,8 +159,10 @@ impl<P: Platform> Flow<P> {
             until_stopped.await;
             return failure.map_or(Ok(()), Err);
         }
-        let mut worker = Worker::new(&shared.target.kafka, shared.config.worker.clone());
-        worker.add_source(MirrorSource::new(&shared), [("name", CONNECTOR)].into_iter().collect())?;
+        let mut settings = shared.config.worker.clone();
+        settings.bootstrap_servers = shared.target.servers();
+        let mut worker = Worker::new(&shared.target.kafka, settings);
+        worker.add_source(MirrorSource::new(shared), [("name", CONNECTOR)].into_iter().collect())?;
         let ended = worker.run_until(until_stopped).await;
         if let Some(producer) = &producer {
             let limit = shared.config.worker.flush_timeout;

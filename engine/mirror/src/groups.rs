@@ -22,14 +22,16 @@ fn ahead<'c>(
 ) -> Vec<OffsetToCommit> {
     let ahead =
         checkpoints.filter(|one| committed.get(&one.partition).is_none_or(|offset| *offset < one.downstream));
-    ahead
-        .map(|one| OffsetToCommit {
-            partition: one.partition.clone(),
-            offset: one.downstream,
-            leader_epoch: LeaderEpoch::NONE,
-            metadata: Some(one.metadata.clone()),
-        })
-        .collect()
+    ahead.map(to_commit).collect()
+}
+
+pub(crate) fn to_commit(checkpoint: &Checkpoint) -> OffsetToCommit {
+    OffsetToCommit {
+        partition: checkpoint.partition.clone(),
+        offset: checkpoint.downstream,
+        leader_epoch: LeaderEpoch::NONE,
+        metadata: Some(checkpoint.metadata.clone()),
+    }
 }
 
 impl<P: Platform> Shared<P> {
@@ -38,6 +40,7 @@ impl<P: Platform> Shared<P> {
         let Some(interval) = self.config.sync_groups else { return Ok(()) };
         loop {
             self.target.clock().sleep(interval).await;
+            let _turn = self.checkpoints_turn.acquire().await;
             let groups: Vec<String> = self
                 .checkpoints
                 .borrow()

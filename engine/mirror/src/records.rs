@@ -71,6 +71,11 @@ fn get_offset(buffer: &mut &[u8]) -> Option<Offset> {
 }
 
 impl OffsetSync {
+    /// A sync that replaces all earlier ones of a partition, and translates no offset.
+    pub(crate) fn reset(partition: TopicPartition) -> OffsetSync {
+        OffsetSync { partition, upstream: Offset(i64::MAX - 1), downstream: Offset::ZERO }
+    }
+
     /// The key and the value of its record.
     #[must_use]
     pub fn encode(&self) -> (Bytes, Bytes) {

@@ -65,6 +65,12 @@ impl SyncQueue {
             .collect()
     }
 
+    /// The copy of a partition is gone, so its syncs mean nothing.
+    pub(crate) fn forget(&mut self, partition: &TopicPartition) {
+        self.partitions.remove(partition);
+        self.due.remove(partition);
+    }
+
     /// A sync could not be written. It is due again, unless a newer one is.
     pub(crate) fn retry(&mut self, sync: OffsetSync) {
         self.due.entry(sync.partition).or_insert_with(|| vec![(sync.upstream, sync.downstream)]);

@@ -1,62 +1,90 @@
-//! Finds the topics to mirror, creates them in the target, and copies their settings.
+//! Finds the topics to mirror, and prepares the target for them. A topic that cannot be prepared does not hold up the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_connect::Error;
 use tribunal_engine::client::NewTopic;
 use tribunal_engine::driver::{Clock as _, Platform};
-use tribunal_engine::id::{TopicId, TopicName};
-use tribunal_engine::message::{
-    ConfigChange, ConfigChanges, ConfigOperation, ConfigQuery, ConfigResource, ConfigResourceType,
-    ConfigSource, MorePartitions,
-};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::TopicName;
+use tribunal_engine::message::{MetadataTopic, MorePartitions};
 use tribunal_engine::time::Duration;
 
-use crate::ask::Cluster;
+use crate::ask::Topics;
 use crate::flow::Shared;
+use crate::position::Ids;
+use crate::settings::{TOPICS_MAX, for_new_topic};
 
-/// How often the ids of the mirrored topics are compared. A consumer alone would read on in a topic that was recreated.
+/// How often the ids of the mirrored topics are compared. Clients alone would go on in a topic that was recreated.
 const ID_CHECK: Duration = Duration::from_secs(5);
+/// When a topic that could not be prepared is tried again, at the latest.
+const RETRY: Duration = Duration::from_secs(30);
 
 /// A topic of the source that the target is ready for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Mirrored {
-    pub(crate) id: TopicId,
+    pub(crate) ids: Ids,
     pub(crate) partitions: usize,
 }
 
-type Settings = BTreeMap<String, Option<String>>;
-
-fn resource(topic: &TopicName) -> ConfigResource {
-    ConfigResource { kind: ConfigResourceType::Topic, name: topic.to_string() }
+fn count(topic: &MetadataTopic) -> i32 {
+    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
 }
 
 impl<P: Platform> Shared<P> {
     /// Looks for new topics and partitions, and for topics that were deleted or recreated.
     pub(crate) async fn follow_topics(&self) -> Result<(), Error> {
+        let config = &self.config;
+        for (name, why) in config.topics.names().filter_map(|name| Some((name, config.exclusion_of(name)?))) {
+            tracing::warn!("{config}: `topics` names {name}, which is not mirrored: {why}");
+        }
         loop {
-            self.refresh_topics().await?;
-            let next = self.config.refresh_topics.map(|interval| self.now().after(interval));
+            let retry = (!self.refresh_topics().await?).then_some(RETRY);
+            let next = config
+                .refresh_topics
+                .into_iter()
+                .chain(retry)
+                .min()
+                .map(|interval| self.now().after(interval));
             let left = || next.map_or(ID_CHECK, |next| next.since(self.now()).min(ID_CHECK));
             while !left().is_zero() {
                 let is_asked = self.source.clock().timeout(left(), self.check_ids.notified()).await.is_ok();
-                if self.has_other_ids().await {
+                let known = self.topics.borrow().clone();
+                let found = self.source.describe(Some(known.keys().cloned().collect())).await;
+                if found
+                    .iter()
+                    .any(|(name, found)| known.get(name).is_some_and(|known| known.ids.source != found.id))
+                {
                     break;
                 }
                 if is_asked {
                     self.ids_checked.notify_one();
                 }
+                if self
+                    .target
+                    .clock()
+                    .timeout(ID_CHECK, self.has_lost_a_copy(&known, &found))
+                    .await
+                    .unwrap_or(false)
+                {
+                    break;
+                }
             }
         }
     }
 
-    async fn has_other_ids(&self) -> bool {
-        let known = self.topics.borrow().clone();
-        let found = self.source.describe(Some(known.keys().cloned().collect())).await;
-        known.iter().any(|(name, known)| found.get(name).is_some_and(|found| found.id != known.id))
+    /// Whether the remote topic of one that the source still has was deleted.
+    async fn has_lost_a_copy(&self, known: &BTreeMap<TopicName, Mirrored>, found: &Topics) -> bool {
+        let remotes: BTreeMap<_, _> = found
+            .keys()
+            .filter_map(|name| Some((self.config.remote(name), known.get(name)?.ids.remote)))
+            .collect();
+        let there = self.target.describe(Some(remotes.keys().cloned().collect())).await;
+        remotes.iter().any(|(remote, id)| there.get(remote).is_none_or(|there| there.id != *id))
     }
 
-    async fn refresh_topics(&self) -> Result<(), Error> {
+    /// Returns whether all topics are ready.
+    async fn refresh_topics(&self) -> Result<bool, Error> {
         let (config, mut found) = (&self.config, self.source.topics().await);
         found.retain(|name, _| config.mirrors(name));
         if let Some(problem) = found.keys().find_map(|name| config.loop_of(name)) {
@@ -68,102 +96,87 @@ impl<P: Platform> Shared<P> {
         let existing = self.target.topics().await;
         // One that is missing now stays: the metadata may be stale, and a recreation must be noticed.
         let mut topics = self.topics.borrow().clone();
-        for (name, topic) in found {
-            let (remote, partitions) = (config.remote(&name), topic.partitions.len());
-            let count = i32::try_from(partitions).unwrap_or(i32::MAX);
-            match existing.get(&remote) {
-                None => {
-                    let mut new = NewTopic::new(remote.as_str(), count, config.replication);
-                    new.configs = self.settings_of(&self.source, &name).await.unwrap_or_default();
-                    self.target.create(&new, "replication.factor").await?;
-                }
-                Some(there) if there.partitions.len() < partitions => {
-                    self.add_partitions(&remote, count).await?;
-                }
-                Some(_) => {}
-            }
-            let mirrored = Mirrored { id: topic.id, partitions };
-            if topics.insert(name.clone(), mirrored) != Some(mirrored) {
-                tracing::info!("{config}: mirroring {name} to {remote}");
-            }
-        }
-        self.topics.send_if_modified(|known| std::mem::replace(known, topics) != *known);
-        Ok(())
-    }
-
-    async fn add_partitions(&self, topic: &TopicName, count: i32) -> Result<(), Error> {
-        let more = MorePartitions { topic: topic.clone(), count, assignments: None };
-        let target = &self.target;
-        let answers =
-            target.ask(async || target.admin.create_partitions(vec![more.clone()], false).await).await;
-        // The answer to an earlier attempt may be lost, so only the metadata can tell.
-        for _ in 0..50 {
-            let found = target.describe(Some(vec![topic.clone()])).await;
-            if found.get(topic).is_some_and(|found| found.partitions.len() >= count as usize) {
-                return Ok(());
-            }
-            target.clock().sleep(Duration::from_millis(100)).await;
-        }
-        let error = answers.first().map(|answer| answer.error).unwrap_or_default();
-        Err(Error::Fatal(format!(
-            "cannot give the topic {topic} in {} {count} partitions: {error}. Add them yourself",
-            target.alias
-        )))
-    }
-
-    /// The settings that a topic has of its own, without those that are excluded; `None` if it is gone.
-    async fn settings_of(&self, cluster: &Cluster<P>, topic: &TopicName) -> Option<Settings> {
-        let query = ConfigQuery { resource: resource(topic), keys: None };
-        let described =
-            cluster.ask(async || cluster.admin.describe_configs(vec![query.clone()], false).await).await;
-        let entries =
-            described.into_iter().find(|described| !described.error.is_error())?.configs.into_iter();
-        let own = entries.filter(|entry| entry.source == ConfigSource::DynamicTopic && entry.value.is_some());
-        Some(
-            own.filter(|entry| self.config.settings.accepts(&entry.name))
-                .map(|entry| (entry.name, entry.value))
-                .collect(),
-        )
-    }
-
-    /// Gives each remote topic the settings of its source, again and again.
-    pub(crate) async fn sync_settings(&self) -> Result<(), Error> {
-        let Some(interval) = self.config.sync_settings else { return Ok(()) };
-        self.topics.subscribe().wait_for(|topics| !topics.is_empty()).await;
-        loop {
-            let names: Vec<TopicName> = self.topics.borrow().keys().cloned().collect();
-            for name in names {
-                self.sync_settings_of(&name).await;
-            }
-            self.source.clock().sleep(interval).await;
-        }
-    }
-
-    async fn sync_settings_of(&self, name: &TopicName) -> Option<()> {
-        let remote = self.config.remote(name);
-        let (wanted, present) =
-            (self.settings_of(&self.source, name).await?, self.settings_of(&self.target, &remote).await?);
-        let change = |name: &String, operation| ConfigChange {
-            name: name.clone(),
-            operation,
-            value: wanted.get(name).cloned().flatten(),
+        let mirrored = |topic: &MetadataTopic, remote: &MetadataTopic| Mirrored {
+            ids: Ids { source: topic.id, remote: remote.id },
+            partitions: topic.partitions.len().min(remote.partitions.len()),
         };
-        let set = wanted.keys().filter(|name| present.get(*name) != wanted.get(*name));
-        let deleted = present.keys().filter(|name| !wanted.contains_key(*name));
-        let changes: Vec<ConfigChange> = set
-            .map(|name| change(name, ConfigOperation::Set))
-            .chain(deleted.map(|name| change(name, ConfigOperation::Delete)))
-            .collect();
-        if !changes.is_empty() {
-            let changes = vec![ConfigChanges { resource: resource(&remote), changes }];
-            let altered = self.target.admin.incremental_alter_configs(changes, false).await.ok()?;
-            let refused = altered.into_iter().find(|altered| altered.error.is_error())?;
-            tracing::warn!(
-                "{}: cannot copy the settings of {name}: {}. Name those that the target refuses in config.properties.exclude",
-                self.config,
-                refused.error_message.unwrap_or_else(|| refused.error.to_string())
+        found.retain(|name, topic| {
+            let remote = existing.get(&config.remote(name)).filter(|remote| count(remote) >= count(topic));
+            remote.is_none_or(|remote| topics.get(name) != Some(&mirrored(topic, remote)))
+        });
+        let (names, mut are_ready) = (Vec::from_iter(found.keys().cloned()), true);
+        for some in names.chunks(TOPICS_MAX) {
+            let remotes = self.prepare(some, &found, &existing).await?;
+            for name in some {
+                let remote = remotes.get(&config.remote(name));
+                are_ready &= remote.is_some_and(|remote| count(remote) >= count(&found[name]));
+                if let Some(new) = remote.map(|remote| mirrored(&found[name], remote))
+                    && topics.insert(name.clone(), new) != Some(new)
+                {
+                    tracing::info!("{config}: mirroring {name} to {}", config.remote(name));
+                }
+            }
+            self.topics.send_if_modified(|known| std::mem::replace(known, topics.clone()) != *known);
+        }
+        Ok(are_ready)
+    }
+
+    /// Gives these topics remote ones with their partitions and settings. Returns the remote topics that exist then.
+    async fn prepare(&self, names: &[TopicName], found: &Topics, existing: &Topics) -> Result<Topics, Error> {
+        let (config, target) = (&self.config, &self.config.target);
+        let mut settings = self.source.settings(names, false).await;
+        let (mut new, mut more, mut remotes) = (Vec::new(), Vec::new(), BTreeSet::new());
+        for name in names {
+            let (remote, count) = (config.remote(name), count(&found[name]));
+            match (existing.get(&remote), settings.get(name)) {
+                (Some(there), _) if there.partitions.len() < found[name].partitions.len() => {
+                    more.push(MorePartitions { topic: remote.clone(), count, assignments: None });
+                }
+                (Some(_), _) => {}
+                (None, Some(Ok(entries))) => {
+                    let configs = for_new_topic(config, entries);
+                    new.push(NewTopic {
+                        configs,
+                        ..NewTopic::new(remote.as_str(), count, config.replication)
+                    });
+                }
+                // With the target's defaults, the copy might delete what the source keeps.
+                (None, Some(Err((_, problem)))) => {
+                    tracing::error!(
+                        "{config}: {name} is not mirrored, because its settings cannot be read in {}: {problem}. Allow DESCRIBE_CONFIGS \
+                         on it, or create {remote} in {target} yourself",
+                        config.source
+                    );
+                    continue;
+                }
+                (None, None) => continue,
+            }
+            remotes.insert(remote);
+        }
+        for (remote, (code, problem)) in self.target.create_all(new, "replication.factor").await? {
+            let advice = match code {
+                ErrorCode::InvalidConfig | ErrorCode::PolicyViolation => {
+                    "Name the settings that it refuses in config.properties.exclude"
+                }
+                ErrorCode::InvalidTopicException => "Shorten the alias, or name the topic in topics.exclude",
+                _ => "Create it yourself",
+            };
+            tracing::error!(
+                "{config}: cannot create {remote} in {target}, so it is not mirrored: {problem}. {advice}"
+            );
+            remotes.remove(&remote);
+        }
+        for (remote, (_, problem)) in self.target.add_partitions(more).await {
+            tracing::error!(
+                "{config}: cannot add partitions to {remote} in {target}, so those are not mirrored: {problem}. Add them yourself"
             );
         }
-        Some(())
+        // Before any record is copied, which the target might otherwise delete.
+        settings.retain(|name, _| {
+            let remote = config.remote(name);
+            remotes.contains(&remote) && (config.sync_settings.is_some() || !existing.contains_key(&remote))
+        });
+        self.copy_settings(&settings).await;
+        Ok(self.target.describe_new(remotes.into_iter().collect()).await)
     }
 }

@@ -106,6 +106,15 @@ mod tests {
     }
 
     #[test]
+    fn a_reset_replaces_the_syncs_of_a_deleted_copy() {
+        let mut translator = with([(0, 0), (100, 100)]);
+        translator.take(OffsetSync::reset(orders(0)));
+        assert_eq!(translated(&translator, 100), None);
+        translator.take(OffsetSync { partition: orders(0), upstream: Offset(300), downstream: Offset(200) });
+        assert_eq!([100, 300].map(|offset| translated(&translator, offset)), [None, Some(200)]);
+    }
+
+    #[test]
     fn the_error_of_a_translation_is_small_beside_the_lag_of_the_group() {
         let end = 1_000_000;
         let translator = with((0..=end).step_by(100).map(|offset| (offset, offset)));

@@ -1,145 +1,41 @@
-"""`tribunal mirror` between real clusters, with kafka-python. run.sh starts `west`, and each test serves an `east` of its own."""
+"""`tribunal mirror` between real clusters, with kafka-python."""
 
 import itertools
 import json
 import multiprocessing
-import os
+import signal
+import socket
 import struct
-import subprocess
-import tempfile
 import time
 import unittest
 from contextlib import closing
-from pathlib import Path
 
-from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
+from defaults import set_defaults
+from harness import (
+    WEST,
+    Flow,
+    admin,
+    alter,
+    commit,
+    committed,
+    create,
+    delete,
+    load,
+    member,
+    numbers,
+    read,
+    settings_of,
+    topics,
+    transaction,
+    truncate,
+    whole,
+    write,
+)
+from kafka import KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, NewPartitions, NewTopic
-from kafka.structs import OffsetAndMetadata
-
-TRIBUNAL, WEST = os.environ["TRIBUNAL"], os.environ["BOOTSTRAP"]
-NUMBERS = itertools.count()
-FAST = {
-    **{f"{task}.interval.seconds": 1 for task in ["refresh.topics", "refresh.groups", "sync.topic.configs", "emit.checkpoints", "sync.group.offsets"]},
-    "sync.group.offsets.enabled": "true",
-    "offset.flush.interval.ms": 500,
-    "offset.storage.partitions": 1,
-    "offset.lag.max": 10,
-}
 
 
-def admin(cluster):
-    return closing(KafkaAdminClient(bootstrap_servers=cluster))
-
-
-def create(cluster, topic, partitions=1, **settings):
-    with admin(cluster) as client:
-        client.create_topics([NewTopic(topic, partitions, 3, topic_configs=settings)])
-
-
-def topics(cluster):
-    with admin(cluster) as client:
-        return set(client.list_topics())
-
-
-def write(cluster, topic, numbers, partitions=1):
-    with closing(KafkaProducer(bootstrap_servers=cluster, acks="all", retries=100)) as producer:
-        for sent in [send(producer, topic, number, partitions) for number in numbers]:
-            sent.get(60)
-
-
-def send(producer, topic, number, partitions):
-    key, headers = b"key-%d" % (number % 7) if number % 3 else None, [("n", b"%d" % number), ("n", b"")]
-    return producer.send(topic, b"%d" % number, key, headers, number % partitions, int(time.time() * 1000) - number)
-
-
-def load(cluster, topic):
-    producer = KafkaProducer(bootstrap_servers=cluster, acks="all")
-    for number in range(50_000):
-        send(producer, topic, number, 3)
-        time.sleep(0.002)
-
-
-def read(cluster, topic):
-    """Every record that the topic has now."""
-    if topic not in topics(cluster):
-        return []
-    with closing(KafkaConsumer(bootstrap_servers=cluster, auto_offset_reset="earliest", fetch_max_wait_ms=10)) as consumer:
-        partitions, records = [TopicPartition(topic, index) for index in consumer.partitions_for_topic(topic) or []], []
-        consumer.assign(partitions)
-        ends = consumer.end_offsets(partitions)
-        while any(consumer.position(partition) < end for partition, end in ends.items()):
-            records += itertools.chain(*consumer.poll(100).values())
-        return sorted(records, key=lambda record: (record.partition, record.offset))
-
-
-def numbers(records):
-    return [int(record.value) for record in records]
-
-
-def whole(records):
-    return [(record.partition, record.key, record.value, record.headers, record.timestamp) for record in records]
-
-
-def member(cluster, group, *names, reset="earliest"):
-    settings = {"group_id": group, "enable_auto_commit": False, "auto_offset_reset": reset, "fetch_max_wait_ms": 50}
-    return KafkaConsumer(*names, bootstrap_servers=cluster, **settings)
-
-
-def commit(cluster, group, topic, offset):
-    with closing(member(cluster, group)) as consumer:
-        consumer.commit({TopicPartition(topic, 0): OffsetAndMetadata(offset, "", -1)})
-
-
-def committed(cluster, group, topic, partition=0):
-    with closing(member(cluster, group)) as consumer:
-        return consumer.committed(TopicPartition(topic, partition))
-
-
-class Mirror(unittest.TestCase):
-    def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.log = self.folder / "log"
-        # West outlives the tests, so each has names of its own there.
-        number = next(NUMBERS)
-        self.alias, self.topic, self.group = f"east{number}", f"orders{number}", f"billing{number}"
-        self.remote = f"{self.alias}.{self.topic}"
-        serve = ["serve", "--port", "0", "--log-level", "error", "--properties", os.environ["PROPERTIES"]]
-        self.server = self.spawn(serve, stdout=subprocess.PIPE, text=True)
-        self.east = next(line for line in self.server.stdout if line.startswith("ready:")).split("=")[1].split(",")[0]
-
-    def spawn(self, arguments, **streams):
-        process = self.enterContext(subprocess.Popen([TRIBUNAL, *arguments], cwd=self.folder, env={"TMPDIR": self.folder}, **streams))
-        self.addCleanup(process.kill)
-        return process
-
-    def start(self, back=False, **settings):
-        clusters = {"clusters": f"{self.alias}, west", f"{self.alias}.bootstrap.servers": self.east, "west.bootstrap.servers": WEST}
-        flows = {f"{self.alias}->west.enabled": "true", f"west->{self.alias}.enabled": str(back).lower()}
-        chosen = {"topics": f".*{self.topic}", "groups": f"{self.group}.*", "heartbeats.replication.enabled": "false"}
-        (self.folder / "mm2.properties").write_text("".join(f"{name} = {value}\n" for name, value in (clusters | flows | chosen | FAST | settings).items()))
-        with self.log.open("w") as log:
-            return self.spawn(["mirror", "mm2.properties"], stdout=log, stderr=log)
-
-    def stop(self, mirror):
-        mirror.terminate()
-        self.assertEqual(mirror.wait(60), 0, self.log.read_text())
-
-    def status(self, *options):
-        return subprocess.run([TRIBUNAL, "mirror", "mm2.properties", "--status", *options], cwd=self.folder, capture_output=True, text=True, timeout=60, check=False)
-
-    def wait_for(self, what, condition):
-        deadline = time.monotonic() + 60
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, f"still no {what}\n{self.log.read_text()}")
-            time.sleep(0.1)
-
-    def await_copies(self, count):
-        self.wait_for(f"{count} copies", lambda: len(read(WEST, self.remote)) >= count)
-
-    def fails(self, mirror, text):
-        self.assertEqual(mirror.wait(60), 1, self.log.read_text())
-        self.assertIn(text, self.log.read_text())
-
+class Mirror(Flow):
     def drain(self, cluster, topic):
         """What the group gets in a cluster. Without a synced offset, that is nothing."""
         wanted, got = {TopicPartition(topic, record.partition): record.offset + 1 for record in read(cluster, topic)}, []
@@ -170,6 +66,12 @@ class Mirror(unittest.TestCase):
         self.wait_for("synced offsets", is_synced)
         consumer.close()
         self.await_copies(len(processed) + 300)
+
+        def is_checkpointed():
+            [flow] = json.loads(self.status("--json").stdout)["flows"]
+            return all(one["committed"] - one["checkpoint"] <= 11 for one in flow["groups"])
+
+        self.wait_for("checkpoints of the last commit", is_checkpointed)
         self.server.kill()
         writer.kill()
 
@@ -221,14 +123,8 @@ class Mirror(unittest.TestCase):
         write(self.east, self.topic, [1], 2)
         self.await_copies(2)
         self.assertEqual(whole(read(WEST, self.remote)), whole(read(self.east, self.topic)))
-
-        def settings():
-            with admin(WEST) as client:
-                found = client.describe_configs([ConfigResource("TOPIC", self.remote)])["topic"][self.remote]
-            return {name: entry["value"] for name, entry in found.items()}
-
-        self.wait_for("new retention", lambda: settings().get("retention.ms") == "7200000")
-        self.assertNotEqual(settings().get("min.insync.replicas"), "3")
+        self.wait_for("new retention", lambda: settings_of(WEST, self.remote) == {"retention.ms": "7200000"})
+        self.await_log(f"changed {self.remote} in west: set retention.ms=7200000")
 
     def test_a_group_that_is_active_or_ahead_in_the_target_is_left_alone(self):
         create(self.east, self.topic)
@@ -273,8 +169,7 @@ class Mirror(unittest.TestCase):
         self.await_copies(10)
         self.stop(mirror)
         write(self.east, self.topic, range(10, 30))
-        with admin(self.east) as client:
-            client.delete_records({TopicPartition(self.topic, 0): 25})
+        truncate(self.east, self.topic, 25)
         self.fails(self.start(), "(10 to 24) were deleted before they were mirrored")
         self.start(**{"on.source.loss": "continue"})
         self.await_copies(15)
@@ -285,14 +180,216 @@ class Mirror(unittest.TestCase):
         write(self.east, self.topic, range(10))
         mirror = self.start()
         self.await_copies(10)
-        with admin(self.east) as client:
-            client.delete_topics([self.topic])
+        delete(self.east, self.topic)
         create(self.east, self.topic)
         write(self.east, self.topic, range(100, 120))
         self.fails(mirror, "was deleted and created again")
         self.fails(self.start(), "was deleted and created again")
         self.start(**{"on.source.loss": "continue"})
         self.wait_for("new records", lambda: numbers(read(WEST, self.remote))[-20:] == list(range(100, 120)))
+
+
+class Positions(Flow):
+    def mirrored(self, count, **settings):
+        create(self.east, self.topic)
+        write(self.east, self.topic, range(count))
+        mirror = self.start(**settings)
+        self.await_copies(count)
+        return mirror
+
+    def stored(self):
+        """The offsets that MirrorMaker would read."""
+        records = read(WEST, f"mm2-offsets.{self.alias}.internal")
+        return [json.loads(record.value)["offset"] for record in records if self.topic.encode() in record.key]
+
+    def store(self, position):
+        """Stores an offset as MirrorMaker does."""
+        key = json.dumps(["MirrorSourceConnector", {"cluster": self.alias, "partition": 0, "topic": self.topic}], separators=",:")
+        with closing(KafkaProducer(bootstrap_servers=WEST)) as producer:
+            producer.send(f"mm2-offsets.{self.alias}.internal", json.dumps(position).encode(), key.encode()).get(60)
+
+    def test_aborted_records_are_not_copied_and_a_quiet_transactional_topic_gets_checkpoints(self):
+        create(self.east, self.topic)
+        transaction(self.east, self.topic, range(500))
+        transaction(self.east, self.topic, range(500, 504), commits=False)
+        for offset in [300, 500]:
+            commit(self.east, f"{self.group}-{offset}", self.topic, offset)
+        self.start(**{"offset.lag.max": 100})
+        self.wait_for("synced offsets", lambda: [committed(WEST, f"{self.group}-{offset}", self.remote) for offset in [300, 500]] == [203, 500])
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(500)))
+        self.assertIn("would lose 0 records", self.verdict()[0])
+
+    def test_the_deletion_of_markers_and_aborted_records_is_no_loss(self):
+        create(self.east, self.topic)
+        mirror = self.start()
+        transaction(self.east, self.topic, [0])
+        transaction(self.east, self.topic, [1], commits=False)
+        self.wait_for("position past the markers", lambda: self.stored()[-1:] == [3])
+        self.stop(mirror)
+        truncate(self.east, self.topic, 4)
+        write(self.east, self.topic, [2])
+        mirror = self.start()
+        self.await_copies(2)
+        self.stop(mirror)
+        self.assertEqual(numbers(read(WEST, self.remote)), [0, 2])
+
+    def test_a_loss_is_noticed_in_a_topic_that_was_empty_at_the_last_start(self):
+        create(self.east, self.topic)
+        mirror = self.start(**{"offset.flush.interval.ms": 600_000})
+        self.wait_for("position", lambda: self.stored() == [-1])
+        mirror.kill()
+        write(self.east, self.topic, range(100))
+        truncate(self.east, self.topic, 60)
+        self.assertEqual(self.verdict()[1], [100])
+        self.fails(self.start(), "(0 to 59) were deleted before they were mirrored")
+        mirror = self.start(**{"on.source.loss": "continue"})
+        self.await_copies(40)
+        self.stop(mirror)
+        write(self.east, self.topic, [100])
+        self.start()
+        self.await_copies(41)
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(60, 101)))
+
+    def test_a_deleted_remote_topic_is_copied_again_and_its_checkpoints_are_reset(self):
+        mirror = self.mirrored(1000)
+        commit(self.east, self.group, self.topic, 1000)
+        self.wait_for("synced offset", lambda: committed(WEST, self.group, self.remote) == 1000)
+        self.stop(mirror)
+        delete(WEST, self.remote)
+        truncate(self.east, self.topic, 100)
+        write(self.east, self.topic, range(1000, 1010))
+        self.assertEqual(self.verdict()[1], [910])
+        self.start()
+        self.await_copies(910)
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(100, 1010)))
+        self.wait_for("offset in the new copy", lambda: 889 <= (committed(WEST, self.group, self.remote) or 0) <= 900)
+        self.assertIn("would lose 0 records", self.verdict()[0])
+
+    def test_a_remote_topic_that_is_deleted_while_it_runs_is_copied_again(self):
+        self.mirrored(100)
+        delete(WEST, self.remote)
+        self.await_log("again from its beginning")
+        self.await_copies(100)
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(100)))
+
+    def test_an_offset_of_mirrormaker_counts_only_with_its_remote_topic(self):
+        self.stop(self.mirrored(10))
+        self.store({"offset": 9})
+        write(self.east, self.topic, [10])
+        self.assertEqual(self.verdict()[1], [1])
+        mirror = self.start()
+        self.await_copies(11)
+        self.stop(mirror)
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(11)))
+        self.store({"offset": 10})
+        delete(WEST, self.remote)
+        self.start()
+        self.await_copies(11)
+
+    def test_the_status_is_unknown_if_the_remote_topic_is_another_one(self):
+        self.stop(self.mirrored(10))
+        delete(WEST, self.remote)
+        create(WEST, self.remote)
+        write(WEST, self.remote, range(100, 120))
+        for position in [None, {"offset": 9}]:
+            if position:
+                self.store(position)
+            said, lags = self.verdict()
+            self.assertIn(f"would lose is unknown. For {self.topic}/0, the remote topic was deleted and created again", said)
+            self.assertEqual((lags, self.status().returncode), ([None], 1))
+
+    def test_the_status_counts_neither_other_records_nor_deleted_ones_as_mirrored(self):
+        self.stop(self.mirrored(10))
+        write(self.east, self.topic, range(10, 15))
+        write(WEST, self.remote, range(100, 105))
+        self.assertEqual(self.verdict()[1], [5])
+        truncate(WEST, self.remote, 5)
+        self.assertIn(f"would lose is unknown. For {self.topic}/0, the target may have deleted records", self.verdict()[0])
+
+    def test_a_second_mirror_stops_and_a_killed_one_is_replaced(self):
+        first = self.mirrored(10, log=self.folder / "first")
+        self.fails(self.start(), "another process already runs this flow")
+        self.wait_for("position", lambda: self.stored()[-1:] == [9])
+        self.assertIsNone(first.poll())
+        first.kill()
+        write(self.east, self.topic, [10])
+        self.start()
+        self.await_copies(11)
+        self.assertEqual(numbers(read(WEST, self.remote)), list(range(11)))
+
+    def test_a_paused_mirror_stops_when_it_finds_its_successor(self):
+        first = self.mirrored(10)
+        first.send_signal(signal.SIGSTOP)
+        second = self.start(log=self.folder / "second")
+        self.wait_for("successor", lambda: "mirroring" in (self.folder / "second").read_text())
+        first.send_signal(signal.SIGCONT)
+        self.fails(first, "another process has taken this flow over")
+        self.stop(second)
+
+    def test_it_stops_if_mirrormaker_runs_the_same_flow(self):
+        mirror = self.mirrored(10)
+        self.store({"offset": 9})
+        self.fails(mirror, "MirrorMaker or an earlier release of Tribunal also runs this flow")
+
+
+class Topics(Flow):
+    def test_a_copy_keeps_records_as_long_as_its_source(self):
+        self.serve("--config", "log.cleanup.policy=compact", "--config", "log.segment.bytes=5000000")
+        set_defaults(self.east, {"log.retention.ms": "-1"})
+        create(self.east, self.topic)
+        create(self.east, f"old-{self.topic}")
+        create(WEST, f"{self.alias}.old-{self.topic}", **{"retention.ms": "-1", "segment.bytes": "7000000", "flush.ms": "5"})
+        self.start()
+        self.await_log(f"mirroring {self.topic}")
+        kept = {"retention.ms": "-1", "cleanup.policy": "compact"}
+        self.wait_for("settings", lambda: settings_of(WEST, self.remote) == kept)
+        self.wait_for("settings", lambda: settings_of(WEST, f"{self.alias}.old-{self.topic}") == kept | {"segment.bytes": "7000000"})
+        self.await_log("removed flush.ms")
+
+    def test_a_name_that_ends_in_internal_is_mirrored_and_an_excluded_one_is_logged(self):
+        create(self.east, "pay-internal")
+        write(self.east, "pay-internal", [0])
+        self.remote = f"{self.alias}.pay-internal"
+        self.start(topics="pay-internal, pay.replica", **{"source.cluster.alias": self.alias, "tasks.max": 4})
+        self.await_copies(1)
+        self.await_log("`topics` names pay.replica, which is not mirrored: it matches topics.exclude")
+        self.assertEqual(self.log.read_text().count("have no effect here: source.cluster.alias, tasks.max"), 1)
+
+    def test_each_advice_for_a_large_record_works(self):
+        create(self.east, self.topic)
+        with closing(KafkaProducer(bootstrap_servers=self.east, compression_type="gzip", max_request_size=2_000_000)) as producer:
+            producer.send(self.topic, bytes(1_500_000)).get(60)
+        self.fails(self.start(), "producer.override.max.request.size=2097152")
+        self.assertNotIn("errors.tolerance", self.log.read_text())
+        larger = {"producer.override.max.request.size": 2097152}
+        self.fails(self.start(**larger), "max.message.bytes=2097152 on the topic, or compress the record with producer.override.compression.type")
+        alter(WEST, self.remote, {"max.message.bytes": "2097152"})
+        mirror = self.start(**larger)
+        self.await_copies(1)
+        self.stop(mirror)
+        delete(WEST, self.remote)
+        self.start(**{"target.producer.max.request.size": 2097152, "producer.override.compression.type": "gzip"})
+        self.await_log("again from its beginning")
+        self.await_copies(1)
+
+    def test_the_log_names_the_address_of_a_cluster_that_is_down(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            address = f"127.0.0.1:{closed.getsockname()[1]}"
+            self.start(**{"west.bootstrap.servers": address})
+            self.await_log(f"the cluster west does not respond at {address}")
+        self.assertNotIn("localhost:9092", self.log.read_text())
+
+    def test_topics_are_created_in_batches(self):
+        # One at a time, with a pause of 100 ms after each, would take 30 s.
+        names = [f"t{number}-{self.topic}" for number in range(300)]
+        with admin(self.east) as client:
+            client.create_topics([NewTopic(name, 1, 1, topic_configs={"retention.ms": "86400000"}) for name in names])
+        began = time.monotonic()
+        self.start(**{"replication.factor": 1})
+        self.wait_for("topics", lambda: self.log.read_text().count(": mirroring t") == len(names))
+        self.assertLess(time.monotonic() - began, 20)
+        self.assertEqual(settings_of(WEST, f"{self.alias}.{names[-1]}"), {"retention.ms": "86400000"})
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 use tribunal_connect::Error;
+use tribunal_connect::config::log_without_effect;
 use tribunal_engine::client::{Kafka, block_on};
 use tribunal_engine::driver::real::RealPlatform;
 use tribunal_mirror::{Flow, FlowConfig, MirrorConfig};
@@ -30,11 +31,11 @@ The smallest file:
   west.bootstrap.servers = localhost:9192
   east->west.enabled = true
 
-A setting is supported, or refused by name. docs/mirror.md lists them. The mirror waits for a cluster while it is
-down. It fails if the source has deleted records before they were mirrored, or has recreated a topic. Ctrl-C or
-SIGTERM stores the offsets and stops. Run only one mirror for each flow.
+A setting is supported, listed as without effect, or refused by name: see docs/mirror.md. The mirror waits for a
+cluster while it is down. It fails if the source has deleted records before they were mirrored, if it has recreated
+a topic, or if another mirror runs the same flow. Ctrl-C or SIGTERM stores the offsets and stops.
 
-Exit codes: 0 stopped; 1 a flow failed, or with --status a cluster does not respond; 2 invalid settings;
+Exit codes: 0 stopped; 1 a flow failed, or with --status a lag is unknown; 2 invalid settings;
             130 stopped by a second Ctrl-C")]
 pub(super) struct Arguments {
     /// MirrorMaker's settings
@@ -75,6 +76,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     }
     use_small_pages();
     start_log(arguments.log_level, streams.err_style.colour);
+    log_without_effect("the mirror", &Vec::from_iter(config.without_effect.iter().cloned()));
     // It has no permits, so every flow waits until it is closed, also from the thread of a signal.
     let stop = Arc::new(Semaphore::new(0));
     let asked = Arc::clone(&stop);

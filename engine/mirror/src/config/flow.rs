@@ -2,17 +2,18 @@
 
 use std::fmt;
 
-use tribunal_connect::config::is_class;
+use tribunal_connect::config::{OffsetStorage, is_class};
 use tribunal_connect::{Converter, Error, Settings, WorkerConfig};
 use tribunal_engine::client::NewTopic;
 use tribunal_engine::config::{ConsumerConfig, ProducerConfig, Properties, Scope};
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 
-use super::Filter;
+use super::filter::Lists;
+use super::{Filter, unused};
 use crate::Policy;
 
-const TOPICS_EXCLUDED: &str = r".*[\-\.]internal, .*\.replica, __.*";
+const TOPICS_EXCLUDED: &str = r"mm2.*\.internal, .*\.replica, __.*";
 const GROUPS_EXCLUDED: &str = "console-consumer-.*, connect-.*, __.*";
 const SETTINGS_EXCLUDED: &str = "follower\\.replication\\.throttled\\.replicas, leader\\.replication\\.throttled\\.replicas, \
     message\\.timestamp\\.difference\\.max\\.ms, message\\.timestamp\\.type, unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas";
@@ -24,19 +25,6 @@ const OF_WORKER: [&str; 6] = [
     "offset.storage.partitions",
     "offset.storage.replication.factor",
     "task.shutdown.graceful.timeout.ms",
-];
-/// They are about MirrorMaker's own workers, metrics and threads, or about ACLs, which are not copied.
-const WITHOUT_EFFECT: [&str; 10] = [
-    "tasks.max",
-    "config.storage.replication.factor",
-    "status.storage.replication.factor",
-    "status.storage.partitions",
-    "dedicated.mode.enable.internal.rest",
-    "consumer.poll.timeout.ms",
-    "admin.timeout.ms",
-    "add.source.alias.to.metrics",
-    "sync.topic.acls.interval.seconds",
-    "client.id",
 ];
 
 /// The settings of one direction between two clusters. An interval is `None` if its task is disabled.
@@ -57,6 +45,8 @@ pub struct FlowConfig {
     pub groups: Filter,
     /// `config.properties.exclude`.
     pub settings: Filter,
+    /// `use.defaults.from=source`.
+    pub copies_defaults: bool,
     /// `replication.factor`.
     pub replication: i16,
     /// `refresh.topics.interval.seconds`.
@@ -87,6 +77,10 @@ pub struct FlowConfig {
     pub consumer: Properties,
     /// The worker that writes to the target, with the settings of its producer.
     pub worker: WorkerConfig,
+    /// The settings that were given and have no effect.
+    pub(super) without_effect: Vec<String>,
+    /// It has MirrorMaker's defaults also where they are not safe, because a scenario predicts that program.
+    pub(crate) predicts_mirrormaker: bool,
     /// The replication factors of the topics with offset syncs, checkpoints and heartbeats.
     own_replication: [i16; 3],
     /// The topics that the opposite flow would copy back under the same name.
@@ -146,6 +140,8 @@ fn worker(settings: &mut Settings, source: &str) -> Result<WorkerConfig, Error> 
         settings.only(name, &[bytes], ": records are copied unchanged");
     }
     given.extend(["key.converter", "value.converter"].map(|name| (name.to_owned(), bytes.to_owned())));
+    let of_offsets = settings.prefixed("offset.storage.", Scope::Topic);
+    given.extend(of_offsets.into_iter().map(|(name, value)| (format!("offset.storage.{name}"), value)));
     given.extend(OF_WORKER.iter().filter_map(|name| Some(((*name).to_owned(), settings.take(name)?))));
     let producer =
         client(settings, &["producer.", "target.producer.", "producer.override."], Scope::Producer);
@@ -163,18 +159,29 @@ fn worker(settings: &mut Settings, source: &str) -> Result<WorkerConfig, Error> 
 }
 
 impl FlowConfig {
-    /// Reads the settings of a flow, which have no prefix of a cluster or of the flow.
+    /// Reads the settings of a flow in a scenario, which have no prefix of a cluster or of the flow. It has all of MirrorMaker's
+    /// defaults, such as `read_uncommitted`.
     ///
     /// # Errors
     /// [`Error::Config`] with every setting that is invalid or not supported.
-    pub fn new(source: &str, target: &str, mut settings: Settings) -> Result<FlowConfig, Error> {
+    pub fn of_scenario(source: &str, target: &str, settings: Settings) -> Result<FlowConfig, Error> {
+        FlowConfig::new([source, target], settings, &mut Lists::default(), true)
+    }
+
+    pub(super) fn new(
+        [source, target]: [&str; 2],
+        mut settings: Settings,
+        lists: &mut Lists,
+        predicts_mirrormaker: bool,
+    ) -> Result<FlowConfig, Error> {
         let given = &mut settings;
-        WITHOUT_EFFECT.iter().for_each(|name| _ = given.take(name));
-        given.only("sync.topic.acls.enabled", &["false"], ": ACLs are not copied");
-        given.only("exactly.once.source.support", &["disabled"], ": records are mirrored at least once");
-        given.only("security.protocol", &["PLAINTEXT"], "");
-        given.only("use.defaults.from", &["target"], "");
+        unused::take(given);
         let mut consumer = client(given, &["consumer.", "source.consumer."], Scope::Consumer);
+        if !predicts_mirrormaker {
+            unused::take_of_file(given);
+            // The copy of an aborted record would be an ordinary record.
+            consumer.entry("isolation.level".into()).or_insert_with(|| "read_committed".into());
+        }
         // A position that is out of range must be reported, not reset.
         let starts_at_end =
             consumer.insert("auto.offset.reset".into(), "none".into()).is_some_and(|reset| reset == "latest");
@@ -197,9 +204,10 @@ impl FlowConfig {
                 .map(|topic| factor(&format!("{topic}.topic.replication.factor"), 3)),
             is_enabled: given.boolean("enabled", false),
             policy: policy(given),
-            topics: Filter::new(given, "topics", true, TOPICS_EXCLUDED),
-            groups: Filter::new(given, "groups", true, GROUPS_EXCLUDED),
-            settings: Filter::new(given, "config.properties", false, SETTINGS_EXCLUDED),
+            topics: lists.filter(given, "topics", true, TOPICS_EXCLUDED),
+            groups: lists.filter(given, "groups", true, GROUPS_EXCLUDED),
+            settings: lists.filter(given, "config.properties", false, SETTINGS_EXCLUDED),
+            copies_defaults: given.choice("use.defaults.from", false, &[("source", true), ("target", false)]),
             refresh_topics: interval(given, "refresh.topics", true, 600),
             refresh_groups: interval(given, "refresh.groups", true, 600),
             sync_settings: interval(given, "sync.topic.configs", true, 600),
@@ -218,10 +226,12 @@ impl FlowConfig {
             starts_at_end,
             consumer,
             worker: worker(given, source)?,
+            without_effect: Vec::new(),
+            predicts_mirrormaker,
             copied_back: None,
         };
         config.check(given);
-        settings.finish().map(|_| config)
+        settings.finish().map(|without_effect| FlowConfig { without_effect, ..config })
     }
 
     fn check(&self, settings: &mut Settings) {
@@ -265,6 +275,15 @@ impl FlowConfig {
         })
     }
 
+    /// Why it does not copy a topic that `topics` names.
+    pub(crate) fn exclusion_of(&self, topic: &str) -> Option<&'static str> {
+        if self.policy.is_internal(topic) {
+            Some("it is an internal topic of Kafka or of a mirror")
+        } else {
+            (!self.topics.accepts(topic)).then_some("it matches topics.exclude")
+        }
+    }
+
     /// The name of a topic in the target.
     #[must_use]
     pub fn remote(&self, topic: &TopicName) -> TopicName {
@@ -277,6 +296,15 @@ impl FlowConfig {
 
     pub(crate) fn checkpoints_topic(&self) -> TopicName {
         self.policy.checkpoints(&self.source)
+    }
+
+    /// The topic of the source offsets, as it is created in the target.
+    #[must_use]
+    pub fn new_offsets_topic(&self) -> Option<&NewTopic> {
+        match &self.worker.offsets {
+            OffsetStorage::Topic(topic) => Some(topic),
+            OffsetStorage::File(_) => None,
+        }
     }
 
     /// The topic of the offset syncs, as it is created.

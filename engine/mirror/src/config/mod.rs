@@ -1,11 +1,13 @@
-//! `mm2.properties`: the clusters, and a flow for each pair of them. A setting is supported, or refused by name.
+//! `mm2.properties`: the clusters, and a flow for each pair of them. A setting is supported, listed as without effect, or refused
+//! by name.
 
 mod filter;
 mod flow;
 #[cfg(test)]
 mod tests;
+mod unused;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use filter::Filter;
 pub use flow::FlowConfig;
@@ -14,7 +16,11 @@ use tribunal_connect::{Error, Settings};
 use tribunal_engine::config::Properties;
 use tribunal_engine::id::{Endpoint, TopicName};
 
+use self::filter::Lists;
+
 const CLUSTERS_MAX: usize = 32;
+/// After so many problems, the remaining flows are not read. Most would have the same.
+const PROBLEMS_MAX: usize = 100;
 
 /// The settings of a whole mirror.
 #[derive(Clone, PartialEq, Debug)]
@@ -24,6 +30,8 @@ pub struct MirrorConfig {
     pub clusters: BTreeMap<String, Vec<Endpoint>>,
     /// The flows that are enabled, or write heartbeats.
     pub flows: Vec<FlowConfig>,
+    /// The settings that were given and have no effect, without their prefixes.
+    pub without_effect: BTreeSet<String>,
 }
 
 impl MirrorConfig {
@@ -52,24 +60,54 @@ impl MirrorConfig {
                 .flat_map(|source| aliases.iter().map(move |target| (source, target)))
                 .filter(|(a, b)| a != b)
         };
-        for name in rest.keys().filter(|name| name.contains("->")) {
-            if !pairs().any(|(source, target)| name.starts_with(&format!("{source}->{target}."))) {
+        for name in rest.keys() {
+            let is_alias = |text: &str| aliases.iter().any(|alias| alias == text);
+            let is_flow = |(source, rest): (&str, &str)| {
+                rest.split_once('.')
+                    .is_some_and(|(target, _)| source != target && is_alias(source) && is_alias(target))
+            };
+            if name.split_once("->").is_some_and(|parts| !is_flow(parts)) {
                 settings
                     .problem(format!("`{name}` is not about two of the `clusters`: {}", aliases.join(", ")));
             }
         }
-        let (mut flows, mut problems) = (Vec::new(), Vec::new());
+        let (mut flows, mut problems) = (Vec::new(), BTreeSet::new());
+        let (mut lists, mut without_effect) = (Lists::default(), BTreeSet::new());
         for (source, target) in pairs() {
-            match FlowConfig::new(source, target, of_flow(&rest, &aliases, source, target)) {
-                Ok(flow) => flows.push(flow),
+            let own = of_flow(&rest, &aliases, source, target);
+            let renamed = own
+                .get("source.cluster.alias")
+                .map(|alias| alias.trim())
+                .filter(|alias| !clusters.contains_key(*alias));
+            match FlowConfig::new(
+                [source, target],
+                own.iter().map(|(name, value)| (*name, *value)).collect(),
+                &mut lists,
+                false,
+            ) {
+                Ok(flow)
+                    if flow.is_enabled
+                        && !flow.policy.is_identity
+                        && let Some(alias) = renamed =>
+                {
+                    problems.insert(format!(
+                        "`source.cluster.alias={alias}` is not supported: remote topics are named after the alias in `clusters`. Rename \
+                         `{source}` there, or use IdentityReplicationPolicy"
+                    ));
+                }
+                Ok(mut flow) => {
+                    without_effect.extend(std::mem::take(&mut flow.without_effect));
+                    flows.push(flow);
+                }
                 Err(error) => problems.extend(error.to_string().lines().map(str::to_owned)),
+            }
+            if problems.len() > PROBLEMS_MAX {
+                break;
             }
         }
         if problems.is_empty() && flows.len() > 1 && !flows.iter().any(|flow| flow.is_enabled) {
-            problems.push(format!("no flow is enabled; add `{}.enabled = true`", flows[0]));
+            problems.insert(format!("no flow is enabled; add `{}.enabled = true`", flows[0]));
         }
-        problems.sort();
-        problems.dedup();
         problems.into_iter().for_each(|problem| settings.problem(problem));
         settings.finish()?;
         let keeping_names: Vec<FlowConfig> =
@@ -80,7 +118,7 @@ impl MirrorConfig {
             flow.copied_back = back.map(|back| back.topics.clone());
         }
         flows.retain(|flow| flow.is_enabled || flow.heartbeats.is_some());
-        Ok(MirrorConfig { clusters, flows })
+        Ok(MirrorConfig { clusters, flows, without_effect })
     }
 }
 
@@ -105,9 +143,14 @@ fn aliases(settings: &mut Settings) -> Vec<String> {
 }
 
 /// The settings that apply to one flow, without their prefixes.
-fn of_flow(all: &Properties, aliases: &[String], source: &str, target: &str) -> Settings {
+fn of_flow<'p>(
+    all: &'p Properties,
+    aliases: &[String],
+    source: &str,
+    target: &str,
+) -> BTreeMap<&'p str, &'p str> {
     let without = |prefix: String| {
-        all.iter().filter_map(move |(name, value)| Some((name.strip_prefix(&prefix)?, value)))
+        all.iter().filter_map(move |(name, value)| Some((name.strip_prefix(&prefix)?, value.as_str())))
     };
     let is_prefixed = |name: &str| {
         name.contains("->")

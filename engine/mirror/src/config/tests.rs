@@ -40,12 +40,12 @@ fn the_defaults_and_names_are_those_of_mirrormaker() {
 
 #[test]
 fn a_flow_wins_over_a_cluster_and_a_cluster_over_the_file() {
-    let more = "west->east.enabled=true\nproducer.linger.ms=1\nwest.producer.linger.ms=2\neast.consumer.isolation.level=read_committed\n\
+    let more = "west->east.enabled=true\nproducer.linger.ms=1\nwest.producer.linger.ms=2\neast.consumer.max.poll.records=7\n\
         replication.factor=3\nwest->east.replication.factor=1";
     let of = |flow: &FlowConfig| {
         (
             flow.worker.producer["linger.ms"].clone(),
-            flow.consumer.contains_key("isolation.level"),
+            flow.consumer.contains_key("max.poll.records"),
             flow.replication,
         )
     };
@@ -108,10 +108,81 @@ fn mistakes_are_named() {
         ("emit.checkpoints.interval.seconds = 0", "the shortest interval is 1"),
         ("east->west.enabled = false", "no flow is enabled"),
         ("west.bootstrap.servers = b", "HOST:PORT"),
+        ("topics.blacklist = a", "`topics.exclude`"),
+        ("east->west.groups.blacklist = a", "`groups.exclude`"),
+        ("config.properties.blacklist = a", "`config.properties.exclude`"),
+        ("source.cluster.alias = primary", "Rename `east` there"),
+        ("errors.tolerance = all", "skips no record"),
+        ("topic.filter.class = com.example.Filter", "only DefaultTopicFilter"),
+        ("west.admin.sasl.mechanism = PLAIN", "`admin.sasl.mechanism`"),
+        ("producer.interceptor.classes = com.example.Encrypt", "interceptor.classes"),
         ("replication.policy.separator =", "IdentityReplicationPolicy"),
     ] {
         refused(&format!("{TWO}{more}"), expected);
     }
     refused("", "`clusters` must list");
     refused("clusters = a, b", "`a.bootstrap.servers` is missing");
+}
+
+#[test]
+fn only_a_scenario_reads_uncommitted_records_by_default() {
+    let level = |flow: &FlowConfig| flow.consumer.get("isolation.level").cloned();
+    assert_eq!(level(&flows("")[0]).as_deref(), Some("read_committed"));
+    assert_eq!(
+        level(&flows("east.consumer.isolation.level = read_uncommitted")[0]).as_deref(),
+        Some("read_uncommitted")
+    );
+    assert_eq!(
+        level(&FlowConfig::of_scenario("east", "west", [("enabled", "true")].into_iter().collect()).unwrap()),
+        None
+    );
+}
+
+#[test]
+fn only_the_internal_topics_of_kafka_and_of_mirrors_are_excluded() {
+    let flow = &flows("topics = pay-internal, pay.internal, pay.replica, mm2-offsets.north.internal")[0];
+    let excluded: Vec<_> = flow.topics.names().filter(|name| flow.exclusion_of(name).is_some()).collect();
+    assert_eq!(excluded, ["mm2-offsets.north.internal", "pay.replica"]);
+    assert!(flow.mirrors(&"pay-internal".into()) && flow.mirrors(&"pay.internal".into()));
+}
+
+#[test]
+fn a_dot_in_a_name_matches_any_character() {
+    let flow = &flows("topics = a.b")[0];
+    assert_eq!(
+        ["a.b", "a-b", "ab", "a.bc"].map(|name| flow.topics.accepts(name)),
+        [true, true, false, false]
+    );
+}
+
+#[test]
+fn settings_without_an_effect_are_listed_once() {
+    let more = "source.cluster.alias = east\ntarget.cluster.alias = west\ntasks.max = 4\neast->west.tasks.max = 8\n\
+        sync.topic.acls.enabled = true\nwest.admin.request.timeout.ms = 9000\neast.consumer.metrics.num.samples = 3";
+    let listed = Vec::from_iter(read(&format!("{TWO}{more}")).unwrap().without_effect);
+    let expected = [
+        "admin.request.timeout.ms",
+        "consumer.metrics.num.samples",
+        "source.cluster.alias",
+        "sync.topic.acls.enabled",
+        "target.cluster.alias",
+        "tasks.max",
+    ];
+    assert_eq!(listed, expected);
+}
+
+#[test]
+fn the_flows_of_many_clusters_share_a_long_list_of_topics() {
+    let list = |count: usize, prefix: &str| {
+        (0..count).map(|number| format!("{prefix}{number}")).collect::<Vec<_>>().join(",")
+    };
+    let servers: String = (0..32).map(|number| format!("c{number}.bootstrap.servers = a:9092\n")).collect();
+    let text = format!(
+        "clusters = {}\n{servers}c0->c1.enabled = true\ntopics = {}",
+        list(32, "c"),
+        list(20_000, "orders.")
+    );
+    let flows = read(&text).unwrap().flows;
+    assert_eq!(flows.iter().filter(|flow| flow.topics.shares_lists_with(&flows[0].topics)).count(), 32 * 31);
+    assert_eq!(["orders.19999", "orders.20000"].map(|name| flows[0].mirrors(&name.into())), [true, false]);
 }

@@ -114,7 +114,7 @@ fn mirror(
         return None;
     }
     let read = |source: usize, target: usize, given: &Properties| {
-        FlowConfig::new(&names[source], &names[target], given.clone().into_iter().collect())
+        FlowConfig::of_scenario(&names[source], &names[target], given.clone().into_iter().collect())
     };
     let flow = read(from, to, &given).map_err(|error| refuse(sink, section, entries, &error)).ok()?;
     list_settings(sink, section, entries, settings);

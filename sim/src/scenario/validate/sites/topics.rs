@@ -1,6 +1,5 @@
 //! The topics that mirrors would create. They are part of a site's plan, so that faults and the ledger treat them like any other.
 
-use tribunal_connect::config::OffsetStorage;
 use tribunal_engine::client::NewTopic;
 use tribunal_engine::id::TopicName;
 
@@ -38,12 +37,8 @@ fn add_those_of(
     mirrored: &mut [Vec<TopicName>],
 ) -> Result<(), Problem> {
     let flow = &mirror.flow;
-    let offsets = match &flow.worker.offsets {
-        OffsetStorage::Topic(topic) => Some(topic.clone()),
-        OffsetStorage::File(_) => None,
-    };
     let own = [
-        (mirror.to, offsets, "offset.storage.replication.factor"),
+        (mirror.to, flow.new_offsets_topic().cloned(), "offset.storage.replication.factor"),
         (
             if flow.syncs_at_target { mirror.to } else { mirror.from },
             flow.emits_syncs.then(|| flow.new_syncs_topic()),

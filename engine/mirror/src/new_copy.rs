@@ -1,0 +1,89 @@
+//! Resets what was stored about a topic that was deleted. Its offsets would skip records of the new copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_connect::Error;
+use tribunal_engine::driver::Platform;
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+
+use crate::ask::own_record;
+use crate::checkpoints::{remember, stored};
+use crate::flow::Shared;
+use crate::groups::to_commit;
+use crate::{Checkpoint, OffsetSync};
+
+impl<P: Platform> Shared<P> {
+    /// These partitions, or their copies, are no longer the ones that their offset syncs are about.
+    pub(crate) async fn reset_syncs(&self, partitions: &BTreeSet<TopicPartition>) -> Result<(), Error> {
+        let config = &self.config;
+        let resets: Vec<OffsetSync> = partitions.iter().cloned().map(OffsetSync::reset).collect();
+        for reset in &resets {
+            self.replays.borrow_mut().remove(&reset.partition);
+            self.syncs.borrow_mut().forget(&reset.partition);
+            self.translator.borrow_mut().take(reset.clone());
+        }
+        if let Some(producer) = self.syncs_producer() {
+            self.create_syncs_topic().await?;
+            let records: Vec<_> =
+                resets.iter().map(|sync| own_record(&config.syncs_topic(), sync.encode())).collect();
+            self.syncs_cluster().write(&producer, &records).await;
+        }
+        Ok(())
+    }
+
+    /// The copies of these partitions are gone.
+    pub(crate) async fn begin_new_copy(&self, partitions: &[TopicPartition]) -> Result<(), Error> {
+        let config = &self.config;
+        for topic in partitions.iter().map(|partition| &partition.topic).collect::<BTreeSet<_>>() {
+            tracing::warn!(
+                "{config}: {} in {} no longer has what was mirrored, because it was deleted; copying {topic} again from its beginning",
+                config.remote(topic),
+                config.target
+            );
+        }
+        if config.checkpoints.is_some() {
+            self.create_checkpoints_topic().await?;
+            let remotes =
+                partitions.iter().map(|partition| config.policy.remote_partition(&config.source, partition));
+            self.reset_checkpoints(&remotes.collect()).await;
+        }
+        Ok(())
+    }
+
+    async fn reset_checkpoints(&self, remotes: &BTreeSet<TopicPartition>) {
+        let (config, target) = (&self.config, &self.target);
+        let _turn = self.checkpoints_turn.acquire().await;
+        let mut resets = Vec::new();
+        for (group, mut own) in stored(config, target).await {
+            own.retain(|partition, _| remotes.contains(partition));
+            let reset = |old: &Checkpoint| Checkpoint {
+                upstream: Offset::ZERO,
+                downstream: Offset::ZERO,
+                ..old.clone()
+            };
+            resets.extend(own.values().map(reset));
+            if own.is_empty() || config.sync_groups.is_none() {
+                continue;
+            }
+            // Kafka deletes a group's offsets with their topic, but an old checkpoint may have been synced since.
+            let committed = target.ask(async || target.admin.list_group_offsets(&group).await).await;
+            let committed: BTreeMap<_, _> =
+                committed.into_iter().map(|one| (one.partition, one.offset)).collect();
+            let synced = own.values().filter(|old| committed.get(&old.partition) == Some(&old.downstream));
+            let offsets: Vec<_> = synced.map(|old| to_commit(&reset(old))).collect();
+            if !offsets.is_empty()
+                && let Some(error) = target.admin.alter_group_offsets(&group, offsets).await.error()
+            {
+                tracing::error!(
+                    "{config}: cannot reset the offsets of the group {group} in {}: {error}. Reset them to the start of the new copy",
+                    config.target
+                );
+            }
+        }
+        let records: Vec<_> =
+            resets.iter().map(|reset| own_record(&config.checkpoints_topic(), reset.encode())).collect();
+        target.write(&target.producer("mirror-checkpoints"), &records).await;
+        resets.into_iter().for_each(|reset| remember(&mut self.checkpoints.borrow_mut(), reset));
+    }
+}

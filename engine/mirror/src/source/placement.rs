@@ -1,0 +1,209 @@
+//! Decides where each partition is read from, and notices what either cluster has lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use tribunal_connect::Error;
+use tribunal_engine::client::ConsumerEvent;
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::{TopicName, TopicPartition};
+use tribunal_engine::message::OffsetSpec;
+use tribunal_engine::offset::Offset;
+use tribunal_engine::time::Duration;
+use tribunal_engine::variant::MirrorBug;
+
+use super::{MirrorSource, Reading};
+use crate::ask::{POLL, partitions_of};
+use crate::position::{Stored, stored_as};
+use crate::replay::Replay;
+use crate::topics::Mirrored;
+
+/// How often the log repeats that a partition cannot be read.
+const REMINDER: Duration = Duration::from_secs(60);
+
+impl<P: Platform> MirrorSource<P> {
+    /// Begins to read new partitions, and those of a topic that was recreated in either cluster.
+    pub(super) async fn assign(&mut self) -> Result<(), Error> {
+        let (shared, topics) = (Rc::clone(&self.shared), self.topics.borrow().clone());
+        let all = topics.iter().flat_map(|(name, topic)| partitions_of(name, topic.partitions));
+        let is_new = |partition: &TopicPartition| {
+            self.reading.get(partition).is_none_or(|reading| reading.ids != topics[&partition.topic].ids)
+        };
+        let new: Vec<TopicPartition> = all.filter(is_new).collect();
+        let ends = self.consumer.end_offsets(new.clone()).await.into_iter();
+        // Without an end it is tried again with the next poll, while the others are read.
+        let mut ends: BTreeMap<_, _> =
+            ends.filter_map(|(partition, end)| Some((partition, end.ok()?))).collect();
+        let mut stored: BTreeMap<_, _> =
+            ends.keys().filter_map(|partition| Some((partition.clone(), self.last(partition)?))).collect();
+        let (lost, undecided) = self.lost_copies(&stored, &topics).await;
+        let mut restarted = BTreeSet::from_iter(lost.iter().cloned());
+        for (partition, _) in stored.extract_if(.., |partition, stored| {
+            stored.is_of(topics[&partition.topic].ids.source) == Some(false)
+        }) {
+            let what = format!("the topic {} was deleted and created again", partition.topic);
+            self.loss(&partition, &what, "mirror the new topic from its beginning")?;
+            restarted.insert(partition);
+        }
+        ends.retain(|partition, _| !undecided.contains(partition));
+        // Before the new positions are stored, so that a restart repeats it.
+        if !restarted.is_empty() {
+            shared.reset_syncs(&restarted).await?;
+        }
+        if !lost.is_empty() {
+            shared.begin_new_copy(&lost).await?;
+            lost.iter().for_each(|partition| _ = stored.remove(partition));
+        }
+        self.reading
+            .retain(|partition, _| (partition.partition.0 as usize) < topics[&partition.topic].partitions);
+        for (partition, end) in &ends {
+            let (ids, replay) = (topics[&partition.topic].ids, Rc::new(Replay::new(*end)));
+            let stored = stored.get(partition);
+            stored.inspect(|stored| replay.reached(stored.position.offset));
+            shared.replays.borrow_mut().insert(partition.clone(), Rc::clone(&replay));
+            let reading = Reading {
+                stored_as: stored_as(&shared.config.source, partition),
+                remote: shared.config.remote(&partition.topic),
+                reported: stored.filter(|stored| !stored.is_foreign()).map(|stored| stored.position),
+                starts_at_end: shared.config.starts_at_end && !restarted.contains(partition),
+                next_reminder: shared.now(),
+                ids,
+                replay,
+            };
+            self.reading.insert(partition.clone(), reading);
+        }
+        self.consumer.assign(self.reading.keys().cloned().collect());
+        for partition in ends.keys() {
+            self.consumer.seek_position(partition, stored.get(partition).map(|stored| stored.position));
+        }
+        if ends.len() == new.len() && *self.topics.borrow() == topics {
+            self.topics.mark_unchanged();
+        }
+        Ok(())
+    }
+
+    /// How far a partition has come, in this process or in an earlier one.
+    fn last(&self, partition: &TopicPartition) -> Option<Stored> {
+        let own =
+            self.reading.get(partition).and_then(|reading| Some(Stored::new(reading.reported?, reading.ids)));
+        own.or_else(|| Stored::decode(self.stored.get(&stored_as(&self.shared.config.source, partition))?))
+    }
+
+    /// The partitions whose records were copied to a topic that no longer exists, and those of which the target does not say.
+    async fn lost_copies(
+        &self,
+        stored: &BTreeMap<TopicPartition, Stored>,
+        topics: &BTreeMap<TopicName, Mirrored>,
+    ) -> (Vec<TopicPartition>, BTreeSet<TopicPartition>) {
+        let config = &self.shared.config;
+        let (mut lost, mut undecided) = (Vec::new(), BTreeMap::new());
+        for (partition, stored) in stored {
+            match stored.was_copied_to(topics[&partition.topic].ids.remote) {
+                Some(false) => lost.push(partition.clone()),
+                None if stored.position.offset > Offset::ZERO => {
+                    undecided
+                        .insert(config.policy.remote_partition(&config.source, partition), partition.clone());
+                }
+                _ => {}
+            }
+        }
+        // Without ids, only a partition that never had a record is known to be a new one.
+        let remotes: Vec<TopicPartition> = undecided.keys().cloned().collect();
+        for (remote, end) in self.shared.target.offsets(&remotes, OffsetSpec::Latest).await {
+            lost.extend(undecided.remove(&remote).filter(|_| end == Offset::ZERO));
+        }
+        (lost, undecided.into_values().collect())
+    }
+
+    /// The source no longer has what the mirror was to copy.
+    fn loss(&self, partition: &TopicPartition, what: &str, remedy: &str) -> Result<(), Error> {
+        let config = &self.shared.config;
+        self.shared.observer.source_lost(partition, what);
+        if config.fails_on_loss {
+            return Err(Error::Fatal(format!(
+                "in {}, {what}. To {remedy}, set on.source.loss=continue for one start",
+                config.source
+            )));
+        }
+        tracing::error!(
+            "{config}: in {}, {what}; continuing, because on.source.loss=continue",
+            config.source
+        );
+        Ok(())
+    }
+
+    /// Gives a position to each partition that has none.
+    pub(super) async fn place(&mut self) -> Result<(), Error> {
+        let (shared, mut unplaced) = (Rc::clone(&self.shared), BTreeMap::new());
+        for event in std::mem::take(&mut self.events) {
+            match event {
+                ConsumerEvent::NoOffset { partition, lost } => _ = unplaced.insert(partition, lost),
+                ConsumerEvent::Truncated { partition, from, to } => {
+                    tracing::warn!(
+                        "{}: {partition} was truncated from offset {from} to {to}. The target keeps the records that it has lost",
+                        shared.config
+                    );
+                    self.consumer.seek(&partition, to);
+                }
+                ConsumerEvent::FetchFailed { partition, error } => self.remind(&partition, error),
+                _ => {}
+            }
+        }
+        if unplaced.values().any(Option::is_some) {
+            // A recreated topic looks like this too, and has a message of its own.
+            shared.check_ids.notify_one();
+            _ = shared.source.clock().timeout(5 * POLL, shared.ids_checked.notified()).await;
+        }
+        let partitions: Vec<TopicPartition> = unplaced.keys().cloned().collect();
+        let starts = shared.source.offsets(&partitions, OffsetSpec::Earliest).await;
+        let ends = match shared.config.starts_at_end {
+            true => shared.source.offsets(&partitions, OffsetSpec::Latest).await,
+            false => BTreeMap::new(),
+        };
+        for (partition, lost) in unplaced {
+            let is_current = |reading: &Reading| self.topics.borrow()[&partition.topic].ids == reading.ids;
+            let Some(reading) = self.reading.get(&partition).filter(|reading| is_current(reading)) else {
+                continue;
+            };
+            let Some(start) = if lost.is_none() && reading.starts_at_end { &ends } else { &starts }
+                .get(&partition)
+                .copied()
+            else {
+                self.events.push(ConsumerEvent::NoOffset { partition, lost });
+                continue;
+            };
+            match lost {
+                Some(_) if shared.bug == MirrorBug::ResetToEarliest => {}
+                Some(lost) if lost < start => {
+                    let (count, last) = (start.0 - lost.0, start.0 - 1);
+                    let what = format!(
+                        "{count} offsets of {partition} ({lost} to {last}) were deleted before they were mirrored"
+                    );
+                    self.loss(&partition, &what, "continue without them")?;
+                }
+                Some(lost) => {
+                    let what = format!("{partition} ends before offset {lost}, up to which it was mirrored");
+                    self.loss(&partition, &what, "mirror it again from its beginning")?;
+                }
+                None => {}
+            }
+            self.consumer.seek(&partition, start);
+            self.reading.entry(partition).and_modify(|reading| reading.reported = None);
+            self.next_sweep = shared.now();
+        }
+        Ok(())
+    }
+
+    fn remind(&mut self, partition: &TopicPartition, error: ErrorCode) {
+        let (config, now) = (&self.shared.config, self.shared.now());
+        if let Some(reading) = self.reading.get_mut(partition).filter(|reading| reading.next_reminder <= now)
+        {
+            reading.next_reminder = now.after(REMINDER);
+            tracing::error!(
+                "{config}: cannot read {partition} in {}: {error}. It is not mirrored until that is fixed",
+                config.source
+            );
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! What a failover would mean for each group.
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::id::TopicPartition;
+use tribunal_engine::offset::Offset;
+
+use super::evidence::Evidence;
+use super::{PATIENCE, PartitionStatus, READING};
+use crate::FlowConfig;
+use crate::ask::{Cluster, Topics};
+use crate::checkpoints::{self, Checkpoints};
+
+/// What a failover would mean for a group in one partition.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct GroupStatus {
+    /// Its id.
+    pub group: String,
+    /// The partition's name at the target.
+    pub partition: TopicPartition,
+    /// Its offset at the source.
+    pub committed: Option<Offset>,
+    /// Its last checkpoint.
+    pub checkpoint: Option<Offset>,
+    /// Its offset at the target.
+    pub synced: Option<Offset>,
+    /// The records that it would process again from there, if that is known. Without an offset, it is taken to begin at the start.
+    pub repeats: Option<u64>,
+}
+
+async fn stored<P: Platform>(
+    config: &FlowConfig,
+    target: &Cluster<P>,
+    topics: &Topics,
+) -> Option<Checkpoints> {
+    match topics.contains_key(&config.checkpoints_topic()) {
+        true => target.clock().timeout(READING, checkpoints::stored(config, target)).await.ok(),
+        false => Some(Checkpoints::new()),
+    }
+}
+
+async fn committed<P: Platform>(
+    cluster: &Cluster<P>,
+    group: &str,
+) -> Option<BTreeMap<TopicPartition, Offset>> {
+    let offsets =
+        cluster.clock().timeout(PATIENCE, cluster.admin.list_group_offsets(group)).await.ok()?.ok()?;
+    Some(offsets.into_iter().map(|one| (one.partition, one.offset)).collect())
+}
+
+/// What is left when the source is lost.
+pub(super) async fn in_target<P: Platform>(
+    config: &FlowConfig,
+    target: &Cluster<P>,
+    topics: &Topics,
+) -> Option<Vec<GroupStatus>> {
+    let mut groups = Vec::new();
+    for (group, own) in stored(config, target, topics).await? {
+        let synced = committed(target, &group).await?;
+        groups.extend(own.into_values().map(|one| GroupStatus {
+            group: one.group,
+            committed: None,
+            checkpoint: Some(one.downstream),
+            synced: synced.get(&one.partition).copied(),
+            repeats: None,
+            partition: one.partition,
+        }));
+    }
+    Some(groups)
+}
+
+/// `partitions` are in the order of their names.
+pub(super) async fn in_both<P: Platform>(
+    config: &FlowConfig,
+    source: &Cluster<P>,
+    (target, topics): (&Cluster<P>, &Topics),
+    evidence: &BTreeMap<TopicPartition, Evidence>,
+    partitions: &[PartitionStatus],
+) -> Option<Vec<GroupStatus>> {
+    let (checkpoints, mut groups) = (stored(config, target, topics).await?, Vec::new());
+    for group in source.clock().timeout(PATIENCE, checkpoints::groups(config, source)).await.ok()? {
+        let (here, there) = (committed(source, &group).await?, committed(target, &group).await?);
+        for (partition, offset) in here {
+            let Ok(index) = partitions.binary_search_by(|one| one.partition.cmp(&partition)) else {
+                continue;
+            };
+            let remote = config.policy.remote_partition(&config.source, &partition);
+            let synced = there.get(&remote).copied();
+            groups.push(GroupStatus {
+                checkpoint: checkpoints
+                    .get(&group)
+                    .and_then(|own| own.get(&remote))
+                    .map(|one| one.downstream),
+                repeats: partitions[index]
+                    .mirrored
+                    .and_then(|_| repeats(&evidence[&partition], offset, synced)),
+                group: group.clone(),
+                partition: remote,
+                committed: Some(offset),
+                synced,
+            });
+        }
+    }
+    Some(groups)
+}
+
+fn repeats(evidence: &Evidence, committed: Offset, synced: Option<Offset>) -> Option<u64> {
+    let log = evidence.remote.as_ref()?;
+    let done = if log.is_empty() { log.end } else { copy_of(&evidence.syncs, committed)?.min(log.end) };
+    Some(u64::try_from(done.0 - synced.unwrap_or(log.start).max(log.start).0).unwrap_or(0))
+}
+
+/// The best estimate of where a source offset is in the target. Unlike a translation, it may be too high.
+fn copy_of(syncs: &[(Offset, Offset)], offset: Offset) -> Option<Offset> {
+    let after = syncs.partition_point(|(upstream, _)| *upstream < offset);
+    let counted = |(upstream, downstream): &(Offset, Offset)| {
+        Offset(downstream.0.saturating_add(offset.0 - upstream.0).max(0))
+    };
+    match (after.checked_sub(1).map(|before| &syncs[before]), syncs.get(after)) {
+        (Some(before), Some(after)) => Some(counted(before).min(after.1)),
+        (before, after) => before.or(after).map(counted),
+    }
+}

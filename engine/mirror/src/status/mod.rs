@@ -1,0 +1,52 @@
+//! How far a flow has come, from what both clusters have stored. It changes nothing, and needs no running mirror.
+
+mod evidence;
+mod groups;
+mod partitions;
+mod probe;
+
+use tribunal_engine::client::Kafka;
+use tribunal_engine::driver::{Clock as _, Platform};
+use tribunal_engine::time::Duration;
+
+pub use self::groups::GroupStatus;
+pub use self::partitions::{Doubt, PartitionStatus};
+use crate::FlowConfig;
+use crate::ask::Cluster;
+
+/// A cluster that does not respond for so long is taken to be down.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// The same for reading one of the mirror's own topics.
+const READING: Duration = Duration::from_secs(30);
+
+/// The state of a flow.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Status {
+    /// Whether the source answers. Otherwise there are no partitions, and the groups have only what the target knows.
+    pub has_source: bool,
+    /// Every partition to be mirrored, without heartbeats.
+    pub partitions: Vec<PartitionStatus>,
+    /// Every group, in each of those partitions in which it has an offset. `None` if their offsets cannot be read.
+    pub groups: Option<Vec<GroupStatus>>,
+}
+
+/// Asks both clusters. `None` if the target does not respond.
+pub async fn status<P: Platform>(
+    config: &FlowConfig,
+    source: &Kafka<P>,
+    target: &Kafka<P>,
+) -> Option<Status> {
+    let (source, target) = (Cluster::new(&config.source, source), Cluster::new(&config.target, target));
+    let there = target.clock().timeout(PATIENCE, target.topics()).await.ok()?;
+    let Ok(here) = source.clock().timeout(PATIENCE, source.topics()).await else {
+        return Some(Status {
+            groups: groups::in_target(config, &target, &there).await,
+            ..Status::default()
+        });
+    };
+    let evidence = evidence::gather(config, (&source, &here), (&target, &there)).await;
+    let partitions = partitions::judge(config, &source, &target, &evidence).await;
+    let groups = groups::in_both(config, &source, (&target, &there), &evidence, &partitions).await;
+    Some(Status { has_source: true, partitions, groups })
+}
