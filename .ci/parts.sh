@@ -209,6 +209,8 @@ part_mirror() {
     quietly "$tribunal" run sim/tests/mirror/disasters.toml --no-advice --out target/ci/mirror
     engine/mirror/tests/run.sh "$tribunal"
     engine/mirror/tests/run.sh "$tribunal" --kafka
+    engine/mirror/tests/run.sh "$tribunal" --old-kafka
+    engine/mirror/tests/run.sh "$tribunal" --mirrormaker
 }
 
 part_try() {
