@@ -26,6 +26,11 @@ def create(topic, **config):
     admin.create_topics([NewTopic(topic, 1, 1, config={name.replace("_", "."): value for name, value in config.items()})])[topic].result(30)
 
 
+def delete(topic):
+    admin = AdminClient(CLUSTER)
+    admin.delete_topics([topic])[topic].result(30)
+
+
 def decoded(data):
     return None if data is None else json.loads(data)
 

@@ -5,7 +5,7 @@ import subprocess
 import time
 
 import topics
-from case import CLUSTER, DatabaseCase, create, read, slow
+from case import CLUSTER, DatabaseCase, create, delete, read, slow
 
 LARGE = "(select string_agg(md5(n::text), '') from generate_series(1, 300) n)"
 ORDERS = (
@@ -59,6 +59,25 @@ class Columns(Case):
         )
         self.exits(worker, "public.g.twice is not replicated, because it is generated")
         self.fails(self.connector, "public.g.twice is not replicated")
+
+    def test_a_key_keeps_its_bytes(self):
+        self.settings["key.converter.schemas.enable"] = True
+        self.database.sql("create table t (id serial primary key); create table gone (id serial primary key); alter table gone replica identity full")
+        self.capture("insert into t values (1), (2), (3); insert into gone values (1)")
+        self.database.sql("delete from gone; drop table gone; alter table t alter id drop default; delete from t where id = 1")
+        self.capture()
+        self.assertEqual(len(set(self.keys("gone"))), 1)
+        self.assert_copied("t")
+        self.database.sql("delete from t where id = 2; alter table t alter id type bigint; insert into t values (4)")
+        self.fails(self.connector, "key of the table public.t has changed from (id int32) to (id int64)", "on.key.change=snapshot")
+        self.assertIsNone(self.events("t")[-1])
+        delete(f"{self.name}.public.t")
+        self.stream(on_key_change="snapshot")
+        self.await_copy("t")
+
+    def test_a_deferrable_key(self):
+        self.database.sql("create table t (id int primary key deferrable); alter table t replica identity full")
+        self.fails(self.connector, "primary key of public.t is deferrable")
 
     def test_large_values_are_read_again(self):
         self.database.sql(
@@ -157,6 +176,30 @@ class Tables(Case):
             "alter table orders attach partition loaded for values from (200) to (300)"
         )
         self.await_copy("orders")
+
+    def test_a_table_that_was_away_gets_a_snapshot(self):
+        self.database.sql(
+            ORDERS + "create schema other; create schema own; create table own.t (id int primary key); create publication dbz_publication for table orders, tables in schema own"
+        )
+        self.capture()
+        self.database.sql(
+            "alter table orders detach partition orders_1; update orders_1 set item = 'b'; alter table orders attach partition orders_1 for values from (0) to (100);"
+            "alter table own.t set schema other; insert into other.t values (1); alter table other.t set schema own"
+        )
+        self.stream()
+        self.await_copy("orders_1")
+        self.wait_for("the row", lambda: read(f"{self.name}.own.t"))
+
+    def test_a_changed_publication(self):
+        self.database.sql("create table t (id int primary key, n int); insert into t values (1, 1)")
+        self.capture()
+        self.database.sql("alter publication dbz_publication set (publish = 'insert'); update t set n = 2")
+        self.fails(self.connector, "no longer has inserts, updates and deletes")
+        self.connector["publication.name"] = "own"
+        self.database.sql("drop publication dbz_publication")
+        self.fails(self.connector, "when the publication own did not exist", "snapshot.mode=when_needed")
+        self.stream(snapshot_mode="when_needed")
+        self.await_copy("t")
 
     def test_connectors_share_a_publication(self):
         self.database.sql("create table a (id int primary key); create table b (id int primary key)")

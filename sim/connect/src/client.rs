@@ -47,6 +47,7 @@ impl<P: Platform> Client<P> {
                 name: name.clone(),
                 columns,
                 key: vec![0],
+                key_fields: vec![column("id").schema.with("field", "id")],
             })
         };
         let tables = workload.tables.iter().map(table).collect();

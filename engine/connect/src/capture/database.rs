@@ -31,6 +31,8 @@ pub struct Table {
     pub columns: Vec<Column>,
     /// The indexes of the columns of its key. Without any, its records have no key.
     pub key: Vec<usize>,
+    /// Their schemas in the key, each with its `field`.
+    pub key_fields: Vec<Value>,
 }
 
 /// What happened to a row. A row has one value for each column of its table.

@@ -81,7 +81,7 @@ impl Events {
         fields.extend(serde_json::from_str::<Vec<Value>>(ENVELOPE).expect("the file is a JSON array"));
         let shape = Rc::new(Shape {
             table: Rc::clone(table),
-            key: Schema::new(&structure(table.key.iter().copied().map(field).collect(), false, "Key")),
+            key: Schema::new(&structure(table.key_fields.clone(), false, "Key")),
             envelope: Schema::new(&structure(fields, false, "Envelope").with("version", 2)),
             topic: topic.clone(),
         });

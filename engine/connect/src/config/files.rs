@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use regex_lite::{Captures, Regex};
-use tribunal_engine::config::{Properties, properties};
+use tribunal_engine::config::{Properties, properties, secrets};
 
 use super::{Settings, is_class};
 use crate::{Error, Value};
@@ -29,7 +29,17 @@ pub fn parse(bytes: &[u8]) -> Result<Properties, Error> {
     }
     let (mut settings, mut problems) = (Properties::new(), Vec::new());
     for line in properties::lines(&text) {
+        let swallows_secret = |value: &str| {
+            text[line.at.clone()].ends_with('\\')
+                && value.split_once('=').is_some_and(|(name, _)| secrets::is_secret(name))
+        };
         match line.setting {
+            Ok((name, value)) if !secrets::is_secret(&name) && swallows_secret(&value) => {
+                problems.push(format!(
+                    "line {} ends with a backslash, which makes the next setting part of its value",
+                    line.number
+                ));
+            }
             Ok((name, value)) if line.is_setting || is_own(&name, &value) => _ = settings.insert(name, value),
             Ok(_) => problems.push(format!(
                 "line {} is not of the form name=value. It is not shown, because it may be a password",

@@ -119,6 +119,7 @@ fn a_file_that_cannot_be_read_says_where_and_repeats_no_value() {
         (r#"{"config": {"database.password": ["hunter2"]}}"#, "must be a string"),
         ("// the orders\n{\"database.password\": \"hunter2\"}", "invalid JSON: expected value at line 1"),
         ("transforms=\nA1->b.groups=\nhunter2", "line 3 is not of the form"),
+        ("database.user=a\\\ndatabase.password=hunter2", "line 1 ends with a backslash"),
         ("database.passwordhunter2", "line 1 is not of the form"),
         ("name=a\ndatabase.password=hunter2\\uZZ", "line 2"),
     ] {

@@ -36,6 +36,8 @@ pub(super) struct Definition {
     pub(super) is_rewritten: bool,
     /// The key is a unique index that is neither the primary key nor the replica identity.
     pub(super) has_implied_key: bool,
+    /// Its key is checked only at the commit, and its rows can be updated.
+    pub(super) has_deferrable_key: bool,
     pub(super) columns: Vec<Attribute>,
 }
 
@@ -56,13 +58,14 @@ pub(super) async fn definitions<P: Platform>(
 ) -> Result<BTreeMap<u32, Definition>, Error> {
     // Without a table, `pg_get_expr` waits for no lock.
     let query = format!(
-        "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode <> c.oid, k.is_implied, attnum, attname, atttypid, atttypmod, \
+        "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relfilenode <> c.oid, k.is_implied, \
+           NOT k.indimmediate AND c.relreplident = 'f', attnum, attname, atttypid, atttypmod, \
            attnotnull OR t.typnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, attgenerated <> '', \
            array_position(k.numbers, attnum) \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
-         LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] numbers, NOT (indisreplident OR indisprimary) is_implied \
+         LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] numbers, NOT (indisreplident OR indisprimary) is_implied, indimmediate \
            FROM pg_index JOIN pg_class i ON i.oid = indexrelid \
-           WHERE indrelid = c.oid AND indisunique AND (indisvalid OR indisprimary) AND indpred IS NULL AND indexprs IS NULL \
+           WHERE indrelid = c.oid AND indisunique AND (indisvalid AND indimmediate OR indisprimary) AND indpred IS NULL AND indexprs IS NULL \
            ORDER BY indisreplident DESC, indisprimary DESC, i.relname LIMIT 1) k ON true \
          JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped JOIN pg_type t ON t.oid = atttypid \
          LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum \
@@ -70,14 +73,15 @@ pub(super) async fn definitions<P: Platform>(
         ids(tables)
     );
     let mut definitions = BTreeMap::new();
-    for row in connection.query::<14>(&query).await? {
-        let [id, schema, table, is_partitioned, is_rewritten, is_implied, column @ ..] = row;
+    for row in connection.query::<15>(&query).await? {
+        let [id, schema, table, is_partitioned, is_rewritten, is_implied, is_deferrable, column @ ..] = row;
         let [number, name, type_id, type_modifier, is_required, default, is_generated, key_place] = column;
         let definition = definitions.entry(id.parse().unwrap_or(0)).or_insert_with(|| Definition {
             quoted: quoted(&schema, &table),
             is_partitioned: is_partitioned == "t",
             is_rewritten: is_rewritten == "t",
             has_implied_key: is_implied == "t",
+            has_deferrable_key: is_deferrable == "t",
             columns: Vec::new(),
         });
         definition.columns.push(Attribute {

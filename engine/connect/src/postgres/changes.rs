@@ -48,8 +48,7 @@ pub(super) struct Changes {
 
 impl Changes {
     pub(super) fn announce(&mut self, heading: Heading) {
-        let described = self.tables.remove(&heading.id).and_then(|before| before.described);
-        self.tables.insert(heading.id, Streamed { heading, described, read_in: None });
+        self.tables.insert(heading.id, Streamed { heading, described: None, read_in: None });
     }
 
     /// `SCHEMA.TABLE`.
@@ -130,7 +129,6 @@ impl Changes {
         *read_in = Some(transaction);
         if !config.captures(&heading.schema, &heading.name) {
             inventory.pass_over(id);
-            *described = None;
             return Ok(());
         }
         // A new table may have the topic of another.
@@ -140,8 +138,12 @@ impl Changes {
         {
             Listing::read(catalog, config).await?.check(config, capture)?;
         }
-        let now = Described::read(catalog, config, heading, &self.type_names, described.as_ref()).await?;
+        let earlier = inventory.keys.columns(&heading.schema, &heading.name);
+        let mut now = Described::read(catalog, config, heading, &self.type_names, &earlier).await?;
         inventory.write(id, (&heading.schema, &heading.name), now.definition.is_rewritten);
+        if inventory.keys.settle(Rc::make_mut(&mut now.rows.table), config, capture)? {
+            inventory.start_over(id, (&heading.schema, &heading.name));
+        }
         *described = Some(now);
         Ok(())
     }

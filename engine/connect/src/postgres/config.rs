@@ -4,7 +4,7 @@ use regex_lite::Regex;
 use tribunal_engine::id::Endpoint;
 
 use super::types::{Decimals, TypeOptions};
-use crate::Settings;
+use crate::{Converter, Settings};
 
 /// Debezium's settings for its queues, threads, timeouts and metrics, and those that its PostgreSQL connector ignores too.
 const WITHOUT_EFFECT: &[&str] = &[
@@ -122,7 +122,11 @@ pub struct PostgresConfig {
     pub(super) publishing: Publishing,
     /// `publish.via.partition.root`.
     pub(super) is_via_root: bool,
-    schemas: Filter,
+    /// `on.key.change=snapshot`.
+    pub(super) may_change_keys: bool,
+    /// The connector's.
+    pub(super) key_converter: Converter,
+    pub(super) schemas: Filter,
     pub(super) tables: Filter,
     pub(super) columns: Filter,
     pub(super) types: TypeOptions,
@@ -156,6 +160,8 @@ impl PostgresConfig {
             publication: settings.text("publication.name", "dbz_publication"),
             publishing: settings.choice("publication.autocreate.mode", Publishing::AllTables, &publishing),
             is_via_root: settings.boolean("publish.via.partition.root", false),
+            may_change_keys: settings.choice("on.key.change", false, &[("fail", false), ("snapshot", true)]),
+            key_converter: Converter::Json { schemas: true },
             schemas: Filter::new(settings, "schema"),
             tables: Filter::new(settings, "table"),
             columns: Filter::new(settings, "column"),

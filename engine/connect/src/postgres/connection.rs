@@ -160,7 +160,7 @@ impl<P: Platform> Connection<P> {
             )),
             ("3D", _) => Error::Fatal(format!("{name}: {said}. Check database.dbname")),
             ("42", "501") => Error::Fatal(format!(
-                "{name}: {said}. The user needs REPLICATION, and SELECT on the captured tables"
+                "{name}: {said}. The user needs REPLICATION, SELECT on the captured tables, and BYPASSRLS if they have row-level security"
             )),
             // Connections, conflicts, resources, shutdowns, and a slot that is in use.
             ("08" | "40" | "57", _) | ("53", "100" | "200" | "300") | ("55", "006" | "P03") => {

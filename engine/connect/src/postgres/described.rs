@@ -4,6 +4,7 @@
 //! knows only the present. Where a row contradicts it, the row is right.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use pg_walstream::protocol::ColumnInfo;
 use tribunal_engine::driver::Platform;
@@ -32,13 +33,13 @@ pub(super) struct Described {
 }
 
 impl Described {
-    /// `type_names` are those of the stream's Type messages, and `before` is the table's previous description.
+    /// `type_names` are those of the stream's Type messages, and `earlier` are the columns of the key that was last written.
     pub(super) async fn read<P: Platform>(
         connection: &mut Connection<P>,
         config: &PostgresConfig,
         heading: &Heading,
         type_names: &BTreeMap<u32, String>,
-        before: Option<&Described>,
+        earlier: &[&str],
     ) -> Result<Described, Error> {
         let (name, mut definition) =
             ((&*heading.schema, &*heading.name), catalog::definition(connection, heading.id).await?);
@@ -75,21 +76,20 @@ impl Described {
             });
         }
         let size = |columns: &[Attribute]| columns.iter().filter(|column| column.key_place.is_some()).count();
+        let earlier_place = |column: &Attribute| earlier.iter().position(|name| *name == column.name);
         if heading.identity != b'f' && heading.columns.iter().any(ColumnInfo::is_key) {
             // The stream says which columns were the key, but not in which order.
-            for (column, described) in sent.iter_mut().zip(&heading.columns) {
-                column.key_place = described.is_key().then(|| column.key_place.unwrap_or(usize::MAX));
+            let is_present = sent
+                .iter()
+                .zip(&heading.columns)
+                .all(|(column, own)| column.key_place.is_some() == own.is_key());
+            for (column, own) in sent.iter_mut().zip(&heading.columns).filter(|_| !is_present) {
+                column.key_place = own.is_key().then(|| earlier_place(column).unwrap_or(usize::MAX));
             }
         } else if size(&sent) != size(&definition.columns) || definition.columns.is_empty() {
             // The table is gone, or its key has a column that it did not have yet.
-            let earlier = before.map_or(&[][..], |before| &before.rows.sent);
-            for column in &mut sent {
-                column.key_place =
-                    earlier.iter().find(|known| known.name == column.name).and_then(|known| known.key_place);
-            }
-            if size(&sent) != size(earlier) {
-                sent.iter_mut().for_each(|column| column.key_place = None);
-            }
+            let is_sent = sent.iter().filter_map(earlier_place).count() == earlier.len();
+            sent.iter_mut().for_each(|column| column.key_place = earlier_place(column).filter(|_| is_sent));
         }
         Ok(Described { rows: Rows::new(config, &types, name, sent)?, definition, types })
     }
@@ -99,8 +99,10 @@ impl Described {
         if self.rows.wrongly_required(cells).next().is_some() {
             let mut sent = self.rows.sent.clone();
             self.rows.wrongly_required(cells).for_each(|index| sent[index].is_optional = true);
-            self.rows =
+            let mut rows =
                 Rows::new(config, &self.types, (&self.rows.table.schema, &self.rows.table.name), sent)?;
+            Rc::make_mut(&mut rows.table).key_fields.clone_from(&self.rows.table.key_fields);
+            self.rows = rows;
         }
         Ok(())
     }

@@ -25,6 +25,8 @@ pub(super) struct Relation {
     pub(super) is_readable: bool,
     /// The id of the entry that adds it to the publication by name.
     pub(super) membership: Option<u32>,
+    /// The versions of the catalog's rows that attach it to its parent, and that put it into its schema.
+    versions: [String; 2],
     /// The publication sends changes under its name.
     is_listed: bool,
     /// What its publication leaves out.
@@ -97,16 +99,18 @@ impl Listing {
                relreplident = 'f' OR (SELECT bool_or(indimmediate AND (indisreplident OR indisprimary AND relreplident = 'd')) \
                  FROM pg_index WHERE indrelid = c.oid), \
                relfilenode <> c.oid, has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'), \
-               (SELECT r.oid FROM pg_publication_rel r WHERE prrelid = c.oid AND prpubid = {}) \
+               (SELECT r.oid FROM pg_publication_rel r WHERE prrelid = c.oid AND prpubid = {}), \
+               (SELECT xmin FROM pg_inherits WHERE relispartition AND inhrelid = c.oid), \
+               (SELECT xmin FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND refclassid = n.tableoid LIMIT 1) \
              FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace \
              WHERE relpersistence = 'p' AND c.oid >= 16384 \
                AND (relkind = 'r' OR relkind = 'p' AND current_setting('server_version_num')::int >= 130000)",
             publication.map_or(0, |publication| publication.id)
         );
         let mut relations = BTreeMap::new();
-        for [id, schema, name, is_partitioned, parent, has_identity, is_rewritten, is_readable, membership] in
-            connection.query(&query).await?
-        {
+        for row in connection.query::<11>(&query).await? {
+            let [id, schema, name, is_partitioned, parent, has_identity, is_rewritten, rest @ ..] = row;
+            let [is_readable, membership, versions @ ..] = rest;
             let entry = listed.remove(&(schema.clone(), name.clone()));
             let (is_listed, (row_filter, columns)) = (entry.is_some(), entry.unwrap_or_default());
             let relation = Relation {
@@ -119,6 +123,7 @@ impl Listing {
                 is_rewritten: is_rewritten == "t",
                 is_readable: is_readable == "t",
                 membership: membership.parse().ok(),
+                versions,
                 is_listed,
                 row_filter,
                 published_columns: serde_json::from_str(&columns).ok(),
@@ -151,6 +156,19 @@ impl Listing {
     /// The table under whose name the publication sends the changes of a leaf, if it does.
     pub(super) fn published_as<'l>(&'l self, leaf: &'l Relation) -> Option<&'l Relation> {
         self.lineage(leaf).filter(|table| table.is_listed).last()
+    }
+
+    /// A number that changes when a table has left what publishes it and come back: its parent, or its schema.
+    pub(super) fn coverage(&self, Captured { leaf, table }: Captured<'_>) -> u32 {
+        let is_for_all = self.publication.is_some_and(|publication| publication.is_for_all);
+        if leaf.id == table.id && (is_for_all || leaf.membership.is_some()) {
+            return 0;
+        }
+        let count =
+            if is_for_all || self.lineage(leaf).any(|table| table.membership.is_some()) { 1 } else { 2 };
+        let versions: Vec<&str> =
+            self.lineage(leaf).flat_map(|table| &table.versions[..count]).map(String::as_str).collect();
+        crc32c::crc32c(versions.join(" ").as_bytes())
     }
 
     /// What is published, and included by the connector's lists.

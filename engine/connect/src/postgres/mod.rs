@@ -9,6 +9,7 @@ mod defaults;
 mod described;
 mod history;
 mod inventory;
+mod keys;
 mod listing;
 mod login;
 mod publication;
@@ -69,8 +70,9 @@ pub struct Postgres<P: Platform> {
     platform: P,
     config: PostgresConfig,
     capture: CaptureConfig,
-    key_converter: Converter,
     session: Option<Session<P>>,
+    /// The slot has a change that cannot be read.
+    is_slot_stuck: bool,
     has_warned: bool,
 }
 
@@ -84,9 +86,9 @@ impl<P: Platform> Postgres<P> {
     ) -> Postgres<P> {
         Postgres {
             platform,
-            config,
+            config: PostgresConfig { key_converter, ..config },
             capture: capture.clone(),
-            key_converter,
+            is_slot_stuck: false,
             session: None,
             has_warned: false,
         }
@@ -147,7 +149,9 @@ impl<P: Platform> Session<P> {
             // No position is given until the snapshot has ended.
             self.inventory.add(&listing, captured);
         }
-        Snapshot::begin(&mut self.ordinary, config, &added, position).await
+        self.inventory.forget_keys(&listing, config);
+        Snapshot::begin(&mut self.ordinary, (config, capture), &added, &mut self.inventory.keys, position)
+            .await
     }
 }
 
@@ -167,9 +171,10 @@ impl<P: Platform> Database for Postgres<P> {
                 Some(inventory)
             }
             (None, Some(position)) => {
-                upgrade::check_keys(connection, settings, self.key_converter, &listing).await?;
+                let mut inventory = Inventory::of(&listing, config);
+                upgrade::check_keys(connection, settings, &listing, &mut inventory.keys).await?;
                 session.history.last = (position, 0);
-                Some(Inventory::of(&listing, config))
+                Some(inventory)
             }
             (None, None) => None,
         };
@@ -187,7 +192,9 @@ impl<P: Platform> Database for Postgres<P> {
 
     async fn status(&mut self) -> Result<Status, Error> {
         let session = connected(&mut self.session)?;
-        let confirmed = slot::confirmed(&mut session.replication, &self.capture.slot).await?;
+        let confirmed = slot::confirmed(&mut session.replication, &self.capture.slot)
+            .await?
+            .filter(|_| !self.is_slot_stuck);
         session.confirmed = confirmed.unwrap_or(0);
         let [_, _, end, _] = session.replication.query_one("IDENTIFY_SYSTEM").await?;
         Ok(Status { confirmed, end: lsn(&end)? })
@@ -197,6 +204,7 @@ impl<P: Platform> Database for Postgres<P> {
         let session = connected(&mut self.session)?;
         session.confirmed =
             slot::create(&mut session.replication, &self.capture.slot, for_snapshot.then_some(BEGIN)).await?;
+        self.is_slot_stuck = false;
         if for_snapshot {
             session.reading = Reading::AtSlot;
         }
@@ -223,8 +231,11 @@ impl<P: Platform> Database for Postgres<P> {
         let listing = Listing::read(connection, config).await?;
         listing.check(config, &self.capture)?;
         let captured: Vec<Captured<'_>> = listing.captured(config).collect();
-        session.reading = Reading::Snapshot(Snapshot::begin(connection, config, &captured, position).await?);
         (session.inventory, session.history.last) = (Inventory::of(&listing, config), (position, 0));
+        let keys = &mut session.inventory.keys;
+        session.reading = Reading::Snapshot(
+            Snapshot::begin(connection, (config, &self.capture), &captured, keys, position).await?,
+        );
         Ok(())
     }
 
@@ -274,7 +285,18 @@ impl<P: Platform> Database for Postgres<P> {
                     Finding::Nothing => {
                         replication.wait(limit).await?;
                         let context = Context { catalog: ordinary, config, capture, inventory };
-                        stream.read(replication, context, history, survey.awaited()).await
+                        match stream.read(replication, context, history, survey.awaited()).await {
+                            // PostgreSQL looks the publication up as it was at each change.
+                            Err(_) if replication.error_code == "42704" => {
+                                self.is_slot_stuck = true;
+                                Ok(vec![Message::Gap(format!(
+                                    "the replication slot {} has changes from a time when the publication {} did not exist, and \
+                                     PostgreSQL cannot send them",
+                                    capture.slot, config.publication
+                                ))])
+                            }
+                            read => read,
+                        }
                     }
                 }
             }

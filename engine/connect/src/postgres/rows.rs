@@ -46,7 +46,7 @@ pub(super) async fn of_tables<'l, P: Platform>(
     connection: &mut Connection<P>,
     config: &PostgresConfig,
     tables: impl Iterator<Item = &'l Relation>,
-) -> Result<BTreeMap<u32, Rc<Rows>>, Error> {
+) -> Result<BTreeMap<u32, Rows>, Error> {
     let tables: BTreeMap<u32, &Relation> = tables.map(|table| (table.id, table)).collect();
     let mut definitions = catalog::definitions(connection, tables.keys().copied()).await?;
     let columns = definitions.values().flat_map(|definition| &definition.columns);
@@ -60,7 +60,7 @@ pub(super) async fn of_tables<'l, P: Platform>(
         };
         check_key(config, name, &mut definition, is_sent)?;
         definition.columns.retain(|column| is_sent(column) && is_captured(config, name, column));
-        Ok((id, Rc::new(Rows::new(config, &types, name, definition.columns)?)))
+        Ok((id, Rows::new(config, &types, name, definition.columns)?))
     };
     tables.into_iter().map(rows).collect()
 }
@@ -75,6 +75,12 @@ pub(super) fn check_key(
 ) -> Result<(), Error> {
     let key = || definition.columns.iter().filter(|column| column.key_place.is_some());
     let name = |column: &Attribute| format!("{schema}.{table}.{}", column.name);
+    if definition.has_deferrable_key {
+        return Err(Error::Fatal(format!(
+            "the primary key of {schema}.{table} is deferrable, so two rows can have the same key within a transaction, and the deletion of \
+             one would delete both from the topic. Make the key NOT DEFERRABLE, or add the table to table.exclude.list"
+        )));
+    }
     if !definition.has_implied_key {
         return key().find(|column| !is_sent(column)).map_or(Ok(()), |column| {
             let reason = if column.is_generated { "it is generated" } else { "the publication leaves it out" };
@@ -121,13 +127,16 @@ impl Rows {
             fields.push(Field { index, kind, is_optional: column.is_optional, absent });
         }
         key.sort_unstable();
-        let key = key.into_iter().map(|(_, index)| index).collect();
+        let key: Vec<usize> = key.into_iter().map(|(_, index)| index).collect();
+        let field = |index: &usize| columns[*index].schema.clone().with("field", &*columns[*index].name);
+        let key_fields = key.iter().map(field).collect();
         let table = Table {
             database: config.database.clone(),
             schema: schema.to_owned(),
             name: name.to_owned(),
             columns,
             key,
+            key_fields,
         };
         Ok(Rows { table: Rc::new(table), sent, fields, placeholder: config.placeholder.clone() })
     }

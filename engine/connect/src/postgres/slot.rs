@@ -62,24 +62,28 @@ pub(super) async fn confirmed<P: Platform>(
     }
 }
 
-/// Creates it in place of an invalidated one. `begin` starts a transaction that then sees the tables as they were at its position.
+/// Creates it in place of an unusable one. `begin` starts a transaction that then sees the tables as they were at its position.
 pub(super) async fn create<P: Platform>(
     connection: &mut Connection<P>,
     slot: &str,
     begin: Option<&str>,
 ) -> Result<Lsn, Error> {
-    let drop_invalidated = format!(
-        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots s WHERE slot_name = {} AND \
-         to_jsonb(s)->>'wal_status' = 'lost'",
+    let drop = format!(
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {}",
         literal(slot)
     );
-    connection.query::<1>(&drop_invalidated).await?;
+    connection.query::<1>(&drop).await?;
     if let Some(begin) = begin {
         connection.query::<0>(begin).await?;
     }
     tracing::info!("creating the replication slot {slot}, which waits for all open transactions to end");
     let snapshot = if begin.is_some() { "USE_SNAPSHOT" } else { "NOEXPORT_SNAPSHOT" };
     let create = format!("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput {snapshot}", escape_identifier(slot));
-    let [_, position, _, _] = connection.query_patiently(&create).await?.pop().unwrap_or_default();
+    let created = connection.query_patiently(&create).await.map_err(|error| match &*connection.error_code {
+        // A reload of the server's configuration during the wait causes an internal error.
+        "XX000" => Error::Retriable(error.to_string()),
+        _ => error,
+    });
+    let [_, position, _, _] = created?.pop().unwrap_or_default();
     lsn(&position)
 }

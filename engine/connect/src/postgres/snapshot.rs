@@ -1,6 +1,6 @@
 //! Reads tables within one transaction, a few rows at a time.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use postgres_protocol::escape::escape_identifier;
@@ -8,11 +8,12 @@ use postgres_protocol::message::backend;
 use tribunal_engine::driver::Platform;
 
 use super::connection::{Connection, too_large, values};
+use super::keys::Keys;
 use super::listing::{Captured, Relation};
 use super::rows::{self, Cell, Rows};
 use super::{PostgresConfig, catalog};
 use crate::Error;
-use crate::capture::{Change, Lsn, Message, Operation};
+use crate::capture::{CaptureConfig, Change, Lsn, Message, Operation};
 
 pub(super) const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ";
 
@@ -29,8 +30,9 @@ impl Snapshot {
     /// The connection has begun a transaction, in which it has listed these tables.
     pub(super) async fn begin<P: Platform>(
         connection: &mut Connection<P>,
-        config: &PostgresConfig,
+        (config, capture): (&PostgresConfig, &CaptureConfig),
         captured: &[Captured<'_>],
+        keys: &mut Keys,
         position: Lsn,
     ) -> Result<Snapshot, Error> {
         let time = connection.wall().0.saturating_mul(1000);
@@ -58,8 +60,12 @@ impl Snapshot {
             _ => error,
         })?;
         let filled = filled(connection, captured).await?;
-        let rows =
+        let mut rows =
             rows::of_tables(connection, config, captured.iter().map(|captured| captured.table)).await?;
+        for (_, rows) in rows.iter_mut().filter(|(id, _)| filled.contains(id)) {
+            keys.settle(Rc::make_mut(&mut rows.table), config, capture)?;
+        }
+        let rows: BTreeMap<u32, Rc<Rows>> = rows.into_iter().map(|(id, rows)| (id, Rc::new(rows))).collect();
         let query = |(table, name, condition): &(&Relation, String, String)| {
             let columns: Vec<String> =
                 rows[&table.id].sent.iter().map(|column| escape_identifier(&column.name)).collect();
@@ -112,7 +118,7 @@ impl Snapshot {
 async fn filled<P: Platform>(
     connection: &mut Connection<P>,
     captured: &[Captured<'_>],
-) -> Result<Vec<u32>, Error> {
+) -> Result<BTreeSet<u32>, Error> {
     let query = format!(
         "SELECT c.oid, pg_relation_size(c.oid) > 0, pg_relation_filenode(c.oid) = relfilenode \
            AND (pg_identify_object_as_address('pg_class'::regclass, c.oid, 0)).object_names = ARRAY[nspname::text, relname::text] \
@@ -122,7 +128,7 @@ async fn filled<P: Platform>(
     let rows = connection.query(&query).await?.into_iter();
     let states: BTreeMap<String, _> =
         rows.map(|[id, is_filled, is_same]| (id, (is_filled == "t", is_same == "t"))).collect();
-    let mut filled = Vec::new();
+    let mut filled = BTreeSet::new();
     for Captured { leaf, table } in captured {
         match states.get(&leaf.id.to_string()) {
             Some((is_filled, true)) => filled.extend(is_filled.then_some(table.id)),

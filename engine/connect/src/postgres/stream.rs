@@ -28,6 +28,8 @@ pub(super) struct Stream {
     /// Everything before this has been read.
     position: Lsn,
     repetition: Option<Repetition>,
+    /// An error that waits until the transactions before it are passed on.
+    failure: Option<Error>,
 }
 
 impl Stream {
@@ -38,6 +40,7 @@ impl Stream {
             changes: Changes::default(),
             transaction: None,
             position,
+            failure: None,
             repetition: Repetition::new(confirmed, position),
         }
     }
@@ -49,18 +52,37 @@ impl Stream {
 
     /// Its position, if it is between two transactions.
     pub(super) fn reached(&self) -> Option<Lsn> {
-        (self.transaction.is_none() && self.is_verified()).then_some(self.position)
+        (self.transaction.is_none() && self.is_verified() && self.failure.is_none()).then_some(self.position)
     }
 
     /// What has arrived, up to the first transaction that ends at `pause` or later.
     pub(super) async fn read<P: Platform>(
         &mut self,
         connection: &mut Connection<P>,
-        mut context: Context<'_, P>,
+        context: Context<'_, P>,
         history: &mut History,
         pause: Option<Lsn>,
     ) -> Result<Vec<Message>, Error> {
+        self.failure.take().map_or(Ok(()), Err)?;
         let mut messages = Vec::new();
+        match self.read_into(&mut messages, connection, context, history, pause).await {
+            Ok(None) => {}
+            Ok(Some(gap)) => return Ok(vec![gap]),
+            Err(error) if messages.is_empty() => return Err(error),
+            Err(error) => self.failure = Some(error),
+        }
+        Ok(messages)
+    }
+
+    /// Returns a gap, if it meets one.
+    async fn read_into<P: Platform>(
+        &mut self,
+        messages: &mut Vec<Message>,
+        connection: &mut Connection<P>,
+        mut context: Context<'_, P>,
+        history: &mut History,
+        pause: Option<Lsn>,
+    ) -> Result<Option<Message>, Error> {
         self.changes.reselected_bytes = 0;
         while self.changes.reselected_bytes < RESELECTED_BYTES_MAX
             && pause.is_none_or(|pause| self.reached() < Some(pause))
@@ -71,7 +93,7 @@ impl Stream {
                     parse_keepalive_message(&data).map_err(|error| connection.unreadable(error))?;
                 if self.transaction.is_none() {
                     if let Some(gap) = self.verify(keepalive.wal_end, history) {
-                        return Ok(vec![gap]);
+                        return Ok(Some(gap));
                     }
                     self.position = self.position.max(keepalive.wal_end);
                 }
@@ -99,7 +121,7 @@ impl Stream {
                 }
                 Output::Begin { xid, timestamp, final_lsn } => {
                     if let Some(gap) = self.verify(final_lsn, history) {
-                        return Ok(vec![gap]);
+                        return Ok(Some(gap));
                     }
                     self.transaction = Some((xid, timestamp.saturating_add(EPOCH)));
                     messages.extend(self.is_verified().then_some(Message::Begin));
@@ -115,12 +137,12 @@ impl Stream {
                     }
                 }
                 output if self.is_verified() => {
-                    self.translate(&mut context, &output, (&data[1..]).get_u64(), &mut messages).await?;
+                    self.translate(&mut context, &output, (&data[1..]).get_u64(), messages).await?;
                 }
                 _ => {}
             }
         }
-        Ok(messages)
+        Ok(None)
     }
 
     /// Ends the repetition if the stream has come to its end.

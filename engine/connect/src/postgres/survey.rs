@@ -86,7 +86,7 @@ impl Survey {
                 let listing = publication::complete(connection, (config, capture), listing).await?;
                 listing.check(config, capture)?;
                 let tables = inventory.update(&listing, config);
-                if tables.is_empty() {
+                if tables.is_empty() && !inventory.has_stale_keys() {
                     self.next = began.after(INTERVAL.max(connection.now().since(began) * 20));
                 } else {
                     let query = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END";

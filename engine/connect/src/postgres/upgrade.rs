@@ -1,11 +1,13 @@
 //! Checks that the keys of a position's tables are still written as they were before positions had an inventory.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use postgres_protocol::escape::escape_identifier;
 use tribunal_engine::driver::Platform;
 
 use super::connection::Connection;
+use super::keys::Keys;
 use super::listing::Listing;
 use super::types::Kind;
 use super::{PostgresConfig, catalog, publication, rows};
@@ -19,10 +21,11 @@ const ESCAPED: &str = r"[\x0b\x0e\x0f\x1a-\x1f\U00010000-\U0010ffff]";
 pub(super) async fn check_keys<P: Platform>(
     connection: &mut Connection<P>,
     (config, capture): (&PostgresConfig, &CaptureConfig),
-    converter: Converter,
     listing: &Listing,
+    keys: &mut Keys,
 ) -> Result<(), Error> {
-    let tables =
+    let converter = config.key_converter;
+    let mut tables =
         rows::of_tables(connection, config, listing.captured(config).map(|captured| captured.table)).await?;
     let definitions = catalog::definitions(connection, tables.keys().copied()).await?;
     let mut changed = BTreeSet::new();
@@ -57,7 +60,9 @@ pub(super) async fn check_keys<P: Platform>(
         }
     }
     if changed.is_empty() {
-        return Ok(());
+        return tables
+            .values_mut()
+            .try_for_each(|rows| keys.settle(Rc::make_mut(&mut rows.table), config, capture).map(drop));
     }
     Err(Error::Fatal(format!(
         "the stored position is from an earlier release, which wrote other keys to {}. Keys now equal Debezium's, so rows would move to \
