@@ -40,6 +40,9 @@ class Mirror(Flow):
         """What the group gets in a cluster. Without a synced offset, that is nothing."""
         wanted, got = {TopicPartition(topic, record.partition): record.offset + 1 for record in read(cluster, topic)}, []
         with closing(member(cluster, self.group, topic, reset="latest")) as consumer:
+            # kafka-python can stay without an assignment if it joins without metadata, or if a poll ends during the join.
+            consumer.partitions_for_topic(topic)
+            got.extend(itertools.chain(*consumer.poll(5000).values()))
 
             def is_done():
                 got.extend(itertools.chain(*consumer.poll(200).values()))

@@ -96,7 +96,7 @@ class OldKafka(Flow):
         mirror = self.start()
         self.await_copies(1)
         self.assertRegex(self.log.read_text(), rf"cannot create {self.alias}.a-{self.topic} in west.*INVALID_CONFIG.*message.format.version.*config.properties.exclude")
-        self.assertEqual(self.verdict()[1], [1, 0])
+        self.wait_for("lag of the refused topic alone", lambda: self.verdict()[1] == [1, 0])
         self.stop(mirror)
 
     def test_a_topic_whose_settings_cannot_be_read_waits_for_them(self):
