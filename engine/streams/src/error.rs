@@ -1,6 +1,7 @@
 //! Why an application stops.
 
 use tribunal_engine::client::ClientError;
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
 
 use crate::SerdeError;
@@ -50,9 +51,27 @@ pub enum Error {
         /// The answer.
         error: ClientError,
     },
+    /// A source or a changelog cannot be fetched: a permission is missing, or a batch is corrupt.
+    #[error("cannot fetch {partition}: {error}. {}", remedy(*error))]
+    Fetch {
+        /// The partition.
+        partition: TopicPartition,
+        /// What the broker has answered, or what is wrong with the batch.
+        error: ErrorCode,
+    },
     /// A custom processor has failed.
     #[error("a processor failed: {0}")]
     Processor(Box<dyn std::error::Error + Send + Sync>),
+}
+
+fn remedy(error: ErrorCode) -> &'static str {
+    match error {
+        ErrorCode::TopicAuthorizationFailed => "Allow the application to READ this topic",
+        ErrorCode::CorruptMessage | ErrorCode::InvalidRecord => {
+            "A batch is corrupt: elect a replica with an intact log, or in a source move the group's offset past the batch"
+        }
+        _ => "The log of the partition's leader may have the cause",
+    }
 }
 
 impl Error {

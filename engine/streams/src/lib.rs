@@ -42,7 +42,7 @@ mod window;
 
 pub use error::Error;
 pub use plan::{Plan, SubTopology};
-pub use record::{RawRecord, Record};
+pub use record::{Output, RawRecord, Record};
 pub use runtime::{Application, Config, Event, Observer, ProcessingGuarantee, internal_topics};
 pub use serdes::{Field, Json, Serde, SerdeError, ToField};
 #[cfg(feature = "persistent")]

@@ -50,6 +50,14 @@ impl Plan {
         self.sub_topologies.iter().flat_map(|part| &part.sources)
     }
 
+    /// The repartition topics in which a window's times also choose the partition, as in Kafka Streams. The others are joined or merged
+    /// with a source topic, so their keys must be where a sink puts them.
+    pub(crate) fn hashed_whole(&self) -> BTreeSet<TopicName> {
+        let is_internal =
+            |part: &&SubTopology| part.sources.iter().all(|topic| self.repartition_topics.contains(topic));
+        self.sub_topologies.iter().filter(is_internal).flat_map(|part| &part.sources).cloned().collect()
+    }
+
     /// The repartition topics and the changelog topics.
     pub fn internal_topics(&self) -> impl Iterator<Item = TopicName> {
         let stores = self.sub_topologies.iter().flat_map(|part| &part.stores);

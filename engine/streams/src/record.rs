@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use tribunal_engine::client::Headers;
+use tribunal_engine::id::TopicName;
 
 /// A record in a topology.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,4 +26,16 @@ pub struct RawRecord {
     pub timestamp: i64,
     /// Its headers.
     pub headers: Headers,
+}
+
+/// A record that a task writes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Output {
+    /// A sink, repartition or dead-letter topic.
+    pub topic: TopicName,
+    /// The record.
+    pub record: RawRecord,
+    /// The bytes that choose its partition, if they are not its key.
+    pub partition_key: Option<Bytes>,
 }

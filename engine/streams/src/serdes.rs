@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::Error;
+use crate::{Error, RawRecord};
 
 /// Why bytes are not a value of a type, or a value has no bytes.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -27,16 +27,24 @@ pub trait Serde: Clone + 'static {
     fn serialize(&self) -> Result<Bytes, SerdeError>;
     /// The value that these bytes stand for.
     fn deserialize(bytes: Bytes) -> Result<Self, SerdeError>;
+    /// The part of a key's bytes that chooses its partition; `None` for all of them.
+    fn partition_key(_bytes: &Bytes) -> Option<Bytes> {
+        None
+    }
 }
 
 /// The key or the value of a record: a [`Serde`], or an `Option` of one if it can be null.
 ///
-/// A source drops the records that have a null where its type has none.
+/// A record with a null where its type has none is [unreadable](crate::OnUnreadable).
 pub trait Field: Clone + 'static {
     /// `None` for null.
     fn write(&self) -> Result<Option<Bytes>, SerdeError>;
     /// `None` if the bytes are null and the type cannot be.
     fn read(bytes: Option<Bytes>) -> Result<Option<Self>, SerdeError>;
+    /// See [`Serde::partition_key`].
+    fn partitioned_by(_bytes: &Bytes) -> Option<Bytes> {
+        None
+    }
     /// Whether it is null.
     fn is_null(&self) -> bool {
         false
@@ -51,6 +59,10 @@ impl<T: Serde> Field for T {
     fn read(bytes: Option<Bytes>) -> Result<Option<T>, SerdeError> {
         bytes.map(T::deserialize).transpose()
     }
+
+    fn partitioned_by(bytes: &Bytes) -> Option<Bytes> {
+        T::partition_key(bytes)
+    }
 }
 
 impl<T: Serde> Field for Option<T> {
@@ -60,6 +72,10 @@ impl<T: Serde> Field for Option<T> {
 
     fn read(bytes: Option<Bytes>) -> Result<Option<Option<T>>, SerdeError> {
         bytes.map(T::deserialize).transpose().map(Some)
+    }
+
+    fn partitioned_by(bytes: &Bytes) -> Option<Bytes> {
+        T::partition_key(bytes)
     }
 
     fn is_null(&self) -> bool {
@@ -83,6 +99,15 @@ impl ToField for &str {
     fn to_field(&self) -> Result<Option<Bytes>, SerdeError> {
         Ok(Some(Bytes::copy_from_slice(self.as_bytes())))
     }
+}
+
+/// The key and the value of a record.
+pub(crate) fn typed<K: Field, V: Field>(record: &RawRecord) -> Result<(K, V), SerdeError> {
+    let null = |field: &str| {
+        SerdeError(format!("its {field} is null; to read such records, make the {field}'s type an Option"))
+    };
+    let key = K::read(record.key.clone())?.ok_or_else(|| null("key"))?;
+    Ok((key, V::read(record.value.clone())?.ok_or_else(|| null("value"))?))
 }
 
 /// The bytes of a field that a topology has computed.

@@ -6,9 +6,9 @@ use tribunal_engine::variant::StreamsBug;
 
 use crate::store::Store;
 use crate::topology::{Context, Punctuator, Source};
-use crate::{Builder, Error, Plan, Punctuation, RawRecord, SerdeError};
+use crate::{Builder, Error, Output, Plan, Punctuation, RawRecord, SerdeError};
 
-/// What happens to a record that cannot be deserialized, or has no valid timestamp.
+/// What happens to a record that cannot be deserialized, has a null that its type cannot hold, or has no valid timestamp.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum OnUnreadable {
     /// The application stops, and meets the record again when it restarts.
@@ -68,6 +68,7 @@ impl Task {
             punctuators: punctuators.map(|punctuator| (punctuator, None)).collect(),
             context: Context {
                 stores: graph.stores.into_iter().map(|(store, _)| store).collect(),
+                hashed_whole: plan.hashed_whole(),
                 ..Context::default()
             },
             on_unreadable: OnUnreadable::Stop,
@@ -121,15 +122,9 @@ impl Task {
         if record.timestamp < 0 {
             return Err(SerdeError::new("it has no valid timestamp"));
         }
-        let Source { readers, clocks, .. } = &mut self.sources[source];
-        for reader in readers {
-            match reader(&mut self.context, record)? {
-                Some(Ok(())) => {}
-                Some(failed) => return Ok(failed),
-                None => {
-                    self.context.nulls += 1;
-                    clocks.iter().for_each(|store| _ = self.context.stores[*store].observe(record.timestamp));
-                }
+        for reader in &mut self.sources[source].readers {
+            if let Err(failed) = reader(&mut self.context, record)? {
+                return Ok(Err(failed));
             }
         }
         Ok(Ok(()))
@@ -164,7 +159,11 @@ impl Task {
                     .headers
                     .extend(headers.map(|(name, value)| (Bytes::from(name), Some(Bytes::from(value)))));
                 record.timestamp = record.timestamp.max(0);
-                self.context.outputs.push((TopicName::new(dead_letters), record));
+                self.context.outputs.push(Output {
+                    topic: TopicName::new(dead_letters),
+                    record,
+                    partition_key: None,
+                });
             }
         }
         Ok(())
@@ -194,7 +193,7 @@ impl Task {
     }
 
     /// Takes the records for sink, repartition and dead-letter topics, in order.
-    pub fn outputs(&mut self) -> impl Iterator<Item = (TopicName, RawRecord)> {
+    pub fn outputs(&mut self) -> impl Iterator<Item = Output> {
         self.context.outputs.drain(..)
     }
 
@@ -253,7 +252,7 @@ impl Task {
 pub struct Dropped {
     /// They came after their windows had closed.
     pub late: u64,
-    /// They had a null key or value where none can be used.
+    /// An aggregate, a table or a join had no use for their null key or value.
     pub nulls: u64,
     /// They could not be read, and were skipped or sent to the dead-letter topic.
     pub unreadable: u64,

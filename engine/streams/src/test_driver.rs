@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use tribunal_engine::id::TopicName;
 
+use crate::serdes::typed;
 use crate::window::millis;
 use crate::{
-    Builder, Dropped, Error, Field, OnUnreadable, Plan, RawRecord, Record, SerdeError, Task, ToField,
+    Builder, Dropped, Error, Field, OnUnreadable, Output, Plan, RawRecord, Record, SerdeError, Task, ToField,
 };
 
 /// Runs a topology on one partition of each topic, one record at a time, as Kafka's `TopologyTestDriver` does.
@@ -98,13 +99,10 @@ impl TestDriver {
     /// # Errors
     /// One of them is not of these types.
     pub fn read<K: Field, V: Field>(&mut self, topic: &str) -> Result<Vec<Record<K, V>>, Error> {
-        let typed = |record: RawRecord| {
-            let fields = K::read(record.key)?.zip(V::read(record.value)?);
-            let (key, value) =
-                fields.ok_or_else(|| SerdeError::new("a key or a value is null; read it as an Option"))?;
-            Ok(Record { key, value, timestamp: record.timestamp })
+        let read = |record: RawRecord| {
+            typed(&record).map(|(key, value)| Record { key, value, timestamp: record.timestamp })
         };
-        let records: Result<_, SerdeError> = self.read_raw(topic).into_iter().map(typed).collect();
+        let records: Result<_, SerdeError> = self.read_raw(topic).into_iter().map(read).collect();
         records.map_err(|problem| Error::Topics(format!("cannot read a record of {topic}: {problem}")))
     }
 
@@ -146,7 +144,7 @@ impl TestDriver {
                 task.changelog()?
                     .into_iter()
                     .for_each(|(store, record)| self.changelogs.entry(store).or_default().push(record));
-                for (topic, record) in task.outputs() {
+                for Output { topic, record, .. } in task.outputs() {
                     self.outputs.entry(topic.clone()).or_default().push(record.clone());
                     waiting.push_back((topic, record));
                 }

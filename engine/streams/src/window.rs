@@ -101,7 +101,8 @@ impl JoinWindows {
     }
 }
 
-/// A key in a time window. As in Kafka Streams, its bytes are those of the key and then the start.
+/// A key in a time window. As in Kafka Streams, its bytes are those of the key and then the start, and only the key chooses
+/// its partition.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Windowed<K> {
     /// The key.
@@ -110,7 +111,8 @@ pub struct Windowed<K> {
     pub start: i64,
 }
 
-/// A key in a session. As in Kafka Streams, its bytes are those of the key, then the end, then the start.
+/// A key in a session. As in Kafka Streams, its bytes are those of the key, then the end, then the start, and only the key
+/// chooses its partition.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Session<K> {
     /// The key.
@@ -143,6 +145,10 @@ impl<K: Field> Serde for Windowed<K> {
     fn deserialize(bytes: Bytes) -> Result<Windowed<K>, SerdeError> {
         without_times(bytes).map(|(key, [start])| Windowed { key, start })
     }
+
+    fn partition_key(bytes: &Bytes) -> Option<Bytes> {
+        Some(bytes.slice(..bytes.len().checked_sub(8)?))
+    }
 }
 
 impl<K: Field> Serde for Session<K> {
@@ -152,5 +158,9 @@ impl<K: Field> Serde for Session<K> {
 
     fn deserialize(bytes: Bytes) -> Result<Session<K>, SerdeError> {
         without_times(bytes).map(|(key, [end, start])| Session { key, start, end })
+    }
+
+    fn partition_key(bytes: &Bytes) -> Option<Bytes> {
+        Some(bytes.slice(..bytes.len().checked_sub(16)?))
     }
 }

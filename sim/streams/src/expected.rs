@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::id::{PartitionIndex, TopicName, TopicPartition};
-use tribunal_streams::{Config, Error, Plan, RawRecord, SubTopology, Task};
+use tribunal_streams::{Config, Error, Output, Plan, RawRecord, SubTopology, Task};
 
 use crate::journal::Processing;
 use crate::{FinalRead, Journal, Pipeline, Topology, model};
@@ -115,7 +115,7 @@ impl Expected {
                         task.process(input.topic, input.offset, input.record.clone())
                     })?;
                 }
-                for (topic, result) in task.outputs() {
+                for Output { topic, record: result, .. } in task.outputs() {
                     expected.results.entry(topic).or_default().push((Some((index, partition)), result));
                 }
                 expected.late += task.dropped().late;

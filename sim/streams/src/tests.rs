@@ -68,7 +68,7 @@ impl Run {
                 tasks[part].process(&topic, offset, record).expect("it is processed");
                 run.recorder.processed(&partition, offset);
                 run.read.committed.insert(partition, offset + 1);
-                waiting.extend(tasks[part].outputs());
+                waiting.extend(tasks[part].outputs().map(|output| (output.topic, output.record)));
             }
         }
         run.journal.borrow_mut().is_ending = true;

@@ -156,7 +156,7 @@ impl Tasks {
             if inputs.all.iter().any(|input| consumer.position(&input.partition).is_some()) {
                 task.tick(now.wall.0)?;
             }
-            task.outputs().for_each(|(topic, record)| writer.write(topic, record));
+            task.outputs().for_each(|output| writer.write(output));
             for input in inputs.all.iter().filter(|_| inputs.all.len() > 1) {
                 if input.records.len() >= BUFFERED_MAX {
                     consumer.pause(&input.partition)

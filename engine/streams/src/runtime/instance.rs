@@ -183,7 +183,9 @@ impl<P: Platform> Instance<P> {
             Phase::Unassigned | Phase::Starting => Ok(()),
             Phase::Restoring(restoration) => {
                 if !restoration.is_complete() {
-                    restoration.advance(&self.restorer, &self.topics, &mut self.tasks).await?;
+                    restoration
+                        .advance(&self.application, &self.restorer, &self.topics, &mut self.tasks)
+                        .await?;
                 }
                 if restoration.is_complete() {
                     let restored = restoration.records;
@@ -228,6 +230,9 @@ impl<P: Platform> Instance<P> {
             | ConsumerEvent::Truncated { partition, from, to } => {
                 self.application.tell(&Event::InputLost { partition, from: from.0, to: to.0 });
                 Ok(())
+            }
+            ConsumerEvent::FetchFailed { partition, error } => {
+                self.application.fetch_failed(partition, error)
             }
             _ => Ok(()),
         }

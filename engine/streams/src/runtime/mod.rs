@@ -14,6 +14,7 @@ use std::rc::Rc;
 
 use tribunal_engine::client::Kafka;
 use tribunal_engine::driver::Platform;
+use tribunal_engine::error::ErrorCode;
 use tribunal_engine::id::TopicPartition;
 use tribunal_engine::variant::{ProtocolVariant, StreamsBug};
 
@@ -54,6 +55,13 @@ pub enum Event {
         from: i64,
         /// Where it goes on.
         to: i64,
+    },
+    /// A fetch from a source or a changelog has failed with an error that may pass, and is repeated.
+    FetchFailed {
+        /// The partition.
+        partition: TopicPartition,
+        /// What the broker has answered.
+        error: ErrorCode,
     },
 }
 
@@ -193,6 +201,16 @@ impl Application {
 
     fn tell(&self, event: &Event) {
         (self.listener)(event);
+    }
+
+    /// As in Kafka Streams, a missing permission or a batch that cannot be read is fatal.
+    fn fetch_failed(&self, partition: TopicPartition, error: ErrorCode) -> Result<(), Error> {
+        let may_pass = error.is_retriable() || error == ErrorCode::UnknownServerError;
+        if !may_pass || error == ErrorCode::CorruptMessage {
+            return Err(Error::Fetch { partition, error });
+        }
+        self.tell(&Event::FetchFailed { partition, error });
+        Ok(())
     }
 
     fn open_backend(&self, changelog: &TopicPartition) -> io::Result<Box<dyn Backend>> {

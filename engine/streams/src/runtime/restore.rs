@@ -9,10 +9,10 @@ use tribunal_engine::message::OffsetSpec;
 use tribunal_engine::offset::Offset;
 use tribunal_engine::time::Duration;
 
-use super::Failure;
 use super::active::Tasks;
 use super::topics::Topics;
 use super::writer::done;
+use super::{Application, Failure};
 use crate::store::Checkpoint;
 use crate::{Error, RawRecord};
 
@@ -77,6 +77,7 @@ impl Restoration {
     /// Applies what one poll gives.
     pub(super) async fn advance<P: Platform>(
         &mut self,
+        application: &Application,
         restorer: &Consumer<P>,
         topics: &Topics,
         tasks: &mut Tasks,
@@ -92,16 +93,21 @@ impl Restoration {
             read.entry(record.partition).or_default().push(raw);
         }
         for event in restorer.take_events() {
-            if let ConsumerEvent::Truncated { partition, .. }
-            | ConsumerEvent::Reset { partition, from: Some(_), .. } = event
-            {
-                tasks
-                    .stores()
-                    .filter(|(changelog, _)| **changelog == partition)
-                    .try_for_each(|(_, store)| store.clear())?;
-                return Err(Failure::Passing(Error::Topics(format!(
-                    "the changelog {partition} has lost records that were restored"
-                ))));
+            match event {
+                ConsumerEvent::Truncated { partition, .. }
+                | ConsumerEvent::Reset { partition, from: Some(_), .. } => {
+                    tasks
+                        .stores()
+                        .filter(|(changelog, _)| **changelog == partition)
+                        .try_for_each(|(_, store)| store.clear())?;
+                    return Err(Failure::Passing(Error::Topics(format!(
+                        "the changelog {partition} has lost records that were restored"
+                    ))));
+                }
+                ConsumerEvent::FetchFailed { partition, error } => {
+                    application.fetch_failed(partition, error)?;
+                }
+                _ => {}
             }
         }
         let unfinished = self.ends.len();

@@ -16,7 +16,7 @@ use tribunal_engine::time::Timestamp;
 use tribunal_engine::variant::StreamsBug;
 
 use super::{Application, Failure, Observer};
-use crate::{Error, RawRecord};
+use crate::{Error, Output, RawRecord};
 
 /// With so many bytes of output, a transaction is committed early. Without transactions, so many are sent before the writer waits.
 const UNCONFIRMED_BYTES_MAX: usize = 8 << 20;
@@ -32,7 +32,7 @@ pub(super) struct Writer<P: Platform> {
     producer: Producer<P>,
     is_transactional: bool,
     /// The outputs of the next transaction. It is open only while it is committed, so a crash seldom holds up readers.
-    held: Vec<(ProducerRecord, Headers)>,
+    held: Vec<Output>,
     /// Without transactions: the outputs whose outcome was not seen yet, each with its size.
     sent: VecDeque<(Sent, usize)>,
     bytes: usize,
@@ -137,16 +137,20 @@ impl<P: Platform> Writer<P> {
         }
     }
 
-    pub(super) fn write(&mut self, topic: TopicName, record: RawRecord) {
+    pub(super) fn write(&mut self, output: Output) {
+        let record = &output.record;
         let bytes = OVERHEAD_BYTES
             + [&record.key, &record.value].into_iter().flatten().map(|field| field.len()).sum::<usize>();
         self.bytes += bytes;
-        let (record, headers) = for_producer(topic, None, record);
         if self.is_transactional {
-            self.held.push((record, headers));
-        } else {
-            self.sent.push_back((self.producer.send_with_headers(record, headers).boxed_local(), bytes));
+            return self.held.push(output);
         }
+        let (record, headers) = for_producer(output.topic, None, output.record);
+        let sent = match output.partition_key {
+            Some(key) => self.producer.send_partitioned_by(record, headers, &key).boxed_local(),
+            None => self.producer.send_with_headers(record, headers).boxed_local(),
+        };
+        self.sent.push_back((sent, bytes));
     }
 
     /// Whether outputs wait for a commit, or for their outcome.
@@ -216,9 +220,13 @@ impl<P: Platform> Writer<P> {
     ) -> Result<Vec<Option<i64>>, Failure> {
         let transaction = self.producer.begin().await.map_err(cannot_begin)?;
         self.bytes = 0;
-        self.held
-            .drain(..)
-            .for_each(|(record, headers)| drop(transaction.send_with_headers(record, headers)));
+        for output in self.held.drain(..) {
+            let (record, headers) = for_producer(output.topic, None, output.record);
+            match output.partition_key {
+                Some(key) => drop(transaction.send_partitioned_by(record, headers, &key)),
+                None => drop(transaction.send_with_headers(record, headers)),
+            }
+        }
         let sent = send_changes(changes, |record, headers| {
             transaction.send_with_headers(record, headers).boxed_local()
         });

@@ -1,6 +1,7 @@
 //! How a record gets from one operator to the next, and what operators share.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use tribunal_engine::client::Headers;
@@ -8,14 +9,16 @@ use tribunal_engine::id::TopicName;
 use tribunal_engine::variant::StreamsBug;
 
 use crate::store::Store;
-use crate::{Error, RawRecord};
+use crate::{Error, Output};
 
 /// What the operators of one task work on.
 #[derive(Default)]
 pub(crate) struct Context {
     /// All stores of the topology. Those of other sub-topologies stay empty.
     pub(crate) stores: Vec<Store>,
-    pub(crate) outputs: Vec<(TopicName, RawRecord)>,
+    pub(crate) outputs: Vec<Output>,
+    /// See [`Plan::hashed_whole`](crate::Plan::hashed_whole).
+    pub(crate) hashed_whole: BTreeSet<TopicName>,
     /// Those of the record that is being processed. Its outputs get them.
     pub(crate) headers: Headers,
     /// Records that came too late for all of their windows.

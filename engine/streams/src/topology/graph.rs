@@ -10,14 +10,12 @@ use crate::plan::changelog;
 use crate::store::{Layout, Store};
 use crate::{Plan, RawRecord, SerdeError, SubTopology};
 
-/// Deserializes a record and processes it; `None` if its types have no place for one of its nulls.
-pub(crate) type Reader = Box<dyn FnMut(&mut Context, &RawRecord) -> Result<Option<Flow>, SerdeError>>;
+/// Deserializes a record and processes it.
+pub(crate) type Reader = Box<dyn FnMut(&mut Context, &RawRecord) -> Result<Flow, SerdeError>>;
 
 pub(crate) struct Source {
     pub(crate) topic: TopicName,
     pub(crate) readers: Vec<Reader>,
-    /// The stores whose stream time advances also with a record that is dropped here.
-    pub(crate) clocks: Vec<usize>,
     /// The first source of its sub-topology.
     part: usize,
 }
@@ -59,12 +57,7 @@ impl Graph {
     pub(super) fn source(&mut self, name: &str, reader: Reader) -> usize {
         let topic = self.topic(name);
         let index = self.sources.iter().position(|source| source.topic == topic).unwrap_or_else(|| {
-            self.sources.push(Source {
-                topic,
-                readers: Vec::new(),
-                clocks: Vec::new(),
-                part: self.sources.len(),
-            });
+            self.sources.push(Source { topic, readers: Vec::new(), part: self.sources.len() });
             self.sources.len() - 1
         });
         self.sources[index].readers.push(reader);

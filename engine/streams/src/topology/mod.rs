@@ -28,6 +28,7 @@ pub use table::Table;
 pub use table_aggregate::GroupedTable;
 pub use windowed::{WindowedStream, WindowedTable};
 
+use crate::serdes::typed;
 use crate::{Error, Field, RawRecord, Serde};
 
 /// Where a topology begins.
@@ -50,20 +51,20 @@ impl Builder {
         self.0.borrow_mut()
     }
 
-    /// The records of a topic. Those with a null key or value are dropped, unless its type is an `Option`.
+    /// The records of a topic. One with a null key or value is [unreadable](crate::OnUnreadable), unless that type is an `Option`.
     #[must_use]
     pub fn stream<K: Field, V: Field>(&self, topic: &str) -> Stream<K, V> {
         let edge = Edge::default();
         let out = edge.clone();
         let reader = move |context: &mut Context, record: &RawRecord| {
-            let fields = K::read(record.key.clone())?.zip(V::read(record.value.clone())?);
-            Ok(fields.map(|(key, value)| out.forward(context, key, value, record.timestamp)))
+            typed(record).map(|(key, value)| out.forward(context, key, value, record.timestamp))
         };
         let source = self.graph().source(topic, Box::new(reader));
         Stream { edge, origin: Origin { builder: self.clone(), sources: vec![source], is_rekeyed: false } }
     }
 
     /// The latest value of each key of a topic, by offset. A null value deletes its key. The store has the topic's name.
+    /// A record with a null key is [unreadable](crate::OnUnreadable), or is dropped if `K` is an `Option`.
     #[must_use]
     pub fn table<K: Field, V: Serde>(&self, topic: &str) -> Table<K, V> {
         self.stream::<K, Option<V>>(topic).to_table(topic)

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::Origin;
 use super::edge::{Context, Edge, Flow};
 use crate::serdes::written;
-use crate::{Field, RawRecord};
+use crate::{Field, Output, RawRecord};
 
 /// Records in the order of their offsets. A stream can feed any number of operators.
 #[derive(Clone)]
@@ -127,7 +127,8 @@ impl<K: Clone + 'static, V: Clone + 'static> Stream<K, V> {
 }
 
 impl<K: Field, V: Field> Stream<K, V> {
-    /// Writes the records to a topic, which must exist. The bytes of the key choose the partition, as in the Java producer.
+    /// Writes the records to a topic, which must exist. As in Kafka Streams, the bytes of the key choose the partition, without the
+    /// times of a window.
     pub fn to(&self, topic: &str) {
         let topic = self.origin.graph().topic(topic);
         self.origin.graph().sinks.push((topic.clone(), self.origin.sources[0]));
@@ -138,7 +139,9 @@ impl<K: Field, V: Field> Stream<K, V> {
                 timestamp,
                 headers: context.headers.clone(),
             };
-            context.outputs.push((topic.clone(), record));
+            let partition_key = record.key.as_ref().and_then(K::partitioned_by);
+            let partition_key = partition_key.filter(|_| !context.hashed_whole.contains(&topic));
+            context.outputs.push(Output { topic: topic.clone(), record, partition_key });
             Ok(())
         });
     }

@@ -82,11 +82,6 @@ impl<K: Field, V: Field> Stream<K, V> {
         let store = |part: &str| origin.store(&format!("{name}-{part}"), Layout::Window);
         let (stores, unmatched) =
             (["right", "left"].map(store), is_outer.contains(&true).then(|| store("unmatched")));
-        for (side, input) in [(LEFT, &left.origin), (RIGHT, &right.origin)] {
-            for source in &input.sources {
-                origin.graph().sources[*source].clocks.extend([stores[side]].into_iter().chain(unmatched));
-            }
-        }
         let (reach, grace, edge) = ([windows.before, windows.after], windows.grace, Edge::default());
         let join = Rc::new(Join {
             stores,

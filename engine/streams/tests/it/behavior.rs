@@ -67,6 +67,41 @@ fn sums(builder: &Builder) {
 }
 
 #[test]
+fn a_null_that_its_type_cannot_hold_is_unreadable() {
+    let copy = |builder: &Builder| builder.stream::<String, String>("a").to("out");
+    let table = |builder: &Builder| builder.table::<String, String>("a").to("out");
+    let (some, none) = (Some("x".to_owned()), None::<String>);
+    for (topology, key, value, field) in [
+        (copy as fn(&Builder), &none, &some, "key"),
+        (copy, &some, &none, "value"),
+        (table, &none, &some, "key"),
+    ] {
+        let stopped = TestDriver::new(topology).unwrap().pipe("a", key.clone(), value.clone(), 1);
+        let message = stopped.unwrap_err().to_string();
+        let expected = format!(
+            "offset 0 of a/0: its {field} is null; to read such records, make the {field}'s type an Option"
+        );
+        assert!(message.contains(&expected), "{message}");
+        let mut skipping = TestDriver::new(topology).unwrap().on_unreadable(OnUnreadable::Skip);
+        skipping.pipe("a", key.clone(), value.clone(), 1).unwrap();
+        assert_eq!((skipping.dropped().unreadable, skipping.read_raw("out").len()), (1, 0));
+    }
+}
+
+#[test]
+fn a_record_without_a_key_is_read_as_an_option() {
+    let rekey = |builder: &Builder| {
+        builder.stream::<Option<String>, String>("a").rekey(|_, line| line.to_uppercase()).to("out");
+    };
+    let mut driver = TestDriver::new(rekey).unwrap();
+    driver.pipe("a", None::<String>, "x", 1).unwrap();
+    assert_eq!(
+        driver.read("out").unwrap(),
+        [Record { key: "X".to_owned(), value: "x".to_owned(), timestamp: 1 }]
+    );
+}
+
+#[test]
 fn a_record_that_cannot_be_read_stops_the_application_or_is_set_aside() {
     let with = |action| {
         let mut driver = TestDriver::new(sums).unwrap().on_unreadable(action);

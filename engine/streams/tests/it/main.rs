@@ -2,4 +2,5 @@
 
 mod behavior;
 mod recorded;
+mod released;
 mod topologies;

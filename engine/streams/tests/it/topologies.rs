@@ -25,7 +25,7 @@ fn table(builder: &Builder, topic: &str) -> Table<Text, String> {
 
 /// The values of `a`, without nulls.
 fn grouped(builder: &Builder) -> GroupedStream<Text, String> {
-    builder.stream("a").group_by_key()
+    a(builder).flat_map_values(|value| value).group_by_key()
 }
 
 pub(crate) fn text(value: Option<impl Display>) -> String {
@@ -76,12 +76,11 @@ fn counted_sessions(grace: u64, finals: bool) -> Topology {
 fn stream_join(kind: &str, windows: JoinWindows) -> Topology {
     let kind = kind.to_owned();
     Box::new(move |builder| {
-        // Without an Option for the values, the source drops nulls, and the join must still learn their time.
-        let [left, right] = ["a", "b"].map(|topic| builder.stream::<Text, String>(topic));
+        let [left, right] = ["a", "b"].map(|topic| builder.stream::<Text, Text>(topic));
         let joined = match kind.as_str() {
-            "inner" => left.join("j", &right, windows, |left, right| pair(Some(left), Some(right))),
-            "left" => left.left_join("j", &right, windows, |left, right| pair(Some(left), right)),
-            _ => left.outer_join("j", &right, windows, pair),
+            "inner" => left.join("j", &right, windows, pair),
+            "left" => left.left_join("j", &right, windows, |left, right| pair(left, right.flatten())),
+            _ => left.outer_join("j", &right, windows, |left, right| pair(left.flatten(), right.flatten())),
         };
         joined.to("out");
     })

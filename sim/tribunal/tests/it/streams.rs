@@ -2,14 +2,22 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::os::unix::fs::FileExt as _;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use tribunal::client::{Kafka, NewTopic, ProducerRecord, TopicPartition, block_on};
 use tribunal::streams::{Application, Builder, Error, Event, OnUnreadable, ProcessingGuarantee};
 use tribunal_engine::driver::real::RealPlatform;
-use tribunal_engine::driver::{Clock as _, Platform as _};
+use tribunal_engine::driver::{Clock as _, Platform as _, watch};
+use tribunal_engine::error::ErrorCode;
+use tribunal_engine::id::NodeId;
+use tribunal_engine::message::ApiKey;
+use tribunal_engine::rng::Rng;
+use tribunal_serve::{ClusterPlan, ServerProperties};
+use tribunal_stage::{Options, RequestRule, Stage, Treatment, within};
 
 use super::serve::Served;
 
@@ -27,16 +35,30 @@ fn word_count(builder: &Builder) {
 
 /// Does `work` with a cluster that has the topics of [`word_count`].
 fn with_cluster(work: impl AsyncFnOnce(&Kafka<RealPlatform>)) {
-    let served =
-        Served::start(&["--port", "0", "--brokers", "1", "--config", "group.initial.rebalance.delay.ms=0"]);
+    let said = with_served(&[], async |kafka| {
+        create_topics(kafka).await;
+        work(kafka).await;
+    });
+    assert_eq!(said, "");
+}
+
+/// Does `work` with a cluster that is served with these arguments, and returns its warnings.
+pub(crate) fn with_served(arguments: &[&str], work: impl AsyncFnOnce(&Kafka<RealPlatform>)) -> String {
+    let own = ["--port", "0", "--brokers", "1", "--config", "group.initial.rebalance.delay.ms=0"];
+    let served = Served::start(&[&own, arguments].concat());
     let kafka = Kafka::connect(&served.bootstrap[0].to_string()).expect("an address");
     block_on(async {
-        for topic in ["lines", "counts", "dead"] {
-            kafka.admin().create_topic(NewTopic::new(topic, 2, 1)).await.into_result().expect("created");
-        }
         kafka.platform().clock().timeout(Duration::from_secs(120), work(&kafka)).await.expect("in time");
     });
-    assert_eq!(served.stop(), (Some(0), String::new()));
+    let (code, said) = served.stop();
+    assert_eq!(code, Some(0), "{said}");
+    said
+}
+
+async fn create_topics(kafka: &Kafka<RealPlatform>) {
+    for topic in ["lines", "counts", "dead"] {
+        kafka.admin().create_topic(NewTopic::new(topic, 2, 1)).await.into_result().expect("created");
+    }
 }
 
 async fn write(kafka: &Kafka<RealPlatform>, line: &'static [u8]) {
@@ -49,7 +71,11 @@ async fn write(kafka: &Kafka<RealPlatform>, line: &'static [u8]) {
 }
 
 /// Runs until it has committed so many records, and says how many changelog records it restored.
-async fn process(application: &Application, kafka: &Kafka<RealPlatform>, wanted: u64) -> Result<u64, Error> {
+pub(crate) async fn process(
+    application: &Application,
+    kafka: &Kafka<RealPlatform>,
+    wanted: u64,
+) -> Result<u64, Error> {
     let counts = Rc::new((Cell::new(0), Cell::new(0)));
     let own = Rc::clone(&counts);
     let application = application.clone().on_event(move |event| match event {
@@ -119,6 +145,78 @@ fn an_unreadable_record_stops_it_until_there_is_a_dead_letter_topic() {
         process(&application, kafka, 1).await.expect("it goes on");
         assert_eq!(read(kafka, "dead", 1).await, "=\\xff");
     });
+}
+
+#[test]
+fn a_corrupt_batch_in_a_source_or_a_changelog_stops_it() {
+    for topic in ["lines", "words-counts-changelog"] {
+        let directory = tempfile::tempdir().expect("a directory");
+        let data = ["--data", directory.path().to_str().expect("text")];
+        let application = application(ProcessingGuarantee::AtLeastOnce);
+        let corrupt = |partition: &i32| {
+            let path = directory.path().join(format!("broker-1/{topic}-{partition}/{:020}.log", 0));
+            let bytes = std::fs::read(&path).unwrap_or_default();
+            let Some(at) = bytes.windows(12).position(|text| text == b"unmistakable") else { return false };
+            let file = std::fs::File::options().write(true).open(path).expect("the segment");
+            file.write_all_at(b"X", at as u64).is_ok()
+        };
+        with_served(&data, async |kafka| {
+            create_topics(kafka).await;
+            write(kafka, b"unmistakable").await;
+            if topic != "lines" {
+                process(&application, kafka, 2).await.expect("it runs");
+            }
+            let partition = (0..2).find(corrupt).expect("a log has the record");
+            let error = process(&application, kafka, 1).await.expect_err("it stops").to_string();
+            assert!(
+                error.starts_with(&format!("cannot fetch {topic}/{partition}: CORRUPT_MESSAGE")),
+                "{error}"
+            );
+        });
+    }
+}
+
+#[test]
+fn a_source_that_may_not_be_read_stops_it_and_a_passing_error_is_reported() {
+    let mut properties = ServerProperties::default();
+    properties.add_flag("group.initial.rebalance.delay.ms=0").expect("a setting");
+    let plan = ClusterPlan::new(1, None, 0, properties, false).expect("valid");
+    let work = async {
+        let options = Options { first_port: 0, clients: 1, hear: Arc::new(|_, _| {}), publish: None };
+        let stage = Stage::start(&plan, options).await.expect("a cluster");
+        let refuse = |error| {
+            stage.intercept(RequestRule {
+                treatment: Treatment::Refuse(vec![(ApiKey::Fetch, error)]),
+                apis: vec![ApiKey::Fetch],
+                brokers: vec![NodeId(1)],
+                clients: vec![0],
+                topics: None,
+                share: 1.0,
+                most: None,
+                rng: RefCell::new(Rng::from_seed(1)),
+            })
+        };
+        let kafka = Kafka::connect(stage.bootstrap(0)).expect("an address");
+        create_topics(&kafka).await;
+        let application = application(ProcessingGuarantee::AtLeastOnce);
+        let (fault, heard) = (refuse(ErrorCode::UnknownServerError), watch::Sender::new(false));
+        let mut has_failed = heard.subscribe();
+        let listening = application.clone().on_event(move |event| {
+            if matches!(event, Event::FetchFailed { error: ErrorCode::UnknownServerError, .. }) {
+                heard.send_replace(true);
+            }
+        });
+        listening.run_until(&kafka, has_failed.wait_for(|has| *has)).await.expect("it goes on");
+        drop(fault);
+        let _fault = refuse(ErrorCode::TopicAuthorizationFailed);
+        let error = application.run(&kafka).await.expect_err("it stops").to_string();
+        assert!(
+            error.starts_with("cannot fetch lines/") && error.contains("TOPIC_AUTHORIZATION_FAILED. Allow"),
+            "{error}"
+        );
+        stage.close();
+    };
+    block_on(within(Duration::from_secs(120), work)).expect("in time");
 }
 
 #[cfg(feature = "persistent")]
