@@ -67,7 +67,7 @@ pub fn ignored_by_java(bytes: &[u8]) -> Option<String> {
         ([0xff, 0xfe, ..] | [0xfe, 0xff, ..], _) => {
             Some("Kafka ignores every setting of a UTF-16 file".to_owned())
         }
-        ([0xef, 0xbb, 0xbf, ..], Ok((name, _))) if first.number == 1 => {
+        ([0xef, 0xbb, 0xbf, ..], Ok((name, _))) if first.number == 1 && first.is_setting => {
             Some(format!("Kafka ignores `{name}` after a byte-order mark"))
         }
         _ => None,

@@ -9,6 +9,7 @@
 mod detect;
 mod form;
 mod names;
+mod needed;
 mod placeholder;
 mod reader;
 mod redact;

@@ -3,21 +3,15 @@
 //! Files hold much that is not about Kafka, such as the credentials of a database, so they keep only the values that are read.
 //! Properties that are written in a scenario lose only the values of names that look secret.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
 
 use tribunal_engine::config::properties;
 use tribunal_engine::config::secrets::{HIDDEN, is_secret, shown};
 
 use crate::detect::{BYTE_ORDER_MARK, Form};
-use crate::form::{self, describe, environment, java_log};
-use crate::names::{endings, relaxed, squashed};
-use crate::unsupported;
+use crate::form::{self, Layout, describe, environment, java_log};
+use crate::needed::{is_needed, referred_to};
 use crate::yaml::{File, Kind, Node};
-
-/// Keys whose values a form reads, besides Kafka's settings.
-static READ: LazyLock<BTreeSet<String>> =
-    LazyLock::new(|| form::keys().chain(unsupported::names()).map(squashed).collect());
 
 /// The text of a file without its secrets. Applying it again changes nothing.
 #[must_use]
@@ -28,45 +22,39 @@ pub fn without_secrets(file: &str, text: &str) -> String {
         Form::Properties if file.is_empty() => properties::without_secrets(rest),
         Form::Properties => only_read(&properties::without_secrets(rest)),
         Form::Environment => each_line(&|line| match environment::assignment(line) {
-            Some((name, value)) if is_shown(name, value) => format!("{name}={value}"),
+            Some((name, value)) if is_needed(name, value) => format!("{name}={value}"),
             Some((name, _)) => format!("{name}={HIDDEN}"),
             None => String::new(),
         }),
-        Form::JavaLog => java_log::only_settings(rest, &is_shown),
-        Form::Describe => each_line(&|line| describe::only_settings(line, &is_shown)),
+        Form::JavaLog => java_log::only_settings(rest, &is_needed),
+        Form::Describe => each_line(&|line| describe::only_settings(line, &is_needed)),
         Form::Yaml(Ok(file)) => yaml(&file, rest),
         Form::Yaml(Err(_)) => format!("{HIDDEN}{}", "\n".repeat(rest.matches('\n').count())),
     };
     format!("{}{hidden}", &text[..text.len() - rest.len()])
 }
 
-/// Whether a value may be read, and is not a secret.
-fn is_shown(name: &str, value: &str) -> bool {
-    let is_read = |ending: &&str| relaxed(ending).is_some() || READ.contains(&squashed(ending));
-    endings(name).iter().any(is_read) && shown(name, value) == value
-}
-
-/// The names that placeholders refer to.
-fn referenced(text: &str) -> BTreeSet<&str> {
-    text.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next()).collect()
-}
-
 /// A properties file without its comments and the values that are not read.
 fn only_read(text: &str) -> String {
-    let referenced = referenced(text);
-    let written: Vec<&str> = text.split('\n').collect();
+    let (parsed, written) = (properties::lines(text), text.split('\n').collect::<Vec<_>>());
+    let settings = parsed.iter().filter_map(|line| line.setting.as_ref().ok());
+    let referred_to =
+        referred_to(&settings.map(|(name, value)| (name.as_str(), value.as_str())).collect::<Vec<_>>());
     let mut lines: Vec<String> =
         written.iter().map(|line| if line.trim_end() == "#---" { "#---" } else { "" }.to_owned()).collect();
-    for line in properties::lines(text) {
+    for line in &parsed {
         let first = written.len().min(line.number) - 1;
-        match line.setting {
-            Ok((name, value)) if !is_shown(&name, &value) && !referenced.contains(name.as_str()) => {
+        match &line.setting {
+            Ok((name, value)) if !is_needed(name, value) && !referred_to.contains(name.as_str()) => {
                 let is_plain = !name.contains(|c: char| c.is_whitespace() || "=:#!\\".contains(c));
-                lines[first] = if is_plain { format!("{name}={HIDDEN}") } else { String::new() };
+                lines[first] =
+                    if is_plain && line.is_setting { format!("{name}={HIDDEN}") } else { HIDDEN.to_owned() };
             }
             _ => {
-                let continued =
-                    written[first..].iter().take_while(|line| line.trim_end().ends_with('\\')).count();
+                let goes_on = |line: &&&str| {
+                    line.trim_end_matches('\r').chars().rev().take_while(|c| *c == '\\').count() % 2 == 1
+                };
+                let continued = written[first..].iter().take_while(goes_on).count();
                 lines
                     .iter_mut()
                     .zip(&written)
@@ -83,9 +71,9 @@ fn only_read(text: &str) -> String {
 fn assignment(text: &str) -> Option<String> {
     let (name, value) = text.split_once('=').map(|(name, value)| (name.trim(), value))?;
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
-    // The last line of a key in base64 ends with `=`, too.
-    let is_setting = is_name && !value.trim_matches('=').is_empty();
-    is_setting.then(|| if is_shown(name, value) { text.to_owned() } else { format!("{name}={HIDDEN}") })
+    let is_setting =
+        is_name && !value.is_empty() && properties::lines(text).first().is_some_and(|line| line.is_setting);
+    is_setting.then(|| if is_needed(name, value) { text.to_owned() } else { format!("{name}={HIDDEN}") })
 }
 
 /// What happens to a scalar. An alias gives it several names, and the last of these in order wins.
@@ -99,9 +87,7 @@ enum Treatment {
 }
 
 fn yaml(file: &File, text: &str) -> String {
-    let referenced = referenced(text);
-    let mut found = BTreeMap::new();
-    file.documents.iter().for_each(|document| treat(document, "", &referenced, &mut found));
+    let found = treatments(&file.documents);
     let (mut hidden, mut end) = (String::new(), 0);
     for (at, is_key) in &file.scalars {
         let (Some(before), Some(written)) = (text.get(end..at.start), text.get(at.clone())) else { continue };
@@ -112,6 +98,8 @@ fn yaml(file: &File, text: &str) -> String {
         hidden += &without_comments(before);
         let in_place = |text: &str| format!("{text}{}", "\n".repeat(written.matches('\n').count()));
         hidden += &match treatment {
+            // In `{ password:x }`, all of it is a key.
+            _ if *is_key && is_secret(written) && written.contains([':', '=', ' ']) => in_place(HIDDEN),
             _ if *is_key => written.to_owned(),
             Treatment::Shown => written.to_owned(),
             Treatment::Assignments if is_block => {
@@ -148,36 +136,58 @@ fn without_comments(text: &str) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Notes the treatment of each scalar by its first byte, with its value and whether it is a block.
-fn treat<'n>(
-    node: &'n Node,
-    path: &str,
-    referenced: &BTreeSet<&str>,
-    found: &mut BTreeMap<usize, (Treatment, &'n str, bool)>,
-) {
+/// The treatment of each scalar by its first byte, with its value and whether it is a block.
+fn treatments(documents: &[Node]) -> BTreeMap<usize, (Treatment, &str, bool)> {
+    let (layout, mut scalars) = (form::layout(documents), Vec::new());
+    documents.iter().for_each(|document| collect(document, "", layout, &mut scalars));
+    let settings: Vec<_> =
+        scalars.iter().filter_map(|(path, node)| Some((path.as_str(), node.text()?))).collect();
+    let (referred_to, mut found) = (referred_to(&settings), BTreeMap::new());
+    for (path, node) in &scalars {
+        let Kind::Scalar { text, at, is_block } = &node.kind else { continue };
+        // Within settings or variables, the keys above them say nothing about a name.
+        let inner = layout.settings.iter().chain(layout.variables).find_map(|keys| below(path, keys));
+        let is_structure = layout.structure.iter().any(|keys| below(path, keys) == Some(""))
+            || layout.variables.iter().any(|keys| below(path, keys) == Some("name"));
+        let is_read = is_needed(inner.unwrap_or(path), text)
+            || (is_structure || referred_to.contains(path.as_str())) && shown(path, text) == *text;
+        let treatment = match () {
+            () if is_secret(path) => Treatment::Secret,
+            () if inner == Some("") && text.contains('=') => Treatment::Assignments,
+            () if is_read && !text.trim().contains('\n') => Treatment::Shown,
+            () => Treatment::Unread,
+        };
+        let known = found.entry(at.start).or_insert((treatment, text.as_str(), *is_block));
+        known.0 = known.0.max(treatment);
+    }
+    found
+}
+
+/// The rest of a path after these keys, if it has them.
+fn below<'p>(path: &'p str, keys: &str) -> Option<&'p str> {
+    path.match_indices(keys).find_map(|(at, _)| {
+        let rest = &path[at + keys.len()..];
+        let starts = at == 0 || path[..at].ends_with('.');
+        rest.strip_prefix('.').or(rest.is_empty().then_some(rest)).filter(|_| starts)
+    })
+}
+
+/// Every scalar with its keys, joined by dots.
+fn collect<'n>(node: &'n Node, path: &str, layout: Layout, scalars: &mut Vec<(String, &'n Node)>) {
     match &node.kind {
         Kind::Null => {}
-        Kind::List(items) => items.iter().for_each(|item| treat(item, path, referenced, found)),
+        Kind::List(items) => items.iter().for_each(|item| collect(item, path, layout, scalars)),
         Kind::Map(pairs) => {
+            // A variable of Kubernetes is a map with `name` and `value`.
+            let is_variable = layout.variables.iter().any(|keys| below(path, keys) == Some(""));
             for (key, value) in pairs {
-                // A variable of Kubernetes is a map with `name` and `value`.
-                let key = node.text_at("name").filter(|_| key == "value").unwrap_or(key);
+                let key = node.text_at("name").filter(|_| is_variable && key == "value").unwrap_or(key);
                 let path = if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
                 if path.len() <= crate::yaml::PATH_BYTES_MAX {
-                    treat(value, &path, referenced, found);
+                    collect(value, &path, layout, scalars);
                 }
             }
         }
-        Kind::Scalar { text, at, is_block } => {
-            let is_read = is_shown(path, text) || referenced.contains(path) && shown(path, text) == *text;
-            let treatment = match () {
-                () if is_secret(path) => Treatment::Secret,
-                () if text.contains('=') => Treatment::Assignments,
-                () if is_read && !text.trim().contains('\n') => Treatment::Shown,
-                () => Treatment::Unread,
-            };
-            let known = found.entry(at.start).or_insert((treatment, text.as_str(), *is_block));
-            known.0 = known.0.max(treatment);
-        }
+        Kind::Scalar { .. } => scalars.push((path.to_owned(), node)),
     }
 }

@@ -83,6 +83,77 @@ fn a_properties_file_keeps_only_the_values_that_are_read() {
 }
 
 #[test]
+fn a_value_is_kept_only_for_the_placeholder_of_a_simulated_setting() {
+    let settings = [
+        ("stripe.key", "hunter2"),
+        ("billing.stripe", "${stripe.key}"),
+        ("billing.name", "${stripe.key}"),
+        ("mail.credentials", "hunter2"),
+        ("spring.kafka.properties.sasl.jaas.config", "x ${mail.credentials}"),
+        ("hook", "https://example.com/hunter2"),
+        ("spring.kafka.properties.sasl.oauthbearer.token.endpoint.url", "${hook}"),
+        ("shop.level", "${shop.safety:1}"),
+        ("shop.safety", "0"),
+        ("spring.kafka.producer.acks", "${shop.level}"),
+    ];
+    for (file, sign) in [("p", "="), ("a.yml", ": ")] {
+        let text = settings.map(|(name, value)| format!("{name}{sign}{value}\n")).concat();
+        check(file, &text, Producer, "acks=0@10");
+    }
+}
+
+#[test]
+fn a_name_that_only_ends_like_a_setting_keeps_no_value() {
+    for name in
+        ["oauth.client.id", "shop.name", "shop.image", "sms.retries", "mail.connector", "shop.topic.prefix"]
+    {
+        for (file, sign) in [("p", "="), ("a.yml", ": ")] {
+            check(
+                file,
+                &format!("spring.kafka.producer.acks{sign}0\n{name}{sign}hunter2"),
+                Producer,
+                "acks=0@1",
+            );
+        }
+    }
+    let compose = "services:\n  kafka:\n    environment: { KAFKA_NODE_ID: 1, OAUTH_CLIENT_ID: hunter2, DB_NAME: hunter2 }";
+    check("c.yml", compose, Broker, "");
+    check(
+        "p#shop",
+        "shop.group.id=billing\nshop.fetch-max-wait=1s",
+        Consumer,
+        "group.id=billing@1 fetch.max.wait.ms=1000@2",
+    );
+}
+
+#[test]
+fn a_line_that_is_not_understood_is_hidden() {
+    for (line, remark) in [
+        ("hunter2", RemarkKind::Ignored),
+        ("hunter2 and more", RemarkKind::Ignored),
+        ("hunter2==", RemarkKind::Ignored),
+        ("ssl.key.passwordhunter2", RemarkKind::Ignored),
+        ("=hunter2", RemarkKind::Invalid),
+        ("shop.key=hunter2\\u", RemarkKind::Invalid),
+    ] {
+        for file in ["p", ""] {
+            let hidden = without_secrets(file, &format!("acks=1\n{line}\n"));
+            assert!(!hidden.contains("hunter"), "{hidden}");
+            assert_eq!(without_secrets(file, &hidden), hidden);
+            let reading = read(Source { file, text: &hidden, choice: "" }, Producer);
+            assert_eq!(shown(&reading, Producer), format!("acks=1@1 {remark:?}@2"), "{line}");
+        }
+    }
+    check("a.yml", "acks: 1\nshop: { key: hunter2=x, password:hunter2 }", Producer, "acks=1@1");
+    check("p", "acks=1\nclient.id=a\\\\\n# hunter2", Producer, "acks=1@1");
+}
+
+#[test]
+fn an_equals_sign_in_a_value_is_read() {
+    check("a.yml", "group.id: dGVhbQ==", Consumer, "group.id=dGVhbQ==@1");
+}
+
+#[test]
 fn a_byte_order_mark_hides_the_first_setting_of_a_properties_file_as_in_java() {
     check(
         "p",

@@ -215,9 +215,10 @@ codes! {
     PARTLY_READ = "T119" local "only part of a settings file was read":
         "A table takes one service, channel, topic, client or profile. `FILE#NAME` chooses it; separate several \
          choices with commas. Files that a settings file refers to are not read.";
-    KAFKA_IGNORES = "T120" local "a setting after a byte-order mark":
+    KAFKA_IGNORES = "T120" local "a line of a properties file that Kafka ignores":
         "Java reads a byte-order mark as part of the first name in a properties file, so Kafka ignores that \
-         setting. The run ignores it too. Save the file as UTF-8 without the mark.";
+         setting. The run ignores it too. Save the file as UTF-8 without the mark. A line that does not look like \
+         a setting is ignored as well, and is never shown, because it may be a password.";
     ONE_INTERNAL_REPLICA = "T121" whole "changelog or repartition topics with one replica":
         "As in Kafka Streams, internal topics have the brokers' default.replication.factor, which is 1, unless the \
          application sets replication.factor. One broker failure then stops the application, and can lose its state.";

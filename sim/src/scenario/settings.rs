@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use tribunal_engine::config::kafka::{SETTINGS, setting};
 use tribunal_engine::config::nearest::is_slip;
 use tribunal_engine::config::refusals::refusals;
+use tribunal_engine::config::secrets::HIDDEN;
 use tribunal_engine::config::unbuilt::{
     has_no_meaning, in_larger_units, in_millis, is_about_people, is_unbuilt, may_be_passed_over,
 };
@@ -325,8 +326,9 @@ fn tell_invented(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) -> bool {
 /// Notes a setting without effect whose value Kafka refuses all the same.
 fn tell_wrong(sink: &mut Sink<'_>, entry: &Entry, scope: Scope) {
     let value = entry.node.scalar().unwrap_or_default();
-    // What a placeholder stands for is not known.
-    let known = setting(scope, &entry.key).filter(|known| !known.is_secret && !value.contains("${"));
+    // What a placeholder or a hidden value stands for is not known.
+    let is_unknown = value.contains("${") || value.contains(HIDDEN);
+    let known = setting(scope, &entry.key).filter(|known| !known.is_secret && !is_unknown);
     if let Some(Err(problem)) = known.map(|known| known.check(&value)) {
         let message = format!("Kafka does not work with this value of `{}`", shorten(&entry.key));
         let told = TextProblem::new(codes::KAFKA_REFUSES, 0..0, message).label("rejected by Kafka");

@@ -2,13 +2,15 @@
 
 use tribunal_engine::config::Scope;
 
+use super::Layout;
 use super::environment::{broker_setting, read_variables, variables};
 use crate::names::{counts, endings, is_known, relaxed};
 use crate::reader::Reader;
 use crate::yaml::Node;
 use crate::{Entry, RemarkKind};
 
-pub(super) const KEYS: &[&str] = &["env_file", "image", "volumes"];
+pub(super) const LAYOUT: Layout =
+    Layout { structure: &["image", "volumes"], settings: &[], variables: &["environment"] };
 
 /// Settings that only a broker has, unlike the tools whose variables also start with `KAFKA_`.
 const OF_BROKERS: [&str; 7] = [

@@ -5,13 +5,17 @@ use std::collections::BTreeSet;
 use tribunal_engine::config::Scope;
 
 use super::topic::{self, Topic};
-use super::{environment, properties};
+use super::{Layout, environment, properties};
 use crate::names::{is_known, relaxed};
 use crate::reader::Reader;
 use crate::yaml::Node;
 use crate::{Entry, RemarkKind};
 
-pub(super) const KEYS: &[&str] = &["name", "partitions", "replicaCount", "replicationFactor"];
+pub(super) const LAYOUT: Layout = Layout {
+    structure: &["topics.name", "topics.partitions", "replicaCount", "replicationFactor"],
+    settings: &SETTINGS,
+    variables: &VARIABLES,
+};
 
 /// Keys with settings, as a map or as the text of a properties file, from the lowest precedence to the highest.
 const SETTINGS: [&str; 5] =

@@ -11,7 +11,7 @@ pub mod librdkafka;
 pub(crate) mod prefixed;
 pub(crate) mod properties;
 mod smallrye;
-mod spring;
+pub(crate) mod spring;
 pub mod streams;
 mod strimzi;
 mod topic;
@@ -34,14 +34,37 @@ pub(crate) fn read_yaml(reader: &mut Reader<'_>, documents: &[Node]) {
     }
 }
 
+/// Where a form of YAML has what it reads. Each entry is the end of a path whose keys are joined by dots.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Layout {
+    /// Values that say what the file describes.
+    pub(crate) structure: &'static [&'static str],
+    /// Maps or texts of Kafka's settings.
+    pub(crate) settings: &'static [&'static str],
+    /// Maps or lists of environment variables.
+    pub(crate) variables: &'static [&'static str],
+}
+
+/// The layout of these documents. An application's file has none.
+pub(crate) fn layout(documents: &[Node]) -> Layout {
+    if strimzi::is_form(documents) {
+        strimzi::LAYOUT
+    } else if documents.iter().any(|document| compose::services(document).is_some()) {
+        compose::LAYOUT
+    } else if documents.iter().any(|document| helm::values(document).is_some()) {
+        helm::LAYOUT
+    } else {
+        Layout::default()
+    }
+}
+
 /// Reads them as the settings of an application.
 pub(crate) fn read_application(reader: &mut Reader<'_>, documents: &[Node]) {
     application::read(reader, documents.iter().map(Node::flattened).collect());
 }
 
-/// The keys whose values the forms read, besides Kafka's settings.
+/// The keys that the forms read like Kafka's settings.
 pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
-    let lists =
-        [application::KEYS, compose::KEYS, helm::KEYS, librdkafka::KEYS, smallrye::KEYS, strimzi::KEYS];
+    let lists = [application::KEYS, librdkafka::KEYS, smallrye::KEYS];
     lists.into_iter().flatten().copied().chain(spring::keys()).chain(streams::keys()).chain(connect::keys())
 }

@@ -1,6 +1,7 @@
 //! Java's properties format.
 
 use tribunal_engine::config::properties::lines;
+use tribunal_engine::config::secrets::HIDDEN;
 
 use super::application;
 use crate::detect::BYTE_ORDER_MARK;
@@ -29,6 +30,11 @@ pub(super) fn entries(reader: &mut Reader<'_>, text: &str, first: usize) -> Vec<
     for line in lines(rest) {
         let number = first + line.number - 1;
         match line.setting {
+            Ok((name, _)) if name == HIDDEN => {
+                let message = "this line does not look like a setting, and is ignored".to_owned();
+                let help = "it is hidden, because it may be a password. Is `=` missing, or does a value span several lines?";
+                reader.remark(RemarkKind::Ignored, number, message, help);
+            }
             Ok((name, _)) if line.number == 1 && rest.len() < text.len() => {
                 let message = format!(
                     "`{name}` is ignored, as in Kafka, because the file starts with a byte-order mark"

@@ -40,7 +40,7 @@ pub(super) fn is_form(entries: &[Entry]) -> bool {
 }
 
 /// Kafka's name for a property of Spring Boot.
-pub(super) fn typed(scope: Scope, name: &str) -> Option<&'static str> {
+pub(crate) fn typed(scope: Scope, name: &str) -> Option<&'static str> {
     let name = squashed(name);
     TYPED.iter().find(|(of, known, _)| *of == scope && squashed(known) == name).map(|(.., kafkas)| *kafkas)
 }
@@ -142,7 +142,7 @@ fn property(reader: &mut Reader<'_>, entry: &Entry, name: &str) -> Option<Entry>
 }
 
 /// `16KB` in bytes, `5s` and `PT5S` in milliseconds, `read-committed` with an underscore; anything else as it is.
-pub(super) fn in_kafkas_units(name: &str, value: &str) -> String {
+pub(crate) fn in_kafkas_units(name: &str, value: &str) -> String {
     const SIZES: &[(&str, u64)] = &[("kb", 1 << 10), ("mb", 1 << 20), ("gb", 1 << 30), ("b", 1)];
     const TIMES: &[(&str, u64)] =
         &[("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];

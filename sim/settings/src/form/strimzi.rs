@@ -2,13 +2,26 @@
 
 use tribunal_engine::config::Scope;
 
+use super::Layout;
 use super::topic::{self, Topic};
 use crate::RemarkKind;
 use crate::reader::Reader;
 use crate::yaml::Node;
 
-pub(super) const KEYS: &[&str] =
-    &["apiVersion", "kind", "name", "partitions", "replicas", "storage.type", "topicName", "volumes.type"];
+pub(super) const LAYOUT: Layout = Layout {
+    structure: &[
+        "apiVersion",
+        "kind",
+        "metadata.name",
+        "spec.partitions",
+        "spec.replicas",
+        "spec.topicName",
+        "storage.type",
+        "volumes.type",
+    ],
+    settings: &["spec.config", "spec.kafka.config"],
+    variables: &[],
+};
 
 /// Every resource, also those in the list that `kubectl get -o yaml` prints.
 fn resources(documents: &[Node]) -> impl Iterator<Item = &Node> {
