@@ -1,5 +1,7 @@
 //! The latest metrics of each process.
 
+#![expect(clippy::disallowed_types, reason = "only served processes share a board")]
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

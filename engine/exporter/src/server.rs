@@ -1,5 +1,7 @@
 //! The HTTP server that Prometheus scrapes.
 
+#![expect(clippy::disallowed_methods, reason = "no run reaches this server")]
+
 use std::convert::Infallible;
 use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
@@ -10,16 +12,12 @@ use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::sync::Semaphore;
 
 use crate::board::Board;
 use crate::text;
 
-const CONNECTIONS_MAX: usize = 16;
-const REQUEST_BYTES_MAX: usize = 16 * 1024;
-/// A connection serves one request, within this time.
-const CONNECTION_TIME_MAX: Duration = Duration::from_secs(30);
 /// The pause after a failed accept, such as for lack of file descriptors.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
@@ -31,6 +29,15 @@ pub struct Server {
 }
 
 impl Server {
+    /// Further connections wait until one ends.
+    pub const CONNECTIONS_MAX: usize = 16;
+    /// The largest request line with its headers.
+    pub const REQUEST_BYTES_MAX: usize = 16 << 10;
+    /// The time that a client has to send its request. It is shorter than Prometheus waits, so idle connections fail no scrape.
+    pub const REQUEST_TIME_MAX: Duration = Duration::from_secs(5);
+    /// A connection serves one request, within this time.
+    pub const CONNECTION_TIME_MAX: Duration = Duration::from_secs(30);
+
     /// Opens the port. Nothing is answered yet.
     ///
     /// # Errors
@@ -60,7 +67,7 @@ impl Server {
 }
 
 async fn accept(listener: tokio::net::TcpListener, board: Board) {
-    let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let room = Arc::new(Semaphore::new(Server::CONNECTIONS_MAX));
     while let Ok(place) = Arc::clone(&room).acquire_owned().await {
         let Ok((stream, _)) = listener.accept().await else {
             tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
@@ -71,11 +78,13 @@ async fn accept(listener: tokio::net::TcpListener, board: Board) {
             service_fn(move |request| std::future::ready(Ok::<_, Infallible>(answer(&request, &board))));
         let connection = http1::Builder::new()
             .keep_alive(false)
-            .max_buf_size(REQUEST_BYTES_MAX)
+            .timer(TokioTimer::new())
+            .header_read_timeout(Server::REQUEST_TIME_MAX)
+            .max_buf_size(Server::REQUEST_BYTES_MAX)
             .serve_connection(TokioIo::new(stream), service);
         tokio::spawn(async move {
             // A scraper that fails sees that itself.
-            let _ = tokio::time::timeout(CONNECTION_TIME_MAX, connection).await;
+            let _ = tokio::time::timeout(Server::CONNECTION_TIME_MAX, connection).await;
             drop(place);
         });
     }

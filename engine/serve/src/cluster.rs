@@ -44,6 +44,27 @@ pub enum Data {
     Kept(PathBuf),
 }
 
+impl Data {
+    /// In `directory`, or else temporary, which takes `log.dirs` and `log.dir` out of the properties.
+    ///
+    /// # Errors
+    /// One of those asks to keep data that would be deleted.
+    pub fn of(directory: Option<PathBuf>, properties: &mut ServerProperties) -> Result<Data, Problem> {
+        if let Some(directory) = directory {
+            return Ok(Data::Kept(directory));
+        }
+        let given = ["log.dirs", "log.dir"].map(|name| Some((name, properties.take(name)?)));
+        match given.into_iter().flatten().next().filter(|(_, given)| !given.value.is_empty()) {
+            Some((name, given)) => Err(Problem::new(
+                &given.origin,
+                format!("`{name}` is the directory of one node, and this cluster would delete its data on shutdown"),
+            )
+            .help("to keep the data, pass --data DIR, or run one node with --node ID; for temporary data, pass --config log.dirs=")),
+            None => Ok(Data::Temporary),
+        }
+    }
+}
+
 /// A cluster to serve.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterPlan {

@@ -4,10 +4,12 @@
 //! watermark `trace`. What a person should look at is `warn` or `error`.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::{fmt, io};
 
+use tracing::field::Field;
 use tracing::{debug, error, info, trace, warn};
+use tracing_subscriber::fmt::format::{Writer, debug_fn};
 use tribunal_engine::broker::{STARTING, STOPPING};
 use tribunal_engine::driver::real::Hear;
 use tribunal_engine::event::{Event, QuorumRole};
@@ -43,7 +45,18 @@ pub fn start_log(level: Level, colour: bool) {
     };
     let log = tracing_subscriber::fmt().with_writer(io::stderr).with_max_level(level).with_ansi(colour);
     // Somebody else's log is as good as ours.
-    let _ = log.with_target(false).try_init();
+    let _ = log.with_target(false).fmt_fields(debug_fn(field)).try_init();
+}
+
+/// Names in a message come from files and from clients, and may contain escape sequences and line ends.
+fn field(line: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug) -> fmt::Result {
+    if field.name() != "message" {
+        write!(line, " {field}=")?;
+    }
+    let text = format!("{value:?}");
+    text.chars().try_for_each(|c| {
+        if c.is_control() { write!(line, "{}", c.escape_default()) } else { line.write_char(c) }
+    })
 }
 
 /// Writes what processes note into the log.

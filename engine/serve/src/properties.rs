@@ -75,20 +75,26 @@ pub struct Given {
 pub struct ServerProperties(BTreeMap<String, Given>);
 
 impl ServerProperties {
-    /// Adds the settings of a file.
+    /// Adds the settings of a file. A line that does not look like one may be a password, and is logged only by its number.
     ///
     /// # Errors
     /// Every line that is not understood; the others are added.
     pub fn add_file(&mut self, name: &str, text: &str) -> Result<(), Vec<Problem>> {
-        let mut problems = Vec::new();
+        let (mut problems, mut ignored) = (Vec::new(), Vec::new());
         for line in lines(text) {
             let origin = Origin::File { name: name.to_owned(), line: line.number };
             match line.setting {
-                Ok((key, value)) => {
-                    self.0.insert(key, Given { value, origin });
-                }
+                Ok((key, value)) if line.is_setting => drop(self.0.insert(key, Given { value, origin })),
+                Ok(_) => ignored.push(origin),
                 Err(message) => problems.push(Problem::new(&origin, message)),
             }
+        }
+        if let Some((first, others)) = ignored.split_first() {
+            let which = match others.len() {
+                0 => "this line is not a setting and is".to_owned(),
+                more => format!("this line and {more} more are not settings and are"),
+            };
+            tracing::warn!("{first}: {which} ignored: is `=` missing, or does a value span several lines?");
         }
         if problems.is_empty() { Ok(()) } else { Err(problems) }
     }
@@ -165,8 +171,8 @@ mod tests {
 
     #[test]
     fn every_separator_of_java_parts_a_name_from_its_value() {
-        for text in ["a=b", "a: b", "a b", "  a =  b  ", "a = b\r\n"] {
-            assert_eq!(read(text), one("a", "b", 1), "{text:?}");
+        for text in ["a.a=b", "a.a: b", "a.a b", "  a.a =  b  ", "a.a = b\r\n"] {
+            assert_eq!(read(text), one("a.a", "b", 1), "{text:?}");
         }
     }
 

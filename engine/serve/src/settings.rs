@@ -36,9 +36,6 @@ pub(super) const PROCESS_KEYS: &[&str] = &[
 const SOCKET_BUFFERS: [&str; 3] =
     ["replica.socket.receive.buffer.bytes", "socket.receive.buffer.bytes", "socket.send.buffer.bytes"];
 
-/// A name without a dot is shorter than a line of a key.
-const NAME_MAX: usize = 40;
-
 /// Names hosts, which the engine knows by their addresses.
 const CONNECTIONS_OF_HOSTS: &str = "max.connections.per.ip.overrides";
 
@@ -76,11 +73,9 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         }
     }
     if !passed_over.is_empty() {
-        let (names, others): (Vec<&str>, Vec<&str>) =
-            passed_over.keys().map(String::as_str).partition(|name| is_name(name));
         let is_read = |name: &&str| name.starts_with("config.providers") && !name.contains(".param.");
         let (relied_on, names): (Vec<&str>, Vec<&str>) =
-            names.into_iter().filter(|name| !is_read(name)).partition(|name| {
+            passed_over.keys().map(String::as_str).filter(|name| !is_read(name)).partition(|name| {
                 *name == "metadata.log.dir"
                     || name.ends_with("policy.class.name")
                     || name.starts_with("config.providers")
@@ -90,12 +85,6 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
         }
         if !names.is_empty() {
             info!("these settings have no effect here: {}", names.join(", "));
-        }
-        if !others.is_empty() {
-            warn!(
-                "{} lines of the file are not settings and are ignored: does a value span several lines?",
-                others.len()
-            );
         }
     }
     // Changes of metadata that come together are synced together anyway: to wait for more would only make elections slower.
@@ -111,12 +100,6 @@ pub(super) fn broker_config(properties: &ServerProperties) -> Result<BrokerConfi
             Err(problems)
         }
     }
-}
-
-/// Whether it looks like the name of a setting. A line of a key or certificate that was pasted does not, and nobody may see it.
-fn is_name(name: &str) -> bool {
-    let is_of_name = |c: char| c.is_ascii_alphanumeric() || ['.', '-', '_'].contains(&c);
-    name.chars().all(is_of_name) && (name.len() < NAME_MAX || name.contains('.'))
 }
 
 /// Its value with addresses in the place of names: `controller-2:100` is `10.0.0.8:100`.

@@ -4,10 +4,11 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::net::Ipv4Addr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures_util::future::select;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderValue, ORIGIN};
 use hyper::server::conn::http1;
@@ -17,13 +18,19 @@ use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
+use tribunal_engine::driver::watch;
 
 use crate::stage::TICK;
 use crate::{sleep, spawn, within};
 
-const BODY_BYTES_MAX: usize = 1 << 20;
-const HEAD_BYTES_MAX: usize = 16 << 10;
-const CONNECTIONS_MAX: usize = 128;
+/// The largest body of a request.
+pub const BODY_BYTES_MAX: usize = 1 << 20;
+/// The largest request line with its headers.
+pub const HEAD_BYTES_MAX: usize = 16 << 10;
+/// Further connections wait until one ends.
+pub const CONNECTIONS_MAX: usize = 128;
+/// The time that a client has to send its request, and again to read the response.
+pub const TRANSFER_TIME_MAX: Duration = Duration::from_secs(5);
 /// The longest that a request may wait for a condition.
 pub const WAIT_MAX: Duration = Duration::from_secs(3600);
 
@@ -40,6 +47,22 @@ pub struct Call {
 
 /// A status code and a body.
 pub type Reply = (u16, Value);
+
+/// How far a connection is with its one request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Receiving,
+    Handling,
+    Responding,
+}
+
+/// Ends when the client has been too slow. Idle connections would otherwise take the places of all others.
+async fn stalled(mut phase: watch::Receiver<Phase>) {
+    if within(TRANSFER_TIME_MAX, phase.wait_for(|phase| *phase != Phase::Receiving)).await.is_some() {
+        within(2 * WAIT_MAX, phase.wait_for(|phase| *phase == Phase::Responding)).await;
+        sleep(TRANSFER_TIME_MAX).await;
+    }
+}
 
 /// A reply that says what is wrong.
 #[must_use]
@@ -60,14 +83,18 @@ pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> 
                 sleep(TICK).await;
                 continue;
             };
-            let handle = Rc::clone(&handle);
+            let (handle, phase) = (Rc::clone(&handle), watch::Sender::new(Phase::Receiving));
+            let stalled = stalled(phase.subscribe());
             let service = service_fn(move |request| {
-                let handle = Rc::clone(&handle);
+                let (handle, phase) = (Rc::clone(&handle), phase.clone());
                 async move {
-                    let (status, body) = match read(request).await {
+                    let call = read(request).await;
+                    phase.send_replace(Phase::Handling);
+                    let (status, body) = match call {
                         Ok(call) => handle(call).await,
                         Err(refusal) => refusal,
                     };
+                    phase.send_replace(Phase::Responding);
                     let mut response = Response::new(format!("{body}\n"));
                     *response.status_mut() =
                         StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -81,7 +108,7 @@ pub async fn serve(port: u16, handle: impl AsyncFn(Call) -> Reply + 'static) -> 
                 .serve_connection(TokioIo::new(stream), service);
             spawn(async move {
                 // A client whose request fails sees that itself.
-                within(2 * WAIT_MAX, connection).await;
+                select(pin!(connection), pin!(stalled)).await;
                 drop(place);
             });
         }

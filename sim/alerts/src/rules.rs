@@ -192,6 +192,9 @@ fn rule(file: &str, node: &Node) -> Result<Rule, String> {
         (Some(name), None) | (None, Some(name)) => name,
         _ => return Err("a rule needs either `alert` or `record`".to_owned()),
     };
+    // Every message shows it, on one line.
+    let escaped = |c: char| if c.is_control() { c.escape_default().collect() } else { c.to_string() };
+    let name: String = name.chars().map(escaped).collect();
     let expr = node.text_at("expr").ok_or_else(|| format!("rule {name} has no `expr`"))?;
     let written = |key: &'static str| Some((key, node.text_at(key)?.to_owned()));
     let durations: BTreeMap<_, _> = ["for", "keep_firing_for"].into_iter().filter_map(written).collect();
@@ -199,7 +202,7 @@ fn rule(file: &str, node: &Node) -> Result<Rule, String> {
         return Err(format!("rule {name}: `{key}: {text}` is not a duration such as 30s or 5m"));
     }
     Ok(Rule {
-        name: name.to_owned(),
+        name,
         is_alert: node.text_at("alert").is_some(),
         line: node.line,
         expr: expr.to_owned(),

@@ -203,3 +203,8 @@ fn a_range_matters_only_while_it_is_not_full_or_if_it_outlasts_the_faults() {
     let long = &trial("expr: 'changes(URP[10m]) == 0'", &faults, "..................").rules[0];
     assert_eq!((long.status, long.needs_fault_ns), (RuleStatus::NotTested, Some(600 * SECOND)));
 }
+
+#[test]
+fn the_name_of_a_rule_has_no_control_character() {
+    assert_eq!(rules(&[r#"alert: "A\n\e[31mB", expr: URP > 0"#]).all[0].name, r"A\n\u{1b}[31mB");
+}

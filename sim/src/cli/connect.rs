@@ -17,6 +17,7 @@ use tribunal_serve::{Level, start_log, use_small_pages};
 
 use super::{Streams, connector_resource};
 use crate::campaign::verdict::Exit;
+use crate::scenario::one_line;
 
 /// The arguments of `tribunal connect`.
 #[derive(Args, Debug)]
@@ -66,7 +67,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
             true
         });
         let Err(failed) = worker.run_until(stop.notified()).await else { return Ok(Exit::Met) };
-        writeln!(streams.err, "tribunal: {failed}")?;
+        writeln!(streams.err, "tribunal: {}", one_line(&failed.to_string()))?;
         Ok(if failed.connector.is_some() { Exit::NotMet } else { Exit::Usage })
     })
 }

@@ -41,7 +41,7 @@ Point any Kafka client there:  kcat -b 127.0.0.1:9092 -L
 Ctrl-C or SIGTERM shuts the cluster down gracefully and flushes its logs. A second Ctrl-C exits immediately;
 acknowledged records are kept, and the next start runs log recovery.
 
-Without --data, the data is in a temporary directory that is deleted on shutdown.
+Without --data, the data is in a temporary directory that is deleted on shutdown, so log.dirs is refused.
 
 Exit codes: 0 graceful shutdown, 2 could not start (port in use, another node's directory, invalid setting; nothing
             was changed), 70 a bug in tribunal, 130 stopped by a second Ctrl-C")]
@@ -161,14 +161,17 @@ fn serve_metrics(given: &str, board: &Board) -> Result<SocketAddr, String> {
 /// Reads the settings; `None` if they have problems, which are printed.
 fn plan(arguments: &Arguments, streams: &mut Streams<'_>) -> io::Result<Option<Planned>> {
     let mut problems = Vec::new();
-    let properties = properties(arguments, &mut problems)?;
+    let mut properties = properties(arguments, &mut problems)?;
     let planned = match arguments.node {
         Some(node) => {
             let (cluster_id, data) = (arguments.cluster_id.clone(), arguments.data.clone());
             NodePlan::new(NodeId(node), properties, cluster_id, data).map(Box::new).map(Planned::Node)
         }
         None => {
-            let data = arguments.data.clone().map_or(Data::Temporary, Data::Kept);
+            let data = Data::of(arguments.data.clone(), &mut properties).unwrap_or_else(|problem| {
+                problems.push(problem);
+                Data::Temporary
+            });
             let controllers = arguments.controllers.as_ref().and_then(|count| count.parse().ok());
             // With a control port, clients reach the brokers through a gateway, which has the ports.
             let port = if arguments.control.is_some() { 0 } else { arguments.port };

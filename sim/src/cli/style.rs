@@ -74,10 +74,10 @@ pub(super) fn pad(text: &str, width: usize) -> String {
     format!("{text}{}", " ".repeat(missing))
 }
 
-/// `text` broken into lines of at most `width` characters, at spaces.
+/// `text` broken into lines of at most `width` characters, at spaces. A line end in it comes from a name, and is shown as `\n`.
 pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
-    for word in text.split(' ') {
+    for word in text.replace('\n', "\\n").split(' ') {
         let last = lines.last().map_or(0, |line| line.chars().count());
         if last > 0 && last + 1 + word.chars().count() > width {
             lines.push(word.to_owned());
@@ -99,6 +99,11 @@ pub(super) fn hanging(text: &str, indent: usize, width: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_end_in_a_name_starts_no_line() {
+        assert_eq!(hanging("Never fired: a\n✔ held.", 2, 80), "Never fired: a\\n✔ held.");
+    }
 
     #[test]
     fn wrapped_lines_keep_every_word_and_the_width() {

@@ -4,6 +4,7 @@ use tribunal_reports::FaultGrid;
 use tribunal_reports::artifact::{Outcome, RunArtifact};
 
 use super::style::{Style, hanging, pad};
+use crate::scenario::one_line;
 
 /// A row: its name, and each cell with the outcome whose color it has.
 pub(super) struct Row {
@@ -35,9 +36,9 @@ pub(super) fn draw(rows: &[Row], style: Style) -> String {
             drawn.push('\n');
         }
         for row in rows {
-            let mut line = pad(&row.name, first);
+            let mut line = pad(&one_line(&row.name), first);
             for ((outcome, text), width) in row.cells.iter().zip(&columns).take(to).skip(from) {
-                let padded = pad(text, *width);
+                let padded = pad(&one_line(text), *width);
                 line.push_str(
                     &outcome.map_or_else(|| padded.clone(), |outcome| style.outcome(outcome, &padded)),
                 );

@@ -571,6 +571,36 @@ fn every_bad_setting_is_named_at_once_with_its_place() {
 }
 
 #[test]
+fn a_cluster_that_would_delete_its_data_refuses_log_dirs() {
+    let folder = folder("log-dirs");
+    let (file, data, named) = (folder.join("server.properties"), folder.join("data"), folder.join("named"));
+    let given = ["--port", "0", "--brokers", "1", "--config", file.to_str().expect("UTF-8")];
+    for name in ["log.dirs", "log.dir"] {
+        fs::write(&file, format!("{name}={}\n", named.display())).expect("written");
+        for more in [&[][..], &["--control", "0"]] {
+            let (code, said) = refused(&[&given, more].concat());
+            assert!(
+                code == Some(2) && said.contains(&format!(":1: `{name}`")) && said.contains("--data DIR"),
+                "{said}"
+            );
+        }
+        for more in [["--config", "log.dirs="], ["--data", data.to_str().expect("UTF-8")]] {
+            assert_eq!(Served::start(&[&given[..], &more].concat()).stop().0, Some(0));
+        }
+    }
+    assert!(data.exists() && !named.exists());
+}
+
+#[test]
+fn a_name_in_the_log_has_no_control_character() {
+    let file = folder("controls").join("a\u{1b}[31m\n\u{9b}\r.properties");
+    fs::write(&file, "not a setting\n").expect("written");
+    let served = Served::start(&["--port", "0", "--brokers", "1", "--config", file.to_str().expect("UTF-8")]);
+    let (_, said) = served.stop();
+    assert!(said.contains(r"a\u{1b}[31m\n\u{9b}\r.properties:1") && said.lines().count() == 1, "{said:?}");
+}
+
+#[test]
 fn a_file_is_read_however_it_was_saved_and_whatever_else_it_has() {
     let folder = folder("saved");
     let latin1: &[u8] = b"# f\xfcr jede Bestellung\nmin.insync.replicas=2\n";
