@@ -36,6 +36,7 @@ mod converter;
 mod error;
 mod file;
 mod jackson;
+pub mod limits;
 mod postgres;
 mod sink;
 mod source;

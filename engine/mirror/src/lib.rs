@@ -24,7 +24,7 @@ mod syncs;
 mod topics;
 mod translation;
 
-pub use config::{Filter, FlowConfig, MirrorConfig};
+pub use config::{CLUSTERS_MAX, Filter, FlowConfig, MirrorConfig};
 pub use flow::{Flow, Observer};
 pub use policy::Policy;
 pub use records::{Checkpoint, Heartbeat, OffsetSync};

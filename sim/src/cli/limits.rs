@@ -1,12 +1,16 @@
 //! The limits of the commands, and the table of all limits that `explain` and the manual show.
 
+use tribunal_connect::limits as connect;
 use tribunal_engine::driver::real::FileLimit;
+use tribunal_exporter::Server;
 use tribunal_reports::REPORT_BYTES_MAX;
 use tribunal_serve::ClusterPlan;
+use tribunal_stage::http;
 
 use crate::campaign::{ALERT_RUNS_MAX, Shard};
-use crate::scenario;
 use crate::scenario::limits::Limit;
+use crate::scenario::units::show;
+use crate::{scenario, served};
 
 /// A `report.html` or a `run.json`. Most are below one megabyte.
 pub(super) const REPORT: FileLimit = FileLimit { kind: "a report", bytes: REPORT_BYTES_MAX, streams: true };
@@ -20,13 +24,63 @@ pub(super) const SHARD_MEMBER: FileLimit =
 /// Levels of subdirectories in which `merge` looks for shard files.
 pub(super) const SHARD_DEPTH_MAX: usize = 8;
 
+fn limit(what: &'static str, max: &dyn ToString) -> Limit {
+    Limit::new(what, max, &[], &[])
+}
+
+fn size(bytes: impl TryInto<u64>) -> String {
+    FileLimit { bytes: bytes.try_into().unwrap_or(u64::MAX), ..FileLimit::SETTINGS }.size()
+}
+
+/// The limits of `try`, of the control port, of the metrics port, of `connect` and of `mirror`.
+fn of_real_programs() -> impl IntoIterator<Item = Limit> {
+    [
+        limit("Size of an input file of `try`", &tribunal_try::INPUT_FILE.size()),
+        limit("Size of a line in it", &size(tribunal_try::LINE_BYTES_MAX)),
+        limit("Records that `try` sends", &tribunal_try::RECORDS_MAX),
+        limit("Instances of an application under `try`", &served::INSTANCES_MAX),
+        limit("Time for that application to catch up with its input", &show(tribunal_try::CATCH_UP_MAX)),
+        limit("Time that the command of `--processed` takes", &show(tribunal_try::COMMAND_MAX)),
+        limit("Size of its output", &tribunal_try::PROCESSED_LIST.size()),
+        limit("Records that one fault of `try` or of the control port sends", &served::BURST_MAX),
+        limit("Partitions that such a fault gives a topic", &served::PARTITIONS_MAX),
+        limit("Connections to the control port; further ones wait", &http::CONNECTIONS_MAX),
+        limit("Size of the headers of a request to the control port", &size(http::HEAD_BYTES_MAX)),
+        limit("Size of its body", &size(http::BODY_BYTES_MAX)),
+        limit("Time to send that request, or to read the response", &show(http::TRANSFER_TIME_MAX)),
+        limit("Time that it waits for a condition", &show(http::WAIT_MAX)),
+        limit("Events or commits in one response", &served::ENTRIES_MAX),
+        limit(
+            "Faults that the control port lists; then it forgets those that have ended",
+            &served::FAULTS_MAX,
+        ),
+        limit("Connections to the metrics port; further ones wait", &Server::CONNECTIONS_MAX),
+        limit("Size of a request to the metrics port", &size(Server::REQUEST_BYTES_MAX)),
+        limit("Time to send that request", &show(Server::REQUEST_TIME_MAX)),
+        limit("Time of a whole scrape", &show(Server::CONNECTION_TIME_MAX)),
+        limit(
+            "Size of a file that a config provider of `connect` or `mirror` reads",
+            &size(connect::PROVIDED_FILE_BYTES_MAX),
+        ),
+        limit("Size of the offsets file of `connect`", &size(connect::OFFSETS_FILE_BYTES_MAX)),
+        limit("Size of a line that the file source reads", &size(connect::LINE_BYTES_MAX)),
+        limit(
+            "Size of a row that PostgreSQL sends; its record must also fit `max.request.size`",
+            &size(connect::MESSAGE_BYTES_MAX),
+        ),
+        limit("Clusters of `mirror`", &tribunal_mirror::CLUSTERS_MAX),
+    ]
+}
+
 /// Every limit.
 #[must_use]
 pub fn all() -> Vec<Limit> {
-    let limit = |what, max: &dyn ToString| Limit::new(what, max, &[], &[]);
     let mut all = scenario::limits::all();
     all.extend([
-        limit("Size of a settings file for `trial`, `new` or `serve`", &FileLimit::SETTINGS.size()),
+        limit(
+            "Size of a settings file for `trial`, `new`, `serve`, `connect` or `mirror`",
+            &FileLimit::SETTINGS.size(),
+        ),
         limit("Nesting depth of a YAML file", &tribunal_settings::YAML_DEPTH_MAX),
         limit(
             "Size to which the aliases of a YAML file expand",
@@ -37,9 +91,6 @@ pub fn all() -> Vec<Limit> {
         limit("Runs of each variant on which they are evaluated", &ALERT_RUNS_MAX),
         limit("Size of a report or `run.json`, also unpacked", &REPORT.size()),
         limit("Size of a shard file", &SHARD.size()),
-        limit("Size of an input file of `try`", &tribunal_try::INPUT_FILE.size()),
-        limit("Records that `try` sends", &tribunal_try::RECORDS_MAX),
-        limit("Instances of an application under `try`", &crate::served::INSTANCES_MAX),
         limit("Unpacked size of one run in a shard file, or of a recompressed file", &SHARD_MEMBER.size()),
         limit("Shards of a campaign", &Shard::MAX),
         limit("Worlds of a swarm", &scenario::seeds::SEEDS_MAX),
@@ -50,5 +101,6 @@ pub fn all() -> Vec<Limit> {
             &FileLimit::IDENTITY.size(),
         ),
     ]);
+    all.extend(of_real_programs());
     all
 }

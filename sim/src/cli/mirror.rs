@@ -17,6 +17,7 @@ use tribunal_serve::{Level, start_log, use_small_pages};
 use super::connect::{clients_of, located, read};
 use super::{Streams, mirror_status};
 use crate::campaign::verdict::Exit;
+use crate::scenario::one_line;
 
 /// The arguments of `tribunal mirror`.
 #[derive(Args, Debug)]
@@ -93,7 +94,7 @@ pub(super) fn execute(arguments: &Arguments, streams: &mut Streams<'_>) -> io::R
     };
     let failures: Vec<String> =
         block_on(join_all(config.flows.iter().map(run))).into_iter().flatten().collect();
-    failures.iter().try_for_each(|failure| writeln!(streams.err, "tribunal: {failure}"))?;
+    failures.iter().try_for_each(|failure| writeln!(streams.err, "tribunal: {}", one_line(failure)))?;
     Ok(if failures.is_empty() { Exit::Met } else { Exit::NotMet })
 }
 

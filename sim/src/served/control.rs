@@ -20,8 +20,8 @@ use crate::scenario::units;
 
 const WAIT_DEFAULT: Duration = Duration::from_secs(30);
 /// Faults that have ended are forgotten beyond so many.
-const FAULTS_MAX: usize = 1000;
-const ENTRIES_MAX: usize = 10_000;
+pub(crate) const FAULTS_MAX: usize = 1000;
+pub(crate) const ENTRIES_MAX: usize = 10_000;
 const ROUTES: &str = "GET /v1/state, POST /v1/faults, GET and DELETE /v1/faults[/ID], POST /v1/wait, GET /v1/groups/GROUP/commits, GET /v1/events and POST /v1/reset";
 
 /// The control port of a stage, without HTTP.

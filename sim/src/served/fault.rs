@@ -27,8 +27,8 @@ const SERVED: [&str; 12] = [
     "add-partitions",
     "send",
 ];
-const PARTITIONS_MAX: u32 = 1000;
-const BURST_MAX: u32 = 10_000;
+pub(crate) const PARTITIONS_MAX: u32 = 1000;
+pub(crate) const BURST_MAX: u32 = 10_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum OnProcess {

@@ -14,6 +14,8 @@ mod schedule;
 mod world;
 
 pub use control::Control;
+pub(crate) use control::{ENTRIES_MAX, FAULTS_MAX};
+pub(crate) use fault::{BURST_MAX, PARTITIONS_MAX};
 pub(crate) use file::{INSTANCES_MAX, InputTable, STANDARD, TrialFile};
 pub(crate) use keys::told;
 pub(crate) use schedule::play;

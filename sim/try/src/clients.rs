@@ -21,8 +21,11 @@ const CALM_LINES_MAX: usize = 50;
 const CALM_REPEATS: u32 = 5;
 /// No more is sent while the application is so far behind.
 const BACKLOG_MAX: Duration = Duration::from_secs(15);
-const COMMAND_MAX: Duration = Duration::from_secs(60);
-const LIST: FileLimit = FileLimit { kind: "the output of --processed", bytes: 256 << 20, streams: false };
+/// The time that the command of `--processed` has.
+pub const COMMAND_MAX: Duration = Duration::from_secs(60);
+/// What that command prints.
+pub const PROCESSED_LIST: FileLimit =
+    FileLimit { kind: "the output of --processed", bytes: 256 << 20, streams: false };
 
 impl Trial {
     fn send(
@@ -165,11 +168,11 @@ impl Trial {
         let (mut group, mut status) = (spawned.map_err(|error| failed(&error))?, None);
         let is_over = |_: &_| {
             status = group.status();
-            status.is_some() || fs::metadata(&list).is_ok_and(|file| file.len() > LIST.bytes)
+            status.is_some() || fs::metadata(&list).is_ok_and(|file| file.len() > PROCESSED_LIST.bytes)
         };
         self.stage.wait(COMMAND_MAX, is_over).await;
         drop(group);
-        let text = LIST.read(&list).map_err(|error| failed(&error))?;
+        let text = PROCESSED_LIST.read(&list).map_err(|error| failed(&error))?;
         match status {
             Some(status) if status.success() => self.evidence.borrow_mut().listed(self.stage.now(), &text),
             Some(status) => return Err(failed(&status)),

@@ -12,7 +12,8 @@ use tribunal_engine::id::TopicName;
 pub const INPUT_FILE: FileLimit = FileLimit { kind: "an input file", bytes: 64 << 20, streams: true };
 /// A trial sends no more.
 pub const RECORDS_MAX: usize = 1_000_000;
-const LINE_BYTES_MAX: usize = 900 << 10;
+/// The longest line of an input file.
+pub const LINE_BYTES_MAX: usize = 900 << 10;
 /// Such a number fits into an `int`, and is unlikely to be in an output by chance.
 const DIGITS: usize = 9;
 const PLACEHOLDERS: [(&str, Piece); 3] =

@@ -18,6 +18,7 @@ mod trial;
 mod verdict;
 
 pub use application::Application;
-pub use input::{INPUT_FILE, Input, RECORDS_MAX};
-pub use trial::{Setup, Trial};
+pub use clients::{COMMAND_MAX, PROCESSED_LIST};
+pub use input::{INPUT_FILE, Input, LINE_BYTES_MAX, RECORDS_MAX};
+pub use trial::{CATCH_UP_MAX, Setup, Trial};
 pub use verdict::Promise;

@@ -29,7 +29,8 @@ const OUTPUTS_QUIET: Duration = Duration::from_secs(3);
 const COMMITS_QUIET: Duration = Duration::from_secs(7);
 /// How long a phase waits for an application that makes progress.
 const RECOVERY_MAX: Duration = Duration::from_secs(20);
-const CATCH_UP_MAX: Duration = Duration::from_secs(180);
+/// The time that it has to reach the end of its input.
+pub const CATCH_UP_MAX: Duration = Duration::from_secs(180);
 /// Longer than `transaction.timeout.ms`.
 const READ_MAX: Duration = Duration::from_secs(80);
 /// An instance without partitions, and an input that is not read, are waited for so long after the first fetch.

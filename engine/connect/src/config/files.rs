@@ -7,10 +7,8 @@ use regex_lite::{Captures, Regex};
 use tribunal_engine::config::{Properties, properties, secrets};
 
 use super::{Settings, is_class};
+use crate::limits::PROVIDED_FILE_BYTES_MAX;
 use crate::{Error, Value};
-
-/// The largest file that a variable can name.
-const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Reads a properties file, or a connector's JSON as Connect's REST API takes it: `{"name":..,"config":{..}}`, or the settings alone.
 ///
@@ -159,9 +157,9 @@ impl Providers {
 
 fn from_file(path: &str, name: &str) -> Result<String, String> {
     let mut bytes = Vec::new();
-    let read =
-        std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
-    if read.map_err(|error| format!("cannot read {path}: {error}"))? as u64 > FILE_BYTES_MAX {
+    let read = std::fs::File::open(path)
+        .and_then(|file| file.take(PROVIDED_FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+    if read.map_err(|error| format!("cannot read {path}: {error}"))? as u64 > PROVIDED_FILE_BYTES_MAX {
         return Err(format!("{path} is larger than 1 MiB"));
     }
     let mut settings =

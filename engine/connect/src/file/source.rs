@@ -7,11 +7,11 @@ use tribunal_engine::driver::Clock;
 use tribunal_engine::id::TopicName;
 use tribunal_engine::time::Duration;
 
+use crate::limits::LINE_BYTES_MAX;
 use crate::{
     Data, Error, Positions, Schema, Settings, Source, SourceEvent, SourcePartition, SourceRecord, Value,
 };
 
-const LINE_BYTES_MAX: usize = 16 << 20;
 const READ_BYTES: u64 = 256 << 10;
 /// A file is recognized by a checksum of what was read of its first bytes.
 const HEAD_BYTES: u64 = 64 << 10;

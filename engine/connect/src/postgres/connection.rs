@@ -13,9 +13,8 @@ use tribunal_engine::time::{Duration, Instant, Timestamp};
 use super::{PostgresConfig, login};
 use crate::Error;
 use crate::capture::{Lsn, Table};
+use crate::limits::MESSAGE_BYTES_MAX;
 
-/// The largest message, and so the largest row.
-pub(super) const MESSAGE_BYTES_MAX: usize = 256 << 20;
 /// So much of a larger one says what it is about.
 const START_BYTES: usize = 64;
 /// The `application_name`.

@@ -9,11 +9,12 @@ use tribunal_engine::driver::Platform;
 
 use super::EPOCH;
 use super::changes::{Changes, Context};
-use super::connection::{Connection, MESSAGE_BYTES_MAX};
+use super::connection::Connection;
 use super::described::Heading;
 use super::history::{History, Repetition};
 use crate::Error;
 use crate::capture::{Change, Lsn, Message};
+use crate::limits::MESSAGE_BYTES_MAX;
 
 /// The tag, two positions and a time.
 const DATA_HEADER: usize = 25;

@@ -19,9 +19,9 @@ use tribunal_engine::time::Duration;
 
 use super::{Shared, check_fetch};
 use crate::config::OffsetStorage;
+use crate::limits::OFFSETS_FILE_BYTES_MAX;
 use crate::{Error, Positions, SourcePartition, Value};
 
-const FILE_BYTES_MAX: u64 = 64 << 20;
 /// How a file of Java's serialization begins.
 const JAVA: &[u8] = &[0xac, 0xed];
 /// Whatever the connectors' producers risk, positions are replicated and stay in order.
@@ -137,7 +137,7 @@ impl<P: Platform> OffsetStore<P> {
     }
 
     async fn read_file(&self, file: &DiskFile<P::Disk>) -> Result<(), String> {
-        if file.length().await.map_err(|error| error.to_string())? > FILE_BYTES_MAX {
+        if file.length().await.map_err(|error| error.to_string())? > OFFSETS_FILE_BYTES_MAX {
             return Err("it is larger than 64 MiB".to_owned());
         }
         let content = file.read().await.map_err(|error| error.to_string())?;

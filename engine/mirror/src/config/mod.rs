@@ -18,7 +18,8 @@ use tribunal_engine::id::{Endpoint, TopicName};
 
 use self::filter::Lists;
 
-const CLUSTERS_MAX: usize = 32;
+/// The most aliases in `clusters`.
+pub const CLUSTERS_MAX: usize = 32;
 /// After so many problems, the remaining flows are not read. Most would have the same.
 const PROBLEMS_MAX: usize = 100;
 

@@ -97,8 +97,7 @@ fn limits() {
          each finished run. What a broker accepts from clients depends on its [settings](settings.md).\n",
         table(["Limit", "Scenario keys", "At most"], rows)
     );
-    let introduction =
-        "The largest scenarios and files that Tribunal accepts. `tribunal explain limits` prints them.";
+    let introduction = "The largest scenarios, files and requests that Tribunal accepts. `tribunal explain limits` prints them.";
     expect_page("limits.md", "Limits", introduction, &body);
 }
 
