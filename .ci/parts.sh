@@ -133,18 +133,21 @@ part_known-bugs() {
 part_swarm() {
     build "$1"
     local worlds=1..1500
-    [ "$1" != sample ] || worlds=1..100
+    # `part_determinism` judges the first hundred.
+    [ "$1" != sample ] || worlds=1..10
     "$tribunal" swarm --worlds "$worlds" --out target/ci/swarm
     [ "$1" = sample ] || "$tribunal" known-bugs
 }
 
 part_determinism() {
     build "$1"
-    local seeds=1..5
-    [ "$1" != sample ] || seeds=1..1
+    local seeds=1..5 worlds=1..1000
+    [ "$1" != sample ] || seeds=1..1 worlds=1..100
     for network in turmoil direct; do
         "$tribunal" doctor scenarios/leader-crash.toml --seeds "$seeds" --network "$network"
     done
+    "$tribunal" doctor --worlds "$worlds" | tee target/ci/doctor.log
+    if grep -q 'has a finding' target/ci/doctor.log; then return 1; fi
 }
 
 part_kafka() {

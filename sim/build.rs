@@ -6,13 +6,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "a build reads its environment, and sorts what it lists")]
 
+#[path = "build/sources.rs"]
+mod sources;
+
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
-
-/// What a run depends on, from this crate's folder.
-const SOURCES: &[&str] = &["src", "settings/src", "../engine/src", "../Cargo.lock"];
 
 /// Where the scenarios are: a package has them in a folder of its own, a checkout beside this crate. The link to them is a
 /// plain file on systems without links.
@@ -26,12 +26,9 @@ fn main() -> io::Result<()> {
 fn name_build() -> io::Result<()> {
     println!("cargo:rerun-if-env-changed=TRIBUNAL_VERSION");
     let mut hasher = DefaultHasher::new();
-    for source in SOURCES {
-        println!("cargo:rerun-if-changed={source}");
-        // Outside the repository there is only this crate.
-        if Path::new(source).exists() {
-            add(Path::new(source), &mut hasher)?;
-        }
+    for source in sources::sources(Path::new(".")).iter().filter(|source| source.exists()) {
+        println!("cargo:rerun-if-changed={}", source.display());
+        add(source, &mut hasher)?;
     }
     if env::var_os("TRIBUNAL_VERSION").is_none() {
         let version = env::var("CARGO_PKG_VERSION").map_err(io::Error::other)?;

@@ -255,6 +255,20 @@ fn nothing_is_left_to_be_fixed_later() {
 }
 
 #[test]
+fn no_run_names_the_crates_of_real_processes() {
+    let source = root().join("sim/src");
+    let naming: Vec<String> = sources()
+        .into_iter()
+        .filter(|(path, _)| module_of(path, &source).is_some_and(|room| room != "cli" && room != "served"))
+        .filter(|(_, text)| {
+            ["tribunal_serve", "tribunal_stage", "tribunal_try"].iter().any(|name| text.contains(name))
+        })
+        .map(|(path, _)| path.display().to_string())
+        .collect();
+    assert!(naming.is_empty(), "they may use clocks, threads and entropy:\n{}", naming.join("\n"));
+}
+
+#[test]
 fn only_the_runtime_names_turmoil() {
     let naming: Vec<String> = sources()
         .into_iter()

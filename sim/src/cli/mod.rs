@@ -149,6 +149,9 @@ enum Command {
     /// Print every event of one run
     #[command(hide = true)]
     Trace(doctor::TraceArguments),
+    /// Print the hashes of worlds
+    #[command(hide = true)]
+    Hashes(doctor::HashesArguments),
 }
 
 /// The streams of a command and how to draw on them.
@@ -220,6 +223,7 @@ fn execute(command: Command, streams: &mut Streams<'_>) -> io::Result<Exit> {
         Command::Explain(arguments) => explain::execute(&arguments, streams),
         Command::Completions(arguments) => completions::execute(&arguments, streams),
         Command::Trace(arguments) => doctor::trace(&arguments, streams),
+        Command::Hashes(arguments) => doctor::hashes(&arguments, streams),
     }?;
     streams.show("")?;
     Ok(exit)

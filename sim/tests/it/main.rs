@@ -1,5 +1,6 @@
 //! Tests of the simulation, one binary.
 
+mod chance;
 mod commits;
 mod connections;
 mod diagnostics;

@@ -32,6 +32,11 @@ pub(crate) struct Visit {
 }
 
 impl Visit {
+    /// The hash of its events; `None` if it could not start, or has panicked.
+    pub(crate) fn trace_hash(&self) -> Option<u64> {
+        (self.trace_hash != 0).then_some(self.trace_hash)
+    }
+
     /// Draws the world and runs it; `None` if that was interrupted.
     pub(super) fn of(number: u64, fixed: &Fixed) -> Option<Visit> {
         let world = World::draw(number, fixed);

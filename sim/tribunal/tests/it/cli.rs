@@ -275,6 +275,26 @@ fn doctor_finds_two_processes_identical() {
 }
 
 #[test]
+fn requests_that_a_fault_has_held_go_on_in_the_same_order() {
+    let output = tribunal(&["doctor", "held-requests.toml", "--seeds", "1..3"]);
+    let answer = text(&output.stdout);
+    assert!(code(&output) == 0 && answer.contains("deterministic: 3 cases"), "{answer}");
+}
+
+#[test]
+fn doctor_compares_worlds_and_names_the_event_that_differs() {
+    let output = tribunal(&["doctor", "--worlds", "8..9"]);
+    assert_eq!(text(&output.stdout), "deterministic: 2 worlds\nexit 0: every expectation met\n");
+    let output = tribunal(&["doctor", "--worlds", "9..9", "--plant-nondeterminism"]);
+    let answer = text(&output.stdout);
+    assert_eq!(code(&output), 5, "{answer}");
+    assert!(
+        answer.starts_with("✖ world 9 first differs at event 1000:") && answer.contains("\n  B 1000 "),
+        "{answer}"
+    );
+}
+
+#[test]
 fn doctor_names_the_first_event_that_differs_and_exits_with_5() {
     let output = tribunal(&["doctor", "tiny.toml", "--variant", "acks=1", "--plant-nondeterminism"]);
     let answer = text(&output.stdout);
